@@ -10,22 +10,47 @@ import sys
 import time
 from contextlib import nullcontext
 
-from tests.container_engine import own_engine, why_unavailable
+import trio
+
+from tests.container_engine import OwnEngine, own_engine, why_unavailable
 from tests.sequences.generator import generate
+from tests.sequences.outcome import Outcome
 from tests.sequences.projects import Variant
-from tests.sequences.runner import THIS_CHECKOUT, Outcome, run_seed, script
+from tests.sequences.runner import THIS_CHECKOUT, run_seed, run_steps
+from tests.sequences.sequence import script
 
 
 def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="python -m tests.sequences", description=__doc__)
-    parser.add_argument("--command", type=shlex.split, default=THIS_CHECKOUT, help="default: this checkout")
+    parser.add_argument(
+        "--command", type=shlex.split, default=THIS_CHECKOUT, help="for real processes (default: this checkout)"
+    )
     parser.add_argument("--minutes", type=float, default=5.0, help="start no seed after this time (default: 5)")
     parser.add_argument("--first-seed", type=int, default=int(time.time()), help="default: a new one")
     parser.add_argument("--seeds", type=int, help="stop after this many seeds")
     names = [variant.value for variant in Variant]
     parser.add_argument("--variant", action="append", choices=names, help="repeat for several (default: all in turn)")
     parser.add_argument("--print", action="store_true", help="print the first seed's sequence instead of running it")
+    parser.add_argument("--confirm", action="store_true", help="repeat each virtual finding with real processes")
     return parser.parse_args()
+
+
+def run_and_report(seed: int, variant: Variant, engine: OwnEngine | None, arguments: argparse.Namespace) -> Outcome:
+    if variant is not Variant.VIRTUAL:
+        outcome = run_seed(seed, variant, engine, arguments.command)
+        print(outcome.report_with_command() if outcome.finding else outcome, flush=True)
+        return outcome
+    from tests.sequences.virtual_runner import run_virtually, shrunk  # The other variants load no product code.
+
+    outcome = run_virtually(generate(seed, variant), seed)
+    print(outcome, flush=True)
+    if outcome.finding:
+        short = shrunk(outcome)
+        print(f"Shortened: {short.report_with_command()}", flush=True)
+        if arguments.confirm:
+            real = trio.run(run_steps, short.steps, seed, Variant.PROCESSES, None, arguments.command)
+            print(f"With real processes: {real.finding or 'no finding'}", flush=True)
+    return outcome
 
 
 def main() -> int:
@@ -36,23 +61,24 @@ def main() -> int:
     if arguments.print:
         print(script(generate(*next(plan))))
         return 0
-    needs_engine = variants != [Variant.PROCESSES]
+    needs_engine = Variant.CONTAINERS in variants or Variant.COMPARED in variants
     if needs_engine and (reason := why_unavailable()):
         sys.exit(f"{reason}; use --variant processes")
     # Both signals clean up. A background job starts with SIGINT ignored, which the commands would inherit.
     for number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(number, signal.default_int_handler)
     deadline = time.monotonic() + 60 * arguments.minutes
-    outcomes: list[Outcome] = []
+    lengths: list[int] = []
+    findings: list[str] = []
     try:
         with own_engine() if needs_engine else nullcontext() as engine:
             for seed, variant in itertools.takewhile(lambda _: time.monotonic() < deadline, plan):
-                outcomes.append(outcome := run_seed(seed, variant, engine, arguments.command))
-                print(outcome.report() if outcome.finding else outcome, flush=True)
+                outcome = run_and_report(seed, variant, engine, arguments)
+                lengths.append(len(outcome.steps))
+                if outcome.finding:
+                    findings.append(str(outcome))
     finally:
-        findings = [outcome for outcome in outcomes if outcome.finding]
-        steps = sum(len(outcome.steps) for outcome in outcomes)
-        print(f"\n{len(outcomes)} seeds, {steps} steps, {len(findings)} findings", *findings, sep="\n")
+        print(f"\n{len(lengths)} seeds, {sum(lengths)} steps, {len(findings)} findings", *findings, sep="\n")
     return 1 if findings else 0
 
 

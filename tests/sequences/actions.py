@@ -30,6 +30,14 @@ class Await:
 
 
 @dataclass(frozen=True)
+class Kill:
+    """Kills a command once it has sent this many writes, and then lets some time pass."""
+
+    writes: int
+    pause_s: float = 0.0
+
+
+@dataclass(frozen=True)
 class Command:
     """A swarmtui command. It must exit with one of `codes`, and its output must contain `expected_output`."""
 
@@ -38,8 +46,12 @@ class Command:
     codes: Codes
     expected_output: str = ""
     signal: tuple[Signals, Await] | None = None
+    kill: Kill | None = None
 
     def __str__(self) -> str:
+        if self.kill:
+            killed = f'python "$checkout/tests/sequences/kill_after.py" {self.kill.writes} {shlex.join(self.words)}'
+            return f"(cd {self.directory} && exec {killed}); sleep {self.kill.pause_s:g}"
         line = f"(cd {self.directory} && exec swarmtui {shlex.join(self.words)})"
         if self.signal:
             number, event = self.signal

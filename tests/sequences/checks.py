@@ -4,12 +4,14 @@ from __future__ import annotations
 
 from collections import Counter
 
-from tests.sequences.actions import Command
+from tests.sequences.actions import Await, Command
 from tests.sequences.driver import Driver, Entry, Finding, Result, wait_until_no_problem
-from tests.sequences.generator import Step
 from tests.sequences.model import Project
+from tests.sequences.order import check_order
+from tests.sequences.sequence import Step
 
 UNFINISHED_UPDATE = ("updating", "rollback_started")
+ENDED_TASK = {"complete", "failed", "shutdown"}
 
 
 class Checker:
@@ -24,25 +26,29 @@ class Checker:
         self._all_data: set[str] = set()
         self._volumes: dict[tuple[str, str], str] = {}  # by project and service
 
-    def take(self, step: Step) -> list[int]:
+    async def take(self, step: Step) -> list[int]:
         """Perform and check the step, and return the exit codes of its commands."""
         driver, project = self._driver, step.projects[step.directory]
         driver.begin_step()
         codes = []
+        unordered = 0  # the lines of the journal before an interruption, which starts everything over
         for action in step.actions:
             if isinstance(action, Command):
-                result = driver.run(action)
+                result = await driver.run(action)
                 _check_result(action, result)
                 codes.append(result.code)
             else:
-                driver.perform(action)
+                await driver.perform(action)
+            if isinstance(action, Await):
+                unordered = len(self._new_entries())
         if codes and codes[-1] == 0:
             self._check_exit_code_is_true(project)
-        wait_until_no_problem(lambda: self._difference(step))
-        wait_until_no_problem(lambda: self._unrecorded(project))
-        wait_until_no_problem(lambda: self._difference(step))
+        await wait_until_no_problem(self._difference, step)
+        await wait_until_no_problem(self._unrecorded, project)
+        await wait_until_no_problem(self._difference, step)
         entries = self._new_entries()
         self._check_starts(step, entries)
+        check_order(self._earlier.get(step.directory, project), project, entries[unordered:])
         _check_one_off(project, entries)
         self._check_data(step, entries)
         self._checked += len(entries)
@@ -67,7 +73,7 @@ class Checker:
             if not right:
                 raise Finding(f"exit code 0 came before {name} was in its new state; it runs {_versions(programs)}")
 
-    def _difference(self, step: Step) -> str | None:
+    async def _difference(self, step: Step) -> str | None:
         """Return what still differs from the model. Raises Finding for a difference that waiting cannot fix."""
         serving, entries = self._driver.serving(), self._new_entries()
         for entry in self._before:
@@ -89,7 +95,7 @@ class Checker:
                     return f"{name} of {directory} has not run"
         return None
 
-    def _unrecorded(self, project: Project) -> str | None:
+    async def _unrecorded(self, project: Project) -> str | None:
         """Return what the cluster has yet to record. The next step must wait for the end of updates and the exit of
         jobs.
         """
@@ -99,13 +105,12 @@ class Checker:
         if names := [
             name for name in sorted(promise.touched) if project.wanted(name) and not project.services[name].blocked
         ]:
-            for row in self._driver.query(directory, "service", "inspect", *names):
-                if (state := (row.get("UpdateStatus") or {}).get("State")) in UNFINISHED_UPDATE:
-                    return f"the update of {row['Spec']['Name']} is still in the state {state}"
+            for name, state in (await self._driver.update_states(directory, names)).items():
+                if state in UNFINISHED_UPDATE:
+                    return f"the update of {name} is still in the state {state}"
         for name in promise.runs:
-            for row in self._driver.query(directory, "service", "ps", name):
-                if not row["CurrentState"].startswith(("Complete", "Failed", "Shutdown")):
-                    return f"a task of {name} is still {row['CurrentState']}"
+            if states := await self._driver.task_states(directory, name) - ENDED_TASK:
+                return f"a task of {name} is still {min(states)}"
         return None
 
     def _check_starts(self, step: Step, entries: list[Entry]) -> None:

@@ -7,8 +7,9 @@ from typing import NamedTuple
 
 from tests.sequences.actions import Command
 from tests.sequences.differences import for_compose
-from tests.sequences.driver import Driver, Finding, wait_until_no_problem
-from tests.sequences.generator import Step
+from tests.sequences.driver import Finding, wait_until_no_problem
+from tests.sequences.real_driver import RealDriver
+from tests.sequences.sequence import Step
 
 COMPOSE = ("docker-compose",)
 
@@ -21,7 +22,7 @@ class State(NamedTuple):
     volumes: list[str]
 
 
-def observe(driver: Driver, step: Step) -> State:
+def observe(driver: RealDriver, step: Step) -> State:
     """Return the current state. Volume contents are numbered in creation order, which is the same in both runs."""
     broken = {
         (directory, name)
@@ -38,26 +39,27 @@ def observe(driver: Driver, step: Step) -> State:
     return State(sorted(programs), None if broken else len(driver.containers()), driver.volumes())
 
 
-def compare(driver: Driver, earlier: Step, step: Step, codes: list[int], state: State) -> bool:
+async def compare(driver: RealDriver, earlier: Step, step: Step, codes: list[int], state: State) -> bool:
     """Perform the step with Compose and compare the result. Return False if no further step can be compared."""
     driver.begin_step()
     for action in step.actions:
         if not isinstance(action, Command):
-            driver.perform(action)
+            await driver.perform(action)
             continue
         call = for_compose(action.words, earlier.projects[step.directory], step.projects[step.directory])
         if not call.comparable:
             return False
-        code = driver.run(replace(action, words=call.words)).code
+        code, _ = await driver.run(replace(action, words=call.words))
         if call.same_code and [code] != codes:
             raise Finding(f"Compose's `{' '.join(call.words)}` exited with {code}, and swarmtui with {codes[0]}")
         if call.then:
-            driver.run(Command(action.directory, tuple(call.then), action.codes))
-    wait_until_no_problem(lambda: _difference(observe(driver, step), state))
+            await driver.run(Command(action.directory, tuple(call.then), action.codes))
+    await wait_until_no_problem(_difference, driver, step, state)
     return True
 
 
-def _difference(theirs: State, ours: State) -> str | None:
+async def _difference(driver: RealDriver, step: Step, ours: State) -> str | None:
+    theirs = observe(driver, step)
     for what, left, right in zip(State._fields, theirs, ours, strict=True):
         if left != right:
             return f"Compose has the {what} {left}, and swarmtui {right}"

@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from pathlib import PurePath
 
 from tests.sequences.model import Project
+from tests.sequences.state import Power
 from tests.sequences.steps import WITH_PRODUCTION
 
 COMMANDS = "docs/reference/compose-commands.md"
@@ -48,7 +49,7 @@ def _wait_for_health(call: Call) -> None:
 
 
 def _leave_stopped(call: Call) -> None:
-    stopped = {name for name, service in call.after.services.items() if service.stopped}
+    stopped = {name for name, service in call.after.services.items() if service.power is Power.STOPPED}
     if call.verb == "up" and stopped and not call.arguments:
         call.arguments = [name for name in call.after.files.services if name not in stopped]
 

@@ -7,86 +7,83 @@ began are preferred: `up` after an edit, `start` after `stop`, a restore after a
 from __future__ import annotations
 
 from collections.abc import Callable
-from copy import deepcopy
-from dataclasses import dataclass, replace
+from contextlib import suppress
+from dataclasses import replace
 from random import Random
 
-from tests.sequences.actions import Action, Command, Shell, write
-from tests.sequences.model import NO_CLUSTER, Project, Promise, Unspecified
-from tests.sequences.projects import Definition, Files, Role, Variant
+from tests.sequences.actions import Kill
+from tests.sequences.choices import Chooser
+from tests.sequences.model import Project, Unspecified
+from tests.sequences.projects import SHARED_VOLUME, Condition, Definition, Files, Need, Role, Variant
+from tests.sequences.sequence import MAIN, NESTED, Move, Step, first_step, move, next_step
+from tests.sequences.state import Power
 from tests.sequences.steps import User
 
-Kind = Callable[[User], list[Action]]
+Kind = Callable[[Chooser], Move]
 
-MAIN, NESTED = "shop", "shop/e2e"
 STEPS = 18
+VIRTUAL_STEPS = 40
 ALWAYS: dict[Kind, float] = {
-    User.up: 1,
-    User.edit: 3,
-    User.edit_source: 3,
-    User.down: 1.5,
-    User.start: 0.5,
-    User.up_with_default_files: 1,
+    Chooser.up: 1,
+    Chooser.edit: 3,
+    Chooser.edit_source: 3,
+    Chooser.down: 1.5,
+    Chooser.start: 0.5,
+    Chooser.up_with_default_files: 1,
 }
 SOMETIMES: dict[Kind, float] = {
-    User.edit_services: 3,
-    User.build: 1,
-    User.stop: 2,
-    User.restart: 2,
-    User.scale: 2,
-    User.run: 2,
-    User.interrupted_run: 1.5,
-    User.kill_task: 2,
+    Chooser.edit_workers: 3,
+    Chooser.build: 1,
+    Chooser.stop: 4,
+    Chooser.restart: 2,
+    Chooser.scale: 2,
+    Chooser.run: 2,
+    Chooser.interrupted_run: 1.5,
+    Chooser.kill_task: 2,
 }
 NOT_IN_COMPOSE: dict[Kind, float] = {
-    User.update: 3,
-    User.interrupted_update: 3,
-    User.interrupted_up: 2,
-    User.failing_restart: 2,
-    User.rollback: 10,
-    User.kill_node: 1.5,
-    User.backup: 6,
+    Chooser.update: 3,
+    Chooser.interrupted_update: 3,
+    Chooser.interrupted_up: 2,
+    Chooser.failing_restart: 2,
+    Chooser.rollback: 10,
+    Chooser.kill_node: 1.5,
+    Chooser.backup: 6,
+    Chooser.rename: 2,
 }
-IN_OTHER_PROJECT: list[Kind] = [User.up, User.down, User.down, User.stop, User.restart, User.run]
-EDITS = (User.edit, User.edit_source, User.edit_services, User.build)
+IN_OTHER_PROJECT: list[Kind] = [Chooser.up, Chooser.down, Chooser.down, Chooser.stop, Chooser.restart, Chooser.run]
+EDITS = (Chooser.edit, Chooser.edit_source, Chooser.edit_workers, Chooser.rename, Chooser.build)
+REPEATABLE = (Chooser.up, Chooser.down, Chooser.stop, Chooser.start, Chooser.restart, Chooser.scale, Chooser.update)
 
 
-@dataclass(frozen=True)
-class Step:
-    """One step of a sequence. `projects` is the model after the step, by directory."""
-
-    kind: str
-    directory: str
-    actions: list[Action]
-    projects: dict[str, Project]
-
-    def __str__(self) -> str:
-        return "\n".join(map(str, self.actions))
-
-
-def generate(seed: int, variant: Variant, length: int = STEPS) -> list[Step]:
+def generate(seed: int, variant: Variant) -> list[Step]:
     random = Random(f"{variant.value} {seed}")
     all_files = _draw_projects(random, variant)
     sibling = all_files[-1].directory
-    optional = SOMETIMES | ({} if variant is Variant.COMPARED else NOT_IN_COMPOSE)
-    weights = ALWAYS | {kind: weight for kind, weight in optional.items() if random.random() < 0.5}
-    bad_share, other_project_share = random.choice((0.0, 0.3, 0.5, 0.5)), random.choice((0.0, 0.1, 0.2))
-    steps = [_write_files(all_files)]
+    weights = _draw_weights(random, variant)
+    bad_share = random.choice((0.0, 0.0, 0.3, 0.5))
+    other_project_share = random.choice((0.0, 0.1, 0.2))
+    length = STEPS
+    kill_share = 0.0
+    if variant is Variant.VIRTUAL:
+        length = VIRTUAL_STEPS
+        kill_share = random.choice((0.0, 0.3, 0.6))
+    steps = [first_step(all_files)]
 
     def attempt(kind: Kind, directory: str) -> bool:
-        projects = {name: deepcopy(replace(project, promise=Promise())) for name, project in steps[-1].projects.items()}
-        had_cluster = projects[directory].exists
-        try:
-            actions = kind(User(projects[directory], random, len(steps), bad_share if directory == MAIN else 0.0))
-        except Unspecified:
-            return False
-        if directory == NESTED and not had_cluster and kind not in (User.up, User.run):
-            actions = [_may_be_refused(action) for action in actions]
-        steps.append(Step(kind.__name__, directory, actions, projects))
-        return True
+        own_bad_share = bad_share if directory == MAIN else 0.0
+        chooser = Chooser(steps[-1].projects[directory], variant, random, len(steps), own_bad_share)
+        with suppress(Unspecified):
+            chosen = replace(kind(chooser), directory=directory)
+            if kind in REPEATABLE and random.random() < kill_share:
+                chosen = replace(chosen, kill=_draw_kill(random))
+            steps.append(next_step(steps[-1], chosen))
+            return True
+        return False
 
-    attempt(User.plain_up, sibling)
-    last: Kind = User.edit
+    if other_project_share or variant is not Variant.VIRTUAL:
+        attempt(_plain_up, sibling)
+    last: Kind = Chooser.edit
     while len(steps) < length:
         if steps[-1].projects[MAIN].exists and random.random() < other_project_share:
             attempt(random.choice(IN_OTHER_PROJECT), random.choice((NESTED, NESTED, sibling)))
@@ -96,58 +93,85 @@ def generate(seed: int, variant: Variant, length: int = STEPS) -> list[Step]:
         if attempt(kind, MAIN):
             last = kind
     if not steps[-1].projects[MAIN].running or last in EDITS:
-        attempt(User.plain_up, MAIN)  # Only a program that starts shows whether its data is still there.
+        attempt(_plain_up, MAIN)  # Only a program that starts shows whether its data is still there.
     return steps
+
+
+def _plain_up(_: Chooser) -> Move:
+    return move(User.up)
+
+
+def _draw_weights(random: Random, variant: Variant) -> dict[Kind, float]:
+    optional = dict(SOMETIMES)
+    if variant is not Variant.COMPARED:
+        optional |= NOT_IN_COMPOSE
+    if variant is Variant.VIRTUAL:
+        del optional[Chooser.interrupted_run]  # Its subject is how real signals are passed on.
+    return ALWAYS | {kind: weight for kind, weight in optional.items() if random.random() < 0.6}
+
+
+def _draw_kill(random: Random) -> Kill:
+    """Most commands write only once or twice, so small numbers are likelier."""
+    writes = 1 + int(random.expovariate(0.5))
+    return Kill(writes, pause_s=random.choice((0.0, 0.0, 0.3, 3.0)))
 
 
 def _biased(weights: dict[Kind, float], project: Project, last: Kind) -> dict[Kind, float]:
     weights = dict(weights)
     if not project.running:
-        weights = {kind: weight if kind in (*EDITS, User.run) else weight / 8 for kind, weight in weights.items()}
-        weights[User.up] = 8
+        weights = {kind: weight if kind in (*EDITS, Chooser.run) else weight / 8 for kind, weight in weights.items()}
+        weights[Chooser.up] = 8
     elif last in EDITS:
-        weights[User.up] = 16
-        weights[User.down] *= 4 if project.orphans() else 1
-    if last in EDITS and User.interrupted_up in weights:
-        weights[User.interrupted_up] = 16
-    if project.running and any(service.stopped for service in project.services.values()):
-        weights[User.start] = 8
+        weights[Chooser.up] = 16
+        weights[Chooser.down] *= 4 if project.orphans() else 1
+    if last in EDITS and Chooser.interrupted_up in weights:
+        weights[Chooser.interrupted_up] = 16
+    if project.running and any(service.power is Power.STOPPED for service in project.services.values()):
+        weights[Chooser.start] = 5
+        weights[Chooser.up] += 3
     if project.running and any(service.replicas == 0 for service in project.services.values()):
-        weights[User.scale] = 8
+        weights[Chooser.scale] = 8
     if project.saved:
-        weights |= {User.restore: 4, User.read_key: 0.5, User.backup: 0.5}
+        weights |= {Chooser.restore: 4, Chooser.read_key: 0.5, Chooser.backup: 0.5}
     return weights
-
-
-def _may_be_refused(action: Action) -> Action:
-    """Also allow "no cluster": in a nested project, a destructive command may refuse to act on the parent's cluster."""
-    return replace(action, codes=action.codes | NO_CLUSTER) if isinstance(action, Command) else action
 
 
 def _draw_projects(random: Random, variant: Variant) -> list[Files]:
     def chance(share: float) -> bool:
         return random.random() < share
 
-    containers, compared = variant is not Variant.PROCESSES, variant is Variant.COMPARED
-    compose = compared or chance(0.7 if containers else 0.5)
+    compared = variant is Variant.COMPARED
+    containers = compared or variant is Variant.CONTAINERS
+    compose = compared or chance(0.7)
     main = Files(MAIN, containers, compose, managers=3 if chance(0.12) else 1, has_overrides=compose and chance(0.3))
     services = main.services
-    services["db"] = Definition("db0", volume="data")
+    services["db"] = Definition("db0", volume="data", start_s=0.5)
     if chance(0.5):
-        services["migrate"] = Definition("migrate0", Role.MIGRATION, needs=("db",), secret=chance(0.5))
+        services["migrate"] = Definition("migrate0", Role.MIGRATION, needs=(Need("db"),), secret=chance(0.5))
+    needs = _needs(services, required=True)
+    if chance(0.3):
+        needs = needs[1:]  # It then depends on the database only through the migration, if at all.
+    if not compared:
+        optional = _draw_optional_services(random)
+        services |= optional
+        needs += _needs(optional, required=False)
     services["web"] = Definition(
         "web0",
         replicas=random.choice((1, 1, 2)),
-        needs=tuple(services) if "migrate" in services or chance(0.5) else (),
+        needs=needs,
         built=containers and compose and chance(0.5),
         rolls_back=not compared and chance(0.65),
         starts_first=not compared and chance(0.3),
         grace_s=int(chance(0.2)),
     )
     if not compared and chance(0.4):
-        services["report"] = Definition("report0", Role.JOB, secret=chance(0.5))
+        services["proxy"] = Definition("proxy0", needs=(Need("web", Condition.STARTED),))
+    if not compared and chance(0.25):
+        services["debug"] = Definition("debug0", needs=(Need("db"),), in_profile=True)
+    if not compared and chance(0.4):
+        services["report"] = Definition("report0", Role.JOB, secret=chance(0.5), in_profile=chance(0.3))
     if chance(0.4):
-        services["worker"] = Definition("worker0", volume="files")
+        services["worker"] = Definition("worker0", volume=SHARED_VOLUME)
     # A second checkout has the same project name, which for Compose would make it the same project.
     sibling = "checkout/shop" if not compared and chance(0.4) else "blog"
     others = [
@@ -157,7 +181,16 @@ def _draw_projects(random: Random, variant: Variant) -> list[Files]:
     return [main, *others]
 
 
-def _write_files(all_files: list[Files]) -> Step:
-    actions: list[Action] = [Shell(f"mkdir -p {' '.join(files.directory for files in all_files)}")]
-    actions += [write(f"{files.directory}/{name}", text) for files in all_files for name, text in files.texts().items()]
-    return Step("write_files", MAIN, actions, {files.directory: Project(deepcopy(files)) for files in all_files})
+def _draw_optional_services(random: Random) -> dict[str, Definition]:
+    """Return the services on which `web` depends with `required: false`."""
+    services = {}
+    if random.random() < 0.4:
+        services["seed"] = Definition("seed0", Role.MIGRATION, needs=(Need("db"),), in_profile=random.random() < 0.8)
+    if random.random() < 0.3:
+        services["cache"] = Definition("cache0", start_s=0.5, in_profile=random.random() < 0.6)
+    return services
+
+
+def _needs(services: dict[str, Definition], *, required: bool) -> tuple[Need, ...]:
+    conditions = {Role.SERVER: Condition.HEALTHY, Role.MIGRATION: Condition.COMPLETED}
+    return tuple(Need(name, conditions[service.role], required) for name, service in services.items())

@@ -9,7 +9,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 
-from tests.sequences.projects import Definition, Files, Role
+from tests.sequences.projects import SHARED_VOLUME, Condition, Files, Need
+from tests.sequences.state import Power, Promise, Service, Spec
 
 Codes = frozenset[int]
 OK, FAILED, NO_CLUSTER = frozenset({0}), frozenset({1}), frozenset({4})
@@ -22,62 +23,6 @@ class Unspecified(Exception):
 def require(condition: object) -> None:
     if not condition:
         raise Unspecified
-
-
-@dataclass(frozen=True)
-class Spec:
-    """The settings that decide which version a program reports."""
-
-    version: str
-    build: str = ""
-    mode: str = ""
-
-    def __str__(self) -> str:
-        return "+".join(filter(None, (self.version, self.build, self.mode)))
-
-    @property
-    def bad(self) -> bool:
-        return "bad" in str(self)
-
-
-@dataclass
-class Service:
-    definition: Definition
-    spec: Spec
-    applied: Spec  # what the file said at the last `up`; a difference from `spec` is a manual change
-    replicas: int
-    previous: Spec | None = None  # what `service rollback` restores, if the manual says
-    fallback: tuple[Spec, Spec] | None = None  # `spec` and `applied` before an update that has no result yet
-    stopped: bool = False
-    blocked: bool = False  # it waits for a migration that failed
-    finished: bool = False
-
-    @property
-    def is_server(self) -> bool:
-        return self.definition.role is Role.SERVER
-
-    @property
-    def broken(self) -> bool:
-        """Whether the service cannot run. Tasks of earlier versions may or may not be left."""
-        return self.spec.bad or self.blocked
-
-    def merged(self, new: Spec) -> Spec:
-        """Return the spec with the file's changes applied. Other manual changes are kept."""
-        edits = {key: value for key, value in vars(new).items() if value != getattr(self.applied, key)}
-        return replace(self.spec, **edits)
-
-
-@dataclass
-class Promise:
-    """What one step may and must do to the services of a project. It must leave all others alone."""
-
-    may_start: set[tuple[str, str]] = field(default_factory=set)  # service and version
-    touched: set[str] = field(default_factory=set)  # their programs may end
-    replaced: set[str] = field(default_factory=set)  # their programs must end
-    awaited: set[str] = field(default_factory=set)  # exit code 0 means that they are already in their new state
-    runs: dict[str, range] = field(default_factory=dict)  # how often each job runs
-    one_off: set[str] = field(default_factory=set)  # the versions that `run` may use
-    wipes_data: bool = False
 
 
 @dataclass
@@ -103,37 +48,52 @@ class Project:
     def orphans(self) -> list[str]:
         return [name for name in self.services if name not in self.files.services]
 
-    def with_needs(self, names: Iterable[str]) -> list[str]:
-        """Return the services and their dependencies in file order, which has dependencies first."""
-        needed = {need for name in names for need in (name, *self.files.services[name].needs)}
-        return [name for name in self.files.services if name in needed]
+    def waits_of(self, name: str) -> list[Need]:
+        """Return what a new task of the service waits for, including the dependencies of a migration."""
+        waits = []
+        for need in self.services[name].awaited:
+            other = self.services.get(need.service)
+            if other and not other.stopped:
+                waits.append(need)
+                if need.required and need.condition is Condition.COMPLETED:
+                    waits += self.waits_of(need.service)
+        return waits
 
     def up(
         self,
         names: tuple[str, ...] = (),
         *,
         production: bool = False,
+        profile: bool = False,
         build: bool = False,
-        recreate: bool = False,
+        force_recreate: bool = False,
         remove_orphans: bool = False,
+        no_deps: bool = False,
     ) -> Codes:
+        require(self.files.services.keys() >= set(names))
         if self.production is None:
             self.production = production
-        chosen = self.with_needs(names or self.files.services)
+        chosen = self.files.select(names, profile=profile, no_deps=no_deps)
         if not self.running:
-            require(not names or not self.services)
-            self._boot()
-        elif not names and self.servers() and all(self.services[name].stopped for name in self.servers()):
-            require(all(service.stopped for service in self.services.values()) and not self.orphans())
-            self._resume(self.services)
-        self._resume(name for name in names if name in self.services)
+            self._boot(chosen)
         for name in self.orphans() if remove_orphans else ():
             del self.services[name]
             self.promise.touched.add(name)
+        if not self._take_volumes(chosen):
+            return FAILED
+        if names or self._are_all_stopped(chosen):
+            self._resume(name for name in chosen if name in self.services)
         mode = "prod" if production or self.production else "dev"
-        passed = [self._apply(name, mode, build=build, recreate=recreate) for name in chosen]
-        require(not names or not any(self.services[name].broken for name in self.services.keys() - chosen))
-        return OK if all(passed) else FAILED
+        skipped = frozenset(self.files.services.keys() - chosen if no_deps else ())
+        failed = []
+        for name in chosen:
+            recreate = force_recreate and name in (names or chosen)
+            if not self._apply(name, mode, build=build, recreate=recreate, skipped=skipped):
+                failed.append(self.services[name])
+        self._require_working(self.services.keys() - chosen)
+        if any(service.is_server for service in failed):
+            return FAILED
+        return OK | FAILED if failed else OK  # `up` need not wait for a migration if it starts none of its dependents.
 
     def down(self, *, volumes: bool = False) -> Codes:
         self.promise.touched |= self.services.keys()
@@ -147,34 +107,34 @@ class Project:
     def stop(self, names: tuple[str, ...]) -> Codes:
         if not self.running:
             return OK | NO_CLUSTER
-        for name in names or self.services:
-            self._service(name).stopped = True
+        for name in names or self._all_in_order():
+            service = self._service(name)
+            service.power = Power.STOPPED
+            service.skipped = frozenset()
             self.promise.touched.add(name)
             self.promise.awaited.add(name)
         return OK
 
-    def start(self, names: tuple[str, ...]) -> Codes:
+    def start(self, names: tuple[str, ...], *, profile: bool = False) -> Codes:
         if not self.running:
             return NO_CLUSTER
         codes = OK
-        for name in names or self._all_in_order():
-            service = self._service(name)
-            if not service.is_server:
-                self._rerun(name, certainly=bool(names))
-                continue
-            require(service.stopped or not service.broken)
-            if service.stopped:  # `start` also starts its dependencies, even if it has no replicas.
-                require(not any(self.services[need].stopped for need in service.definition.needs))
-            self._resume([name])
-            codes = self._resumed(name) if codes == OK else codes
+        for name in names or self._all_to_start(profile):
+            own_codes = self._start(name, is_named=bool(names))
+            if codes == OK:
+                codes = own_codes
         return codes
 
-    def restart(self, names: tuple[str, ...], *, fails_once: bool = False) -> Codes:
+    def restart(self, names: tuple[str, ...], *, profile: bool = False, fails_once: bool = False) -> Codes:
         if not self.running:
             return NO_CLUSTER
-        for name in names or self._all_in_order():
+        for name in names or self._all_to_start(profile):
             service = self._service(name)
-            require(not service.stopped and not (service.broken and (fails_once or not names)))
+            require(not (service.broken and (fails_once or not names)))
+            if service.stopped:
+                require(not fails_once and self._start(name, is_named=bool(names)) == OK)
+                continue
+            require(not any(self.services[need.service].broken for need in self.waits_of(name)))
             if not service.is_server:
                 self._rerun(name, certainly=bool(names))
                 continue
@@ -224,21 +184,32 @@ class Project:
 
     def run(self, name: str, *, production: bool) -> None:
         """Start or update the dependencies. A cluster that was started for them stops again."""
+        require(name in self.files.services)
         definition, was_running = self.files.services[name], self.running
         if definition.built:
             self.image = self.image or self.files.source
-        self.promise.one_off = self._one_off_versions(name, "prod" if production or self.production else "dev")
-        if not definition.needs:
+        mode = "prod" if production or self.production else "dev"
+        self.promise.one_off = self._one_off_versions(name, mode)
+        needed = [other for other in self.files.select((name,)) if other != name]
+        if not needed:
             return
-        self.running = self.exists = True
-        for need in definition.needs:
-            known = self.services.get(need)
-            require(not known or not known.stopped)
-            current = known and known.finished and known.applied.version == self.files.services[need].version
-            require(self._apply(need, "", build=False, recreate=False))
+        if not self.running:
+            self._boot(needed)
+        require(self._take_volumes(needed))
+        for other in needed:
+            known = self.services.get(other)
+            require(not known or not (known.power is Power.STOPPED or known.skipped))
+            current = known and known.finished and known.applied.version == self.files.services[other].version
+            require(self._apply(other, mode))
             if current:
-                self.promise.runs[need] = range(2)
+                self.promise.runs[other] = range(2)
+        require(not any(service.blocked and not service.stopped for service in self.services.values()))
         self.running = was_running
+
+    def repeat(self) -> None:
+        """Allow for a second command like the last, which asks for the same jobs again."""
+        for name, allowed in self.promise.runs.items():
+            self.promise.runs[name] = range(allowed.start, allowed.stop + 1)
 
     def use_default_files(self) -> None:
         """An `up` that names exactly the default files makes the cluster keep those."""
@@ -258,9 +229,10 @@ class Project:
         return (
             self.running
             and not self.production
-            and self.services.keys() == self.files.services.keys()
+            and self.services.keys() == set(self.files.select())
             and all(
-                not (service.broken or service.stopped or service.fallback)
+                not (service.broken or service.stopped or service.fallback or service.skipped)
+                and service.definition == self.files.services[name]
                 and service.applied == self.in_file(name, "dev")
                 for name, service in self.services.items()
             )
@@ -271,20 +243,80 @@ class Project:
         return self.services[name]
 
     def _all_in_order(self) -> list[str]:
-        return [name for name in self.files.services if name in self.services] + self.orphans()
+        """Return the services to which `stop`, `start` and `restart` without names apply."""
+        names = self.orphans() + [name for name in self.files.services if name in self.services]
+        return [name for name in names if self.services[name].power is not Power.LEFT_OUT]
 
-    def _boot(self) -> None:
-        for name in self.orphans():
-            del self.services[name]
+    def _all_to_start(self, profile: bool) -> list[str]:
+        """A finished service runs again only if the command's files and profiles have it."""
+        active = self.files.select(profile=profile)
+        return [name for name in self._all_in_order() if name in active or not self.services[name].finished]
+
+    def _are_all_stopped(self, chosen: list[str]) -> bool:
+        """Whether all services of a Compose file are stopped, so that `up` starts them."""
+        known = [self.services[name] for name in chosen if name in self.services]
+        if not self.files.compose or not any(service.power is Power.STOPPED for service in known):
+            return False
+        if any(service.is_server and not service.stopped for service in known):
+            return False
+        # The manual does not say whether finished services count, or those outside the command's files and profiles.
+        require(all(service.stopped for service in self.services.values()))
+        return True
+
+    def _boot(self, chosen: list[str]) -> None:
         self.running = self.exists = True
         for name, service in self.services.items():
-            service.stopped = False
+            service.power = Power.ON if name in chosen else Power.LEFT_OUT
+            service.skipped = frozenset()
             self.promise.touched.add(name)
+
+    def _take_volumes(self, chosen: list[str]) -> bool:
+        """Give renamed services their volumes. Return False if one still runs under its old name."""
+        for name in chosen:
+            for other in self._rivals(name, self.files.services[name].volume):
+                if not other.stopped:
+                    return False
+                other.power = Power.LEFT_OUT
+        return True
+
+    def _rivals(self, name: str, volume: str) -> list[Service]:
+        """Return the other services with this volume, unless the file allows them to share it."""
+        if volume in ("", SHARED_VOLUME):
+            return []
+        return [other for key, other in self.services.items() if key != name and other.definition.volume == volume]
+
+    def _start(self, name: str, *, is_named: bool) -> Codes:
+        service = self._service(name)
+        require(all(other.stopped for other in self._rivals(name, service.definition.volume)))
+        dependencies = self._stopped_dependencies(name)
+        if service.stopped:
+            for other in dependencies:
+                require(self._start(other, is_named=True) == OK)
+                self.promise.awaited.discard(other)
+        elif not self.wanted(name):
+            require(not dependencies)  # It has no tasks, and the manual speaks only of stopped services.
+        if not service.is_server:
+            self._rerun(name, certainly=is_named)
+            return OK
+        require(service.stopped or not service.broken)
+        self._resume([name])
+        return self._resumed(name)
+
+    def _stopped_dependencies(self, name: str) -> list[str]:
+        """Return what starting the service also starts, dependencies first."""
+        found = []
+        for need in self.services[name].definition.needs:
+            other = self.services.get(need.service)
+            if other and (need.required or not (other.finished or other.power is Power.LEFT_OUT)):
+                found += self._stopped_dependencies(need.service)
+                if other.stopped:
+                    found.append(need.service)
+        return list(dict.fromkeys(found))
 
     def _resume(self, names: Iterable[str]) -> None:
         for name in names:
             if self.services[name].stopped:
-                self.services[name].stopped = False
+                self.services[name].power = Power.ON
                 self.promise.touched.add(name)
 
     def _resumed(self, name: str) -> Codes:
@@ -308,8 +340,32 @@ class Project:
         merged = replace(service.merged(in_file), build=in_file.build)
         return {str(merged)} if self.running else {str(merged), str(in_file)}
 
-    def _apply(self, name: str, mode: str, *, build: bool, recreate: bool) -> bool:
-        """Apply what changed in the file and keep manual changes. Return whether the service comes up."""
+    def _apply(
+        self,
+        name: str,
+        mode: str,
+        *,
+        build: bool = False,
+        recreate: bool = False,
+        skipped: frozenset[str] = frozenset(),
+    ) -> bool:
+        """Do to one service what `up` does, and return whether it comes up."""
+        service = self._merge_file(name, mode, build=build)
+        service.skipped = skipped
+        if service.power is Power.LEFT_OUT:
+            self._resume([name])
+        if service.is_server:
+            return self._bring_up_server(name, recreate=recreate)
+        if service.stopped:
+            require(service.finished and not recreate)
+            return True
+        self._require_needs(name)
+        self.promise.runs[name] = range(1, 2)
+        service.finished = not service.spec.bad
+        return service.finished
+
+    def _merge_file(self, name: str, mode: str, *, build: bool) -> Service:
+        """Apply what changed in the file, and keep manual changes."""
         definition = self.files.services[name]
         if definition.built and (build or not self.image):
             self.image = self.files.source
@@ -321,20 +377,24 @@ class Project:
         require(service.spec.build == service.applied.build or new.build != service.applied.build)
         if (spec := service.merged(new)) != service.spec:
             self._change(name, spec, new)
-        elif new != service.applied or recreate:
+        elif new != service.applied:
             service.applied, service.previous = new, None
-        if not service.is_server:
-            require(not service.stopped)
-            self._require_needs(name)
-            self.promise.runs[name] = range(1, 2)
-            self.promise.awaited |= {name} if definition.role is Role.MIGRATION else set()
-            service.finished = not spec.bad
-            return service.finished
+        if definition.needs != service.definition.needs:
+            require(not service.spec.bad)  # The model does not roll back dependencies.
+            service.previous = None
+        service.definition = definition
+        return service
+
+    def _bring_up_server(self, name: str, *, recreate: bool) -> bool:
+        service = self.services[name]
+        migrations = [need for need in self.waits_of(name) if need.condition is Condition.COMPLETED]
+        self.promise.awaited |= {need.service for need in migrations if self.wanted(name)}
         if recreate:
+            service.previous = None
             require(not service.stopped and not service.broken)
             self.promise.touched.add(name)
             self.promise.replaced.add(name)
-        if any(self.services[need].spec.bad for need in definition.needs):
+        if any(self.services[need.service].spec.bad for need in migrations):
             require(not service.stopped and service.replicas and not service.spec.bad)
             service.blocked |= name in self.promise.touched
             self.promise.replaced.discard(name)
@@ -352,6 +412,7 @@ class Project:
             require(not (service.fallback and service.definition.rolls_back and spec.bad))
             service.fallback = (service.spec, service.applied)
         service.previous, service.spec, service.applied = previous, spec, applied
+        service.finished = False
         self.promise.touched.add(name)
 
     def _launch(self, name: str) -> bool:
@@ -376,9 +437,20 @@ class Project:
         service = self.services[name]
         require(not service.spec.bad)
         self._require_needs(name)
-        service.stopped = False
+        service.power = Power.ON
+        service.finished = True
         self.promise.runs[name] = range(int(certainly), 2)
 
     def _require_needs(self, name: str) -> None:
-        for need in self.services[name].definition.needs:
-            require(not self.services[need].stopped and not self.services[need].broken)
+        """Require that no dependency keeps a new task of the service waiting for good."""
+        for need in self.services[name].awaited:
+            other = self.services.get(need.service)
+            if other is None:
+                continue
+            if need.condition is Condition.COMPLETED:
+                require(other.finished or not need.required)
+            elif name in self.promise.touched:
+                require(other.stopped or not other.blocked)
+
+    def _require_working(self, names: Iterable[str]) -> None:
+        require(not any(self.services[name].broken and self.wanted(name) for name in names))

@@ -6,7 +6,7 @@ Every service runs `program.sh`. A version is a name such as `v3`; one such as `
 from __future__ import annotations
 
 import json
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from enum import Enum
 from typing import Any
 
@@ -14,12 +14,15 @@ from tests.container_engine import IMAGE
 
 OVERRIDE_FILE, PRODUCTION_FILE = "compose.override.yaml", "compose.prod.yaml"
 SECRET_FILE = "password.txt"
+PROFILE = "tools"
+SHARED_VOLUME = "files"  # a new worker may start on it while a dropped one still runs
 
 
 class Variant(Enum):
     PROCESSES = "processes"
     CONTAINERS = "containers"
     COMPARED = "compared"  # containers, with only the keys and commands that Docker Compose has too
+    VIRTUAL = "virtual"  # simulated processes, and also commands that are killed
 
 
 class Role(Enum):
@@ -28,7 +31,22 @@ class Role(Enum):
     JOB = "job"
 
 
-@dataclass
+class Condition(Enum):
+    STARTED = "service_started"
+    HEALTHY = "service_healthy"
+    COMPLETED = "service_completed_successfully"
+
+
+@dataclass(frozen=True)
+class Need:
+    """One entry of `depends_on`."""
+
+    service: str
+    condition: Condition = Condition.HEALTHY
+    required: bool = True
+
+
+@dataclass(frozen=True)
 class Definition:
     """One service in a project file."""
 
@@ -36,17 +54,22 @@ class Definition:
     role: Role = Role.SERVER
     replicas: int = 1
     volume: str = ""
-    needs: tuple[str, ...] = ()
+    needs: tuple[Need, ...] = ()
+    in_profile: bool = False
     built: bool = False
     secret: bool = False
     rolls_back: bool = False
     starts_first: bool = False
     grace_s: int = 0
+    start_s: float = 0.0  # how long a server takes to become ready
 
 
 @dataclass
 class Files:
-    """What is in a project's directory. The two optional Compose files set `MODE` for `web`."""
+    """What is in a project's directory. The two optional Compose files set `MODE` for `web`.
+
+    In `services`, a dependency comes before its dependents.
+    """
 
     directory: str
     containers: bool
@@ -69,6 +92,32 @@ class Files:
     def _shared(self) -> str:
         return "../" * len(self.directory.split("/")) + "shared"
 
+    def select(self, names: tuple[str, ...] = (), *, profile: bool = False, no_deps: bool = False) -> list[str]:
+        """Return the services to which `up` applies, dependencies first."""
+        active = {name for name, service in self.services.items() if profile or not service.in_profile}
+        chosen = set(names or active)
+        for name, service in reversed(self.services.items()):
+            if name in chosen and not no_deps:
+                chosen |= active & {need.service for need in service.needs}
+        return [name for name in self.services if name in chosen]
+
+    def rename(self, old: str, new: str) -> None:
+        """Rename a service, also where others depend on it."""
+        names = {name: name for name in self.services} | {old: new}
+        renamed = {}
+        for name, service in self.services.items():
+            needs = tuple(replace(need, service=names[need.service]) for need in service.needs)
+            renamed[names[name]] = replace(service, needs=needs)
+        self.services = renamed
+
+    def without(self, dropped: str) -> Files:
+        """Return the files without a service, and without the dependencies on it."""
+        kept = {}
+        for name, service in self.services.items():
+            if name != dropped:
+                kept[name] = replace(service, needs=tuple(need for need in service.needs if need.service != dropped))
+        return replace(self, services=kept)
+
     def texts(self) -> dict[str, str]:
         texts = {self.main_file: self.main_text()}
         if self.has_overrides:
@@ -83,7 +132,7 @@ class Files:
     def main_text(self) -> str:
         services = self.services.values()
         cluster = {"managers": self.managers} if self.compose else {"managers": self.managers, "restart_delay": "300ms"}
-        shared = {"allow_volumes": ["files"]}  # a new worker starts on it while a dropped one still runs
+        shared = {"allow_volumes": [SHARED_VOLUME]}
         tables = {
             "x-swarmtui" if self.compose else "cluster": cluster | shared,
             "services": {name: self._service(name, service) for name, service in self.services.items()},
@@ -111,9 +160,14 @@ class Files:
         else:
             keys["command"] = [*self.program, "job"]
             keys |= {"deploy": {"mode": "replicated-job"}} if service.role is Role.JOB else {"restart": "no"}
-        if service.needs:
-            conditions = {Role.SERVER: "service_healthy", Role.MIGRATION: "service_completed_successfully"}
-            keys["depends_on"] = {need: {"condition": conditions[self.services[need].role]} for need in service.needs}
+        for need in service.needs:
+            entry = keys.setdefault("depends_on", {})[need.service] = {"condition": need.condition.value}
+            if not need.required:
+                entry["required"] = False
+        if service.in_profile:
+            keys["profiles"] = [PROFILE]
+        if service.start_s:
+            environment["START_S"] = str(service.start_s)
         if service.secret:
             keys["secrets"] = ["password"]
         if service.volume:

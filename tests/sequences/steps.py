@@ -1,20 +1,16 @@
-"""What users do. Each step draws its arguments, applies itself to the model, and returns the actions that perform
-it.
-"""
+"""What users do. Each step applies itself to the model, and returns the actions that perform it."""
 
 from __future__ import annotations
 
 from copy import deepcopy
 from dataclasses import dataclass, replace
-from random import Random
-from signal import SIGINT, SIGTERM
+from signal import SIGINT, SIGTERM, Signals
 
 from tests.sequences.actions import Action, Await, Command, Shell, write
-from tests.sequences.model import FAILED, OK, Codes, Project, Promise, require
-from tests.sequences.projects import OVERRIDE_FILE, PRODUCTION_FILE, Definition, Role
+from tests.sequences.model import FAILED, OK, Codes, Project, require
+from tests.sequences.projects import OVERRIDE_FILE, PRODUCTION_FILE, PROFILE, SHARED_VOLUME, Definition, Need
+from tests.sequences.state import Promise
 
-WORKERS = ("worker", "mailer", "indexer")
-FALLIBLE = ("web", "migrate")  # the services that get bad versions
 WITH_PRODUCTION = ("-f", "compose.yaml", "-f", PRODUCTION_FILE)
 WITH_OVERRIDE = ("-f", "compose.yaml", "-f", OVERRIDE_FILE)
 INTERRUPTED = frozenset({130, 143, -SIGINT, -SIGTERM})
@@ -26,66 +22,63 @@ class User:
     """A user in one project's directory. Each public method is a kind of step."""
 
     project: Project
-    random: Random
-    number: int  # the step's number, which makes new versions unique
-    bad_share: float
 
-    def edit(self) -> list[Action]:
+    def edit(self, name: str, version: str) -> list[Action]:
         files = self.project.files
-        name = self._pick([*files.services, *(name for name in FALLIBLE * 2 if name in files.services)])
-        definition = files.services[name]
-        old, definition.version = definition.version, self._version(name)
-        return [Shell(f"""sed -i 's/"{old}"/"{definition.version}"/' {self._path(files.main_file)}  # {name}""")]
+        require(name in files.services)
+        old = files.services[name].version
+        files.services[name] = replace(files.services[name], version=version)
+        return [Shell(f"""sed -i 's/"{old}"/"{version}"/' {self._path(files.main_file)}  # {name}""")]
 
-    def edit_source(self) -> list[Action]:
+    def edit_source(self, version: str) -> list[Action]:
         files = self.project.files
         require(files.services["web"].built)
-        files.source = self._version("web", "b")
+        files.source = version
         return [write(self._path("build"), files.source)]
 
-    def edit_services(self) -> list[Action]:
-        """Add, rename or drop a worker. All workers use one volume."""
+    def add_worker(self, name: str, version: str, needs_data: bool = False) -> list[Action]:
+        """All workers use one volume. With `needs_data`, this one depends on the database."""
         services = self.project.files.services
-        name = self.random.choice([name for name in WORKERS if name in services] * 2 + list(WORKERS))
-        if not services.pop(name, None) or self._chance(0.5):
-            name = self._pick([other for other in WORKERS if other not in services])
-            services[name] = Definition(self._version(name), volume="files")
-        return [write(self._path(self.project.files.main_file), self.project.files.main_text())]
+        require(name not in services)
+        needs = tuple(Need(other) for other in services if needs_data and services[other].volume == "data")
+        services[name] = Definition(version, volume=SHARED_VOLUME, needs=needs)
+        return self._write_main_file()
 
-    def up(self) -> list[Action]:
+    def drop(self, name: str) -> list[Action]:
+        require(name in self.project.files.services)
+        self.project.files = self.project.files.without(name)
+        return self._write_main_file()
+
+    def rename(self, old: str, new: str) -> list[Action]:
+        files = self.project.files
+        require(old in files.services and new not in files.services)
+        files.rename(old, new)
+        return [Shell(rf"sed -i 's/\b{old}\b/{new}/g' {self._path(files.main_file)}")]
+
+    def up(self, *names: str, production: bool = False, profile: bool = False, **flags: bool) -> list[Action]:
+        """`flags` are named after those of the command, such as `no_deps`."""
         project = self.project
-        names = self._some(0.15)
-        production = project.files.has_overrides and self._chance(0.25 if project.exists else 0.6)
-        options = {
-            "--build": project.files.services["web"].built and self._chance(0.7),
-            "--force-recreate": self._chance(0.08),
-            "--remove-orphans": bool(project.orphans()) and self._chance(0.25),
-        }
         expected_output = OVERRIDE_FILE if project.production and not production and not project.running else ""
-        build, recreate, remove_orphans = options.values()
-        codes = project.up(names, production=production, build=build, recreate=recreate, remove_orphans=remove_orphans)
-        words = (*(WITH_PRODUCTION if production else ()), "up", "-d", *filter(options.get, options), *names)
+        codes = project.up(names, production=production, profile=profile, **flags)
+        options = ["--" + flag.replace("_", "-") for flag, is_set in flags.items() if is_set]
+        words = (*_selection(production=production, profile=profile), "up", "-d", *options, *names)
         return [replace(self._command(codes, *words), expected_output=expected_output)]
-
-    def plain_up(self) -> list[Action]:
-        return [self._command(self.project.up(), "up", "-d")]
 
     def up_with_default_files(self) -> list[Action]:
         require(self.project.production)
         self.project.use_default_files()
         return [self._command(self.project.up(), *WITH_OVERRIDE, "up", "-d")]
 
-    def interrupted_up(self) -> list[Action]:
+    def interrupted_up(self, signal: Signals) -> list[Action]:
         """Signal `up` while a new version of `web` starts. The next `up` must finish the work."""
         project = self.project
         before = project.services.get("web")
         old = before and project.running and before.spec
         require(project.up() == OK and project.wanted("web") and project.services["web"].spec != old)
-        project.promise.runs = dict.fromkeys(project.promise.runs, range(1, 3))
+        project.repeat()
         held = Await(f"start {project.files.directory} web {project.services['web'].spec}")
-        require(not any(name in project.promise.touched for name in project.files.services["web"].needs))
-        signal = (self.random.choice((SIGINT, SIGTERM)), held)
-        interrupted = replace(self._command(INTERRUPTED, "up", "-d"), signal=signal)
+        require(not any(need.service in project.promise.touched for need in project.files.services["web"].needs))
+        interrupted = replace(self._command(INTERRUPTED, "up", "-d"), signal=(signal, held))
         return [HOLD, interrupted, RELEASE, self._command(OK, "up", "-d")]
 
     def build(self) -> list[Action]:
@@ -93,89 +86,80 @@ class User:
         self.project.image = self.project.files.source
         return [self._command(OK, "build")]
 
-    def down(self) -> list[Action]:
-        volumes = self._chance(0.3)
-        return [self._command(self.project.down(volumes=volumes), "down", *(["-v"] if volumes else []))]
+    def down(self, volumes: bool = False) -> list[Action]:
+        words = ("down", "-v") if volumes else ("down",)
+        return [self._command(self.project.down(volumes=volumes), *words)]
 
-    def stop(self) -> list[Action]:
-        names = self._some(0.7)
+    def stop(self, *names: str) -> list[Action]:
         return [self._command(self.project.stop(names), "stop", *names)]
 
-    def start(self) -> list[Action]:
-        stopped = [name for name, service in self.project.services.items() if service.stopped]
-        names = (self.random.choice(stopped),) if stopped and self._chance(0.6) else self._some(0.3)
-        return [self._command(self.project.start(names), "start", *names)]
+    def start(self, *names: str, profile: bool = False) -> list[Action]:
+        codes = self.project.start(names, profile=profile)
+        return [self._command(codes, *_selection(profile=profile), "start", *names)]
 
-    def restart(self) -> list[Action]:
-        names = self._some(0.8)
-        return [self._command(self.project.restart(names), "restart", *names)]
+    def restart(self, *names: str, profile: bool = False) -> list[Action]:
+        codes = self.project.restart(names, profile=profile)
+        return [self._command(codes, *_selection(profile=profile), "restart", *names)]
 
     def failing_restart(self) -> list[Action]:
         require(self.project.running)
         codes = self.project.restart(("web",), fails_once=True)
         return [write("shared/fail-once", "yes"), self._command(codes, "restart", "web")]
 
-    def scale(self) -> list[Action]:
-        replicas = self.random.choice((0, 1, 1, 2, 3))
+    def scale(self, replicas: int) -> list[Action]:
         return [self._command(self.project.scale("web", replicas), "scale", f"web={replicas}")]
 
-    def update(self) -> list[Action]:
-        version = self._version("web")
+    def update(self, version: str) -> list[Action]:
         codes = self.project.update("web", version)
         detach = () if self.project.wanted("web") else ("-d",)
         return [self._command(codes, "service", "update", *detach, "--env-add", f"VERSION={version}", "web")]
 
-    def interrupted_update(self) -> list[Action]:
-        """Stop the tasks of `web` before the update has a result."""
-        project, version = self.project, self._version("web")
+    def interrupted_update(self, version: str, by: str) -> list[Action]:
+        """Stop the tasks of `web` before the update has a result: `by` stop, scale, down or a node's name."""
+        project = self.project
         require(project.wanted("web") and not project.services["web"].broken)
         codes = project.update("web", version, judged=False)
         update = self._command(codes, "service", "update", "-d", "--env-add", f"VERSION={version}", "web")
         held = Await(f"start {project.files.directory} web {project.services['web'].spec}")
-        match self.random.choice(("stop", "scale", "down", "node")):
+        match by:
             case "stop":
                 interruption = self._command(project.stop(("web",)), "stop", "web")
             case "scale":
                 interruption = self._command(project.scale("web", 0), "scale", "web=0")
-            case "node":
-                kill, start = self.kill_node()
-                return [HOLD, update, held, kill, RELEASE, start]
-            case _:
+            case "down":
                 interruption = self._command(project.down(), "down")
+            case node:
+                kill, start = self.kill_node(node)
+                return [HOLD, update, held, kill, RELEASE, start]
         return [HOLD, update, held, interruption, RELEASE]
 
     def rollback(self) -> list[Action]:
         return [self._command(self.project.rollback("web"), "service", "rollback", "web")]
 
-    def run(self) -> list[Action]:
-        name, code = self._server(), self.random.choice((0, 0, 3))
-        return [self._run(frozenset({code}), name, "once", str(code))]
+    def run(self, name: str, code: int = 0, production: bool = False) -> list[Action]:
+        return [self._run(frozenset({code}), name, "once", str(code), production=production)]
 
-    def interrupted_run(self) -> list[Action]:
+    def interrupted_run(self, name: str, signal: Signals) -> list[Action]:
         """Signal `run`. The program's signal handler exits with 7."""
-        name = self._server()
         waiting = Await(f"waiting {self.project.files.directory} {name}")
-        return [
-            replace(self._run(frozenset({7}), name, "wait"), signal=(self.random.choice((SIGINT, SIGTERM)), waiting))
-        ]
+        return [replace(self._run(frozenset({7}), name, "wait"), signal=(signal, waiting))]
 
-    def kill_task(self) -> list[Action]:
-        name = self._pick([name for name in self.project.services if self.project.wanted(name)])
+    def kill_task(self, name: str) -> list[Action]:
+        require(self.project.wanted(name))
         return [self._command(self.project.crash([name]), "kill", name)]
 
-    def kill_node(self) -> list[Action]:
+    def kill_node(self, node: str) -> list[Action]:
         project = self.project
         require(project.running)
         project.crash(name for name in project.services if project.wanted(name))
-        node = f"n{self.random.randint(1, project.files.managers)}"
         return [self._command(OK, "kill", node), self._command(OK, "start", node)]
 
-    def backup(self) -> list[Action]:
+    def backup(self, value: str, with_secrets: bool = False) -> list[Action]:
         project = self.project
         require(project.is_settled())
-        project.key = f"value{self.number}"
+        project.key = value
         project.saved = deepcopy(replace(project, saved=None, promise=Promise()))
-        options = ["--with-secrets"] if self._chance(0.25) else []
+        options = ["--with-secrets"] if with_secrets else []
         return [
             self._command(OK, "kv", "put", "key", project.key),
             self._command(OK, "raft", "snapshot", "save", "--force", *options, "backup.swarm"),
@@ -203,9 +187,9 @@ class User:
         key = self.project.key
         return [replace(self._command(OK if key else FAILED, "kv", "get", "key"), expected_output=key or "")]
 
-    def _run(self, codes: Codes, name: str, *arguments: str) -> Command:
-        files = WITH_PRODUCTION if self.project.files.has_overrides and self._chance(0.3) else ()
-        self.project.run(name, production=bool(files))
+    def _run(self, codes: Codes, name: str, *arguments: str, production: bool = False) -> Command:
+        files = _selection(production=production)
+        self.project.run(name, production=production)
         return self._command(codes, *files, "run", "--rm", "-T", name, *self.project.files.program, *arguments)
 
     def _command(self, codes: Codes, *words: str) -> Command:
@@ -214,21 +198,15 @@ class User:
     def _path(self, name: str) -> str:
         return f"{self.project.files.directory}/{name}"
 
-    def _version(self, name: str, prefix: str = "v") -> str:
-        bad = name in FALLIBLE and self._chance(self.bad_share)
-        return f"{'bad' if bad else prefix}{self.number}"
+    def _write_main_file(self) -> list[Action]:
+        return [write(self._path(self.project.files.main_file), self.project.files.main_text())]
 
-    def _server(self) -> str:
-        services = self.project.files.services
-        return self._pick(["web", *(name for name in services if services[name].role is Role.SERVER)])
 
-    def _some(self, share: float) -> tuple[str, ...]:
-        """Return one server with probability `share`, and otherwise no name, which means all services."""
-        return (self._server(),) if self._chance(share) else ()
-
-    def _pick(self, names: list[str]) -> str:
-        require(names)
-        return self.random.choice(names)
-
-    def _chance(self, share: float) -> bool:
-        return self.random.random() < share
+def _selection(*, production: bool = False, profile: bool = False) -> list[str]:
+    """Return the options that stand before a command."""
+    words: list[str] = []
+    if production:
+        words += WITH_PRODUCTION
+    if profile:
+        words += ["--profile", PROFILE]
+    return words

@@ -12,7 +12,8 @@ from tests.container_engine import OwnEngine, why_unavailable
 from tests.sequences.differences import DIFFERENCES, Difference
 from tests.sequences.generator import generate
 from tests.sequences.projects import Variant
-from tests.sequences.runner import ROOT, run_seed, script
+from tests.sequences.runner import ROOT, run_seed
+from tests.sequences.sequence import script
 from tests.sequences.steps import User
 from tests.tiers import linux_only
 
@@ -25,7 +26,7 @@ pytestmark = linux_only("/proc and /dev/shm")
 def passes(seed: int, variant: Variant, engine: OwnEngine | None) -> None:
     outcome = run_seed(seed, variant, engine)
     if outcome.finding:
-        pytest.fail(outcome.report(), pytrace=False)
+        pytest.fail(outcome.report_with_command(), pytrace=False)
 
 
 @pytest.mark.slow
