@@ -1,0 +1,47 @@
+"""Bugs in the order in which a project starts, which the sequences on the virtual cluster must notice."""
+
+from __future__ import annotations
+
+from tests.mutations.mutation import Mutation
+
+DIRECTED = "tests/sequences/test_directed.py"
+
+MUTATIONS = (
+    Mutation(
+        name="recreates-after-the-other-writes",
+        rule="up recreates a service before it starts that service's dependents",
+        file="swarmtui/commands/deploy/service_changes.py",
+        old="    return Changes((*create, *update),",
+        new="    update.sort(key=lambda change: change.recreation is not None)\n    return Changes((*create, *update),",
+        tests=(f"{DIRECTED}::test_a_migration_waits_for_the_recreated_database",),
+    ),
+    Mutation(
+        name="starts-stopped-services-after-the-file",
+        rule="up starts stopped services in the writes that apply the file",
+        file="swarmtui/commands/up/apply.py",
+        old="    for step in steps:\n",
+        new="    starts = Apply.START_IF_ALL_STOPPED in steps or Apply.START_NAMED_SERVICES in steps\n"
+        "    if starts and any(one.stopped for one in selected) and len(selected) < len(file.services):\n"
+        "        await _write_services(context, deployment, file)\n"
+        '        selected = [one for one in (await fetch(context, "service")).services if one.name in file.services]\n'
+        "    for step in steps:\n",
+        tests=(f"{DIRECTED}::test_up_starts_a_stopped_project_that_has_a_new_service",),
+    ),
+    Mutation(
+        name="any-exit-counts-as-a-start",
+        rule="only a dependency's last exit counts as its start",
+        file="swarmtui/objects/dependencies.py",
+        old="any(map(_has_exited, _last_attempts(own)))",
+        new="any(map(_has_exited, own))",
+        tests=(f"{DIRECTED}::test_an_earlier_crash_does_not_count_as_a_start",),
+    ),
+    Mutation(
+        name="starts-every-stopped-dependency",
+        rule="start skips an optional dependency that has finished or that up left out",
+        file="swarmtui/client/power_plan.py",
+        old="    stopped = (one for one in names.services if one.name in needed and one.stopped)\n",
+        new="    needed |= {dependency.service for dependency in reached}\n"
+        "    stopped = (one for one in names.services if one.name in needed and one.stopped)\n",
+        tests=(f"{DIRECTED}::test_start_does_not_repeat_a_finished_optional_dependency",),
+    ),
+)
