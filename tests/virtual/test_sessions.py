@@ -1,4 +1,4 @@
-"""A worker stays up whenever its manager fails, even while its session opens."""
+"""A worker stays up when its session fails through no fault of its own."""
 
 import pytest
 import trio
@@ -79,3 +79,16 @@ async def test_a_worker_finds_a_new_leader_over_slow_links(world):
     await delay_worker(world, "400ms")
     await world.must("kill leader")
     await assert_worker_keeps_its_task(world)
+
+
+@simulated
+async def test_a_leader_that_regains_its_quorum_marks_no_node_down(world):
+    """The nodes' timeouts run out before the leader steps down."""
+    await start(world, '[raft]\nelection_timeout = "10s"')
+    leader = world.leader
+    await world.must("partition leader")
+    await trio.sleep(5)
+    await world.must("heal")
+    await assert_worker_keeps_its_task(world)
+    assert world.leader == leader
+    assert world.running() == world.tasks

@@ -26,7 +26,7 @@ def largest_minority(managers: int) -> str:
 
 @clusters((5, "fast"))
 def test_workers_keep_their_tasks_when_a_minority_with_the_leader_is_cut_off(managers, timing):
-    check(Case((f"partition {largest_minority(managers)}",), managers, 10, timing, first="raft transfer"))
+    check(Case((f"partition {largest_minority(managers)}",), managers, 4, timing, first="restart leader"))
 
 
 @clusters((15, "classroom"))
@@ -52,15 +52,9 @@ def test_a_worker_avoids_managers_that_respond_but_are_cut_off_from_the_leader(m
     check(Case(tuple(f"cut --one-way L {node}" for node in nodes), managers, 4, timing))
 
 
-@pytest.mark.parametrize("timing", PROFILES)
+@pytest.mark.parametrize("timing", ["fast", "classroom", pytest.param("docker", marks=pytest.mark.soak)])
 def test_tasks_outlast_a_lost_quorum_and_its_return(timing):
     check(Case(("partition L F1 / F2 F3 / F4 W1 W2",), timing=timing))
-
-
-@pytest.mark.parametrize("lost_s", [2.2, 2.45])
-def test_a_leader_that_regains_its_quorum_marks_no_node_down(lost_s):
-    """In this profile the nodes' timeouts run out before the leader steps down."""
-    check(Case(("partition L / F1 / F2", f"wait {lost_s}", "heal"), managers=3, workers=6, timing="classroom"))
 
 
 @pytest.mark.parametrize("case", random.Random(1).sample(list(pair_cases(seed=1)), PAIRS_SAMPLED), ids=str)

@@ -1,0 +1,35 @@
+"""Bugs with which a failing minority harms other nodes. The tests of the virtual cluster must notice each."""
+
+from __future__ import annotations
+
+from tests.mutations.mutation import Mutation
+
+PROGRESS = "tests/virtual/faults/test_progress.py::"
+SESSIONS = "tests/virtual/test_sessions.py::"
+
+MUTATIONS = (
+    Mutation(
+        name="worker-probes-one-manager",
+        rule="a worker that reaches the leader through any manager stays up",
+        file="swarmtui/node/agent_session.py",
+        old="for manager in managers if self._send",
+        new="for manager in managers[:1] if self._send",
+        tests=(PROGRESS + "test_a_worker_finds_the_only_manager_that_it_reaches[5-fast]",),
+    ),
+    Mutation(
+        name="probe-does-not-restart-the-node-timeout",
+        rule="a worker that has found a manager has time to find another",
+        file="swarmtui/manager/dispatcher/dispatcher.py",
+        old="                self._health.silence.reset(key.node_id, moment.now)\n",
+        new="",
+        tests=(SESSIONS + "test_a_worker_stays_up_if_its_next_manager_is_paused_while_the_session_opens",),
+    ),
+    Mutation(
+        name="silence-counted-without-a-quorum",
+        rule="no task is replaced merely because the quorum returns",
+        file="swarmtui/manager/dispatcher/node_health.py",
+        old=", counted_from=moment.no_quorum_at",
+        new="",
+        tests=(SESSIONS + "test_a_leader_that_regains_its_quorum_marks_no_node_down",),
+    ),
+)
