@@ -1,7 +1,7 @@
 """Runs a case, and checks the cluster's promises while its faults last and after `heal`.
 
 - If some manager reaches a majority, there is a leader within a few election timeouts.
-- A node is marked down or loses a task only if it was killed or paused, or cut off from a leader that had a majority.
+- A node is marked down or loses a task only if it was killed, or was paused or cut off while a leader had a majority.
   So tasks outlast a lost quorum and its return.
 - The tasks of such a node run elsewhere within the restart delay and the node timeout, which a new leader doubles.
 - A client that reaches the leader through some manager can write, read and watch, and keeps its lock.
@@ -44,7 +44,7 @@ class Period(NamedTuple):
     @property
     def failed_nodes(self) -> frozenset[str]:
         if not self.leader:
-            return self.reach.out
+            return self.reach.dead
         return self.reach.nodes - self.reach.served_by(self.leader)
 
 

@@ -13,17 +13,24 @@ class Reach:
 
     managers: frozenset[str]
     workers: frozenset[str]
-    out: frozenset[str] = frozenset()  # killed, stopped or paused
+    dead: frozenset[str] = frozenset()
+    paused: frozenset[str] = frozenset()
     cuts: frozenset[frozenset[str]] = frozenset()
 
     @property
     def nodes(self) -> frozenset[str]:
         return self.managers | self.workers
 
+    @property
+    def out(self) -> frozenset[str]:
+        return self.dead | self.paused
+
     def after(self, line: str) -> Reach:
         match line.replace("--one-way", "").split():
-            case ["kill" | "pause" | "stop", *names]:
-                return attrs.evolve(self, out=self.out | set(names))
+            case ["kill" | "stop", *names]:
+                return attrs.evolve(self, dead=self.dead | set(names))
+            case ["pause", *names]:
+                return attrs.evolve(self, paused=self.paused | set(names))
             case ["cut", *ends]:
                 return attrs.evolve(self, cuts=self.cuts | {frozenset(ends)})
             case ["partition", *words]:

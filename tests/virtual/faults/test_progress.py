@@ -52,8 +52,13 @@ def test_a_worker_avoids_managers_that_respond_but_are_cut_off_from_the_leader(m
     check(Case(tuple(f"cut --one-way L {node}" for node in nodes), managers, 4, timing))
 
 
+@clusters((3, "fast"), (5, "classroom"))
+def test_tasks_outlast_a_paused_majority_and_its_return(managers, timing):
+    check(Case((" ".join(["pause", *followers_of(managers)]),), managers, timing=timing))
+
+
 @pytest.mark.parametrize("timing", ["fast", "classroom", pytest.param("docker", marks=pytest.mark.soak)])
-def test_tasks_outlast_a_lost_quorum_and_its_return(timing):
+def test_tasks_outlast_a_partition_without_a_majority_and_its_end(timing):
     check(Case(("partition L F1 / F2 F3 / F4 W1 W2",), timing=timing))
 
 
