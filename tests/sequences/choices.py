@@ -50,7 +50,7 @@ class Chooser:
 
     def up(self) -> Move:
         project = self.project
-        names = self._some(0.3)
+        names = self._some(0.4)
         return move(
             User.up,
             *names,

@@ -51,6 +51,19 @@ NOT_IN_COMPOSE: dict[Kind, float] = {
     Chooser.backup: 6,
     Chooser.rename: 2,
 }
+STARTS_AND_STOPS: dict[Kind, float] = {
+    Chooser.up: 3,
+    Chooser.down: 1,
+    Chooser.stop: 6,
+    Chooser.start: 2,
+    Chooser.restart: 2,
+    Chooser.edit: 2,
+    Chooser.edit_workers: 1,
+    Chooser.rename: 1.5,
+    Chooser.run: 1,
+    Chooser.kill_task: 1,
+    Chooser.kill_node: 0.5,
+}
 IN_OTHER_PROJECT: list[Kind] = [Chooser.up, Chooser.down, Chooser.down, Chooser.stop, Chooser.restart, Chooser.run]
 EDITS = (Chooser.edit, Chooser.edit_source, Chooser.edit_workers, Chooser.rename, Chooser.build)
 REPEATABLE = (Chooser.up, Chooser.down, Chooser.stop, Chooser.start, Chooser.restart, Chooser.scale, Chooser.update)
@@ -67,6 +80,7 @@ def generate(seed: int, variant: Variant) -> list[Step]:
     kill_share = 0.0
     if variant is Variant.VIRTUAL:
         length = VIRTUAL_STEPS
+        other_project_share = random.choice((0.0, 0.0, 0.0, 0.15))  # An idle cluster costs CPU time too.
         kill_share = random.choice((0.0, 0.3, 0.6))
     steps = [first_step(all_files)]
 
@@ -102,6 +116,8 @@ def _plain_up(_: Chooser) -> Move:
 
 
 def _draw_weights(random: Random, variant: Variant) -> dict[Kind, float]:
+    if variant is Variant.VIRTUAL and random.random() < 0.5:
+        return STARTS_AND_STOPS
     optional = dict(SOMETIMES)
     if variant is not Variant.COMPARED:
         optional |= NOT_IN_COMPOSE
@@ -132,7 +148,7 @@ def _biased(weights: dict[Kind, float], project: Project, last: Kind) -> dict[Ki
     if project.running and any(service.replicas == 0 for service in project.services.values()):
         weights[Chooser.scale] = 8
     if project.saved:
-        weights |= {Chooser.restore: 4, Chooser.read_key: 0.5, Chooser.backup: 0.5}
+        weights |= {Chooser.restore: 1.5, Chooser.read_key: 0.5, Chooser.backup: 0.5}
     return weights
 
 

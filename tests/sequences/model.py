@@ -198,10 +198,10 @@ class Project:
         require(self._take_volumes(needed))
         for other in needed:
             known = self.services.get(other)
-            require(not known or not (known.power is Power.STOPPED or known.skipped))
+            require(not known or not known.skipped)
             current = known and known.finished and known.applied.version == self.files.services[other].version
             require(self._apply(other, mode))
-            if current:
+            if current and other in self.promise.runs:
                 self.promise.runs[other] = range(2)
         require(not any(service.blocked and not service.stopped for service in self.services.values()))
         self.running = was_running

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import shlex
+from contextlib import suppress
 
 import trio
 
-from swarmtui.datadir.layout import DIRECTORY_NAME
+from swarmtui.datadir.layout import DIRECTORY_NAME, Layout
 from swarmtui.objects.records import Service, Task
 from swarmtui.store import Store
+from swarmtui.wire.certificates import preload_credentials
 from tests.sequences.actions import Command
 from tests.sequences.driver import COMMAND_LIMIT_S, POLL_S, PROGRAM, TIMEOUT_S, Driver, Entry, Finding, Result
 from tests.sequences.virtual_program import Program
@@ -45,7 +47,14 @@ class VirtualDriver(Driver):
             return max(nodes, key=lambda node: node.leader_term).store
         raise Finding(f"{directory} has no leader")
 
+    def _preload_credentials(self, directory: str) -> None:
+        """Do as the process does from which real commands are forked. This saves a tenth of the CPU time."""
+        layout = Layout(self.root / directory / DIRECTORY_NAME)
+        with suppress(FileNotFoundError):
+            preload_credentials(layout.certificate("admin"), layout.authority_certificate)
+
     async def _run(self, command: Command) -> Result:
+        self._preload_credentials(command.directory)
         line = shlex.join(command.words)
         writes = command.kill.writes if command.kill else 0
         running = self._world.start(line, self.root / command.directory, kill_after_writes=writes)
