@@ -97,6 +97,10 @@ def test_a_renamed_database_starts_only_in_place_of_the_old_one() -> None:
     check(UP, move(User.rename, "db", "store"), UP, move(User.up, remove_orphans=True))
 
 
+def test_a_refused_up_leaves_a_stopped_service_as_it_was() -> None:
+    check(UP, move(User.stop, "web"), move(User.rename, "db", "store"), move(User.up, "web"), move(User.start))
+
+
 @pytest.mark.parametrize("name", KILLED_IN_CI)
 def test_a_command_that_is_killed_after_any_write_can_be_repeated_at_once(name: str) -> None:
     check_each_kill(KILLED_IN_CI[name], pause_s=0.0)

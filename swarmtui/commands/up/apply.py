@@ -106,6 +106,7 @@ async def _apply_steps(
 ) -> int:
     """Carry out the steps, and return the number of settings and services that were rejected."""
     rejected, selected = 0, [one for one in tables.services if one.name in file.services]
+    to_start: list[Service] = []
     for step in steps:
         match step:
             case Apply.COMPARE_SETTINGS:
@@ -116,12 +117,13 @@ async def _apply_steps(
                 await remove_orphans(context, file, deployment.project.identity)
             case Apply.START_IF_ALL_STOPPED:
                 if all(one.stopped for one in selected):  # the user may be running a single stopped one by hand
-                    await start_with_file(context, selected)
+                    to_start = selected
             case Apply.START_NAMED_SERVICES:
-                await start_with_file(context, selected)
+                to_start = selected
             case Apply.WRITE_SERVICES:
                 wanted = await _with_kept_mounts(context, deployment, file, selected)
                 await prevent_second_writers(context, wanted, "--remove-orphans")
+                await start_with_file(context, to_start)  # only now, so that a refusal leaves them stopped
                 rejected += await _write_services(context, deployment, wanted)
             case Apply.REPORT_STOPPED_SERVICES:
                 await report_stopped_services(context, file.services)

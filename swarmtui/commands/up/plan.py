@@ -82,7 +82,7 @@ class Apply(enum.Enum):
     COMPARE_SETTINGS = enum.auto()  # reports where the file's nodes and settings differ from the cluster's
     STOP_REMOVED_SERVICES = enum.auto()  # services that have left the file must not come back with the cluster
     REMOVE_ORPHANS = enum.auto()  # deletes those services, for --remove-orphans
-    START_IF_ALL_STOPPED = enum.auto()  # this and the next only mark services; WRITE_SERVICES starts them
+    START_IF_ALL_STOPPED = enum.auto()  # this and the next only choose services; WRITE_SERVICES starts them
     START_NAMED_SERVICES = enum.auto()
     WRITE_SERVICES = enum.auto()  # with --scale, and new tasks for --force-recreate, a newer image or another PATH
     REPORT_STOPPED_SERVICES = enum.auto()
