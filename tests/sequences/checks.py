@@ -136,8 +136,8 @@ class Checker:
 
     def _check_data(self, step: Step, entries: list[Entry]) -> None:
         for directory, project in step.projects.items():
-            if project.promise.wipes_data:
-                self._data = {key: data for key, data in self._data.items() if key[0] != directory}
+            for volume in project.promise.deleted_volumes:
+                self._data.pop((directory, volume), None)
             for name, definition in project.files.services.items():
                 self._volumes[directory, name] = definition.volume
         for entry in entries:

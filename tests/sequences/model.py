@@ -34,6 +34,7 @@ class Project:
     production: bool | None = None  # whether the first `up` named the production file
     image: str = ""  # the version in the image that was built last
     key: str | None = None  # the value of one key in the cluster's store
+    volumes: set[str] = field(default_factory=set)  # those that a service was given and `down -v` has not deleted
     saved: Project | None = None
     promise: Promise = field(default_factory=Promise)
 
@@ -101,7 +102,10 @@ class Project:
         self.running = False
         if volumes:
             self.services, self.exists, self.production, self.key = {}, False, None, None
-            self.promise.wipes_data = True
+            self.promise.deleted_volumes = set(self.volumes)
+            if self.files.compose:  # The volumes of dropped services are kept.
+                self.promise.deleted_volumes &= self.files.volumes_of(self.files.select())
+            self.volumes -= self.promise.deleted_volumes
         return OK
 
     def stop(self, names: tuple[str, ...]) -> Codes:
@@ -190,6 +194,7 @@ class Project:
             self.image = self.image or self.files.source
         mode = "prod" if production or self.production else "dev"
         self.promise.one_off = self._one_off_versions(name, mode)
+        self.volumes |= self.files.volumes_of([name])
         needed = [other for other in self.files.select((name,)) if other != name]
         if not needed:
             return
@@ -218,6 +223,8 @@ class Project:
     def restore(self, saved: Project) -> Codes:
         """Restore a backup. The files must match it, because `up --restore` also applies them."""
         require(not self.exists and saved.files == self.files and saved.image == self.image)
+        require(not self.volumes)
+        self.volumes = self.files.volumes_of(saved.services)
         self.services, self.key, self.production = saved.services, saved.key, False
         self.running = self.exists = True
         for name in self.servers():
@@ -369,6 +376,7 @@ class Project:
         definition = self.files.services[name]
         if definition.built and (build or not self.image):
             self.image = self.files.source
+        self.volumes |= self.files.volumes_of([name])
         new = self.in_file(name, mode)
         if name not in self.services:
             self.services[name] = Service(definition, new, new, definition.replicas)

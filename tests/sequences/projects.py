@@ -6,6 +6,7 @@ Every service runs `program.sh`. A version is a name such as `v3`; one such as `
 from __future__ import annotations
 
 import json
+from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 from enum import Enum
 from typing import Any
@@ -100,6 +101,9 @@ class Files:
             if name in chosen and not no_deps:
                 chosen |= active & {need.service for need in service.needs}
         return [name for name in self.services if name in chosen]
+
+    def volumes_of(self, names: Iterable[str]) -> set[str]:
+        return {self.services[name].volume for name in names} - {""}
 
     def rename(self, old: str, new: str) -> None:
         """Rename a service, also where others depend on it."""

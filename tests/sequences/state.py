@@ -76,4 +76,4 @@ class Promise:
     awaited: set[str] = field(default_factory=set)  # exit code 0 means that they are already in their new state
     runs: dict[str, range] = field(default_factory=dict)  # how often each job runs
     one_off: set[str] = field(default_factory=set)  # the versions that `run` may use
-    wipes_data: bool = False
+    deleted_volumes: set[str] = field(default_factory=set)
