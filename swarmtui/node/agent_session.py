@@ -69,7 +69,7 @@ class NodeAgentSession:
         self.end()
 
 
-class LeaderSearch:
+class ManagerSearch:
     """Finds a manager through which the leader answers, for one session."""
 
     def __init__(self, send: Callable[[str, DispatchMessage], bool]) -> None:
@@ -110,7 +110,7 @@ class AgentConnector:
         self._node_id = node_id
         self._send = send
         self._managers = managers
-        self._search: LeaderSearch | None = None
+        self._search: ManagerSearch | None = None
         self._via = ""
         self._session_id = ""  # chosen by the agent
         self._session: NodeAgentSession | None = None
@@ -139,7 +139,7 @@ class AgentConnector:
         if self._node_id in managers:
             return self._node_id
         if self._search is None:
-            self._search = LeaderSearch(self._send)
+            self._search = ManagerSearch(self._send)
         return await self._search.find(managers)
 
     def deliver(self, via: str, message: DispatchMessage) -> None:
