@@ -16,6 +16,7 @@ from swarmtui.health.convergence import compute_convergence
 from swarmtui.objects.matching import with_slots_revived
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.specs import ServiceSpec
+from swarmtui.objects.states import TaskState
 from swarmtui.objects.updates import apply_restart, apply_start, apply_stop
 from swarmtui.wire.host_calls import PowerAction
 from swarmtui.wire.node_calls import Consistency, Records
@@ -44,10 +45,21 @@ async def carry_out(cluster: PowerCalls, names: Names, step: Step, spec: Service
         case RestartTask(task):
             if not task.status.state.is_terminal:
                 await send_signal(cluster, task, node_names(names), "stop")
-        case Signal(tasks, action):
-            for task in tasks:
-                await send_signal(cluster, task, node_names(names), action)
+        case Signal():
+            await _signal_tasks(cluster, names, step)
     return None
+
+
+async def _signal_tasks(cluster: PowerCalls, names: Names, step: Signal) -> None:
+    """Signal each task. One that is stopping may have ended already, which is no error if another was signalled."""
+    has_signalled = False
+    for task in step.tasks:
+        try:
+            await send_signal(cluster, task, node_names(names), step.action)
+        except Refused:
+            if not has_signalled or task.desired_state <= TaskState.RUNNING:
+                raise
+        has_signalled = True
 
 
 async def start_service(cluster: ServiceCalls, step: Start | Revive, spec: ServiceSpec | None = None) -> Service | None:
