@@ -40,8 +40,8 @@ class Leadership(Protocol):
         """Wait until a quorum confirms that this node still leads. Replies to earlier heartbeats do not count."""
         ...
 
-    def no_quorum_at(self) -> float:
-        """Return the last time, on the clock of `now`, at which this leader was out of contact with a majority."""
+    def no_quorum_s(self) -> float:
+        """Return the total time, on the clock of `now`, in which this leader has heard no majority."""
         ...
 
     @property

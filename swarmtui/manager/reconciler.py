@@ -30,12 +30,12 @@ RETRY_MAX_S = 1.0
 class Moment:
     """The current time on two clocks: monotonic `now` for durations, and `wall` for timestamps and job schedules.
 
-    `no_quorum_at` is the last monotonic time at which this leader was out of contact with a majority.
+    `no_quorum_s` is the total time for which this leader has been out of contact with a majority.
     """
 
     now: float
     wall: float
-    no_quorum_at: float = float("-inf")
+    no_quorum_s: float = 0.0
 
 
 @attrs.frozen

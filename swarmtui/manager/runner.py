@@ -108,7 +108,7 @@ class _ManagerRunner:
         )
 
     def _moment(self) -> Moment:
-        return Moment(self._leadership.now(), self._leadership.wall_time(), self._leadership.no_quorum_at())
+        return Moment(self._leadership.now(), self._leadership.wall_time(), self._leadership.no_quorum_s())
 
     def _wake(self) -> None:
         self._wakeup.set()

@@ -67,11 +67,11 @@ class NodeLeadership:
         if reason:
             raise LeadershipLost(reason)
 
-    def no_quorum_at(self) -> float:
+    def no_quorum_s(self) -> float:
         role = self._consensus.core.role
-        if isinstance(role, Leader) and not role.is_unheard:
-            return role.contact_regained_at
-        return self.now()
+        if not isinstance(role, Leader):
+            return 0.0  # the term is over, so nothing more can be proposed
+        return role.unheard_s(self.now())
 
     def narrate(
         self,

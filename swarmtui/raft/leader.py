@@ -44,7 +44,8 @@ class Leader:
         self.heartbeat_at = core.now + core.options.heartbeat_s
         self.contact_check_at = core.now + core.options.silence_s
         self.is_unheard = False  # whether the latest report said that contact with a majority was lost
-        self.contact_regained_at = NEVER
+        self._unheard_since = NEVER
+        self._unheard_before_s = 0.0  # the total of the earlier times without contact
         self.notice_at: float | None = None
         self.notice_commit = 0
         self.on_members_changed()
@@ -105,6 +106,12 @@ class Leader:
         age = self.core.now - self.quorum_heard_at()
         return age if age < self.core.options.election_timeout_s else None
 
+    def unheard_s(self, now: float) -> float:
+        """Return for how long, in total, this leader has been out of contact with a majority."""
+        if self.is_unheard:
+            return self._unheard_before_s + now - self._unheard_since
+        return self._unheard_before_s
+
     def _still_has_quorum(self) -> bool:
         """Step down and return False if no quorum has replied within an election timeout (etcd's CheckQuorum)."""
         core, patience_s = self.core, self.core.options.election_timeout_s
@@ -121,9 +128,10 @@ class Leader:
         is_unheard = core.now >= heard_at + options.silence_s
         if is_unheard and not self.is_unheard:
             core.narrate("hears no majority", self._lost_quorum_reason(options.silence_s))
+            self._unheard_since = heard_at
         elif self.is_unheard and not is_unheard:
             core.narrate("hears a majority again")
-            self.contact_regained_at = core.now
+            self._unheard_before_s = self.unheard_s(core.now)
         self.is_unheard = is_unheard
         self.contact_check_at = heard_at + (options.election_timeout_s if is_unheard else options.silence_s)
 

@@ -72,8 +72,8 @@ class FakeLeadership:
         await trio.sleep(0.002)
         self.rounds += 1
 
-    def no_quorum_at(self) -> float:
-        return float("-inf")
+    def no_quorum_s(self) -> float:
+        return 0.0
 
     def narrate(self, kind: str, text: str, **_: Any) -> None:
         self.told.append(text)

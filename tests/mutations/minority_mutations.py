@@ -28,8 +28,8 @@ MUTATIONS = (
         name="silence-counted-without-a-quorum",
         rule="no task is replaced merely because the quorum returns",
         file="swarmtui/manager/dispatcher/node_health.py",
-        old=", counted_from=moment.no_quorum_at",
-        new="",
+        old="if moment.no_quorum_s > self._no_quorum_s:",
+        new="if False:",
         tests=(SESSIONS + "test_a_leader_that_regains_its_quorum_marks_no_node_down",),
     ),
 )

@@ -1,4 +1,4 @@
-"""A worker stays up when its session fails through no fault of its own."""
+"""A worker stays up when its manager or the quorum fails, and goes down when it fails itself."""
 
 import pytest
 import trio
@@ -101,3 +101,13 @@ async def test_a_worker_finds_a_leader_of_an_earlier_release(world, monkeypatch)
     monkeypatch.setattr(dispatcher, "SessionEnded", lambda session, reason, **_: SessionEnded(session, reason))
     await start(world)
     assert world.nodes["n6"].node.agent.connected
+
+
+@simulated
+async def test_a_dead_node_is_marked_down_although_the_quorum_comes_and_goes(world):
+    await start(world, '[raft]\nelection_timeout = "10s"')
+    await world.must("pause n6")
+    for _ in range(4):
+        await world.must("partition leader --for 1s")
+        await trio.sleep(2.5)
+    assert await world.must("node ls --filter name=n6 --format {{.Status}}") == "Down\n"

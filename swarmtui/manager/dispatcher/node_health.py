@@ -64,6 +64,7 @@ class NodeHealthMonitor(Reconciler):
         self._missing: dict[str, _MissingNode] = {}
         self._verdicts: dict[str, tuple[NodeState, str]] = {}
         self._trust_refusals_from = max(trust_refusals_from, moment.now)
+        self._no_quorum_s = moment.no_quorum_s  # as of the last step
 
     # ---- inputs
 
@@ -143,11 +144,14 @@ class NodeHealthMonitor(Reconciler):
         return super().step(moment)
 
     def _expire_heartbeats(self, moment: Moment) -> None:
+        if moment.no_quorum_s > self._no_quorum_s:
+            self.silence.discount(moment.no_quorum_s - self._no_quorum_s, moment.now)
+            self._no_quorum_s = moment.no_quorum_s
         if is_shutting_down(self.store):
             if self.silence.deadline is not None and self.silence.deadline <= moment.now:
                 self.silence.on_gap(moment.now)
             return
-        for node_id, silent_s in self.silence.pop_expired(moment.now, counted_from=moment.no_quorum_at):
+        for node_id, silent_s in self.silence.pop_expired(moment.now):
             self._set_verdict(node_id, NodeState.DOWN, f"no heartbeat for {silent_s:.1f} s")
             self.timed_out.append(node_id)
 

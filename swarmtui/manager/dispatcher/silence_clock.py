@@ -48,12 +48,17 @@ class SilenceClock:
             timeout.suspected_at = None
         self._schedule_check()
 
+    def discount(self, seconds: float, now: float) -> None:
+        """Take these seconds off the silence of every node."""
+        for node_id, timeout in self._nodes.items():
+            self.reset(node_id, min(now, timeout.since + seconds))
+
     @property
     def deadline(self) -> float | None:
         return self._check_at
 
-    def pop_expired(self, now: float, counted_from: float = float("-inf")) -> list[tuple[str, float]]:
-        """Remove and return the nodes that have timed out, each with its seconds of silence since `counted_from`."""
+    def pop_expired(self, now: float) -> list[tuple[str, float]]:
+        """Remove and return the nodes that have timed out, each with its seconds of silence."""
         if self._check_at is None or now < self._check_at:
             return []
         if now > self._check_at + OVERSLEPT_S:
@@ -61,8 +66,6 @@ class SilenceClock:
             return []
         found: list[tuple[str, float]] = []
         for node_id, timeout in list(self._nodes.items()):
-            if timeout.since < counted_from:
-                self.reset(node_id, counted_from)
             if timeout.suspected_at is not None and now >= timeout.suspected_at + RECHECK_DELAY_S:
                 found.append((node_id, now - timeout.since))
                 del self._nodes[node_id]
