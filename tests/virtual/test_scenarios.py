@@ -91,6 +91,8 @@ def test_scenario(path, seed):
             found = []
             for line in commands.splitlines():
                 found += await carry_out(world, line)
-            assert found + effects.take() == expected.strip().splitlines(), commands
+            found += effects.take()
+            actual = "\n".join([commands, "----", *found])
+            assert found == expected.strip().splitlines(), f"{path.name} has other effects than these:\n{actual}"
 
     simulate(scenario, seed)

@@ -133,6 +133,7 @@ class World:
     @property
     def nodes(self) -> dict[str, VirtualNode]:
         """The nodes of the project's cluster, by name."""
+        assert self.cluster_directory in self.hosts, "the project has no cluster; begin with `up -d`"
         return self.hosts[self.cluster_directory].nodes
 
     @property
