@@ -30,7 +30,7 @@ def known_words() -> frozenset[str]:
 def exists(test: str) -> bool:
     file, _, name = test.partition("::")
     function, _, script = name.removesuffix("]").partition("[")
-    if script and not any((ROOT / file).with_name("scripts").glob(f"{script}.*")):
+    if function == "test_script" and script and not any((ROOT / file).with_name("scripts").glob(f"{script}.*")):
         return False
     return f"def {function}(" in text_of(file) if function else (ROOT / file).exists()
 
