@@ -2,11 +2,12 @@
 
 Every manager relays sessions, but an open connection does not show that a manager works: it may be paused, or cut off
 from this node or from the leader. A worker therefore sends a probe through all managers at once, and uses the one that
-first returns the leader's answer. That is usually the leader itself. Silent managers cost no time.
+first returns the leader's answer. Many silent managers then cost no more time than one.
 """
 
 from __future__ import annotations
 
+import random
 from collections import deque
 from collections.abc import Callable
 from types import TracebackType
@@ -19,6 +20,7 @@ from swarmtui.objects.dispatch import PROBE_SESSION, Beat, DispatchMessage, Sess
 
 INBOX_MAX = 1_000  # the session ends if more messages than this are unread
 PROBE_WAIT_S = 0.1  # after this the agent retries, because a leader may have been elected; a later answer still counts
+QUICK_ELECTION_S = 0.1  # for this long only one manager is probed at a time, so as not to slow down an election
 
 
 class NodeAgentSession:
@@ -74,6 +76,7 @@ class ManagerSearch:
 
     def __init__(self, send: Callable[[str, DispatchMessage], bool]) -> None:
         self._send = send
+        self._began = trio.current_time()
         self._found = ""
         self._awaited: set[str] = set()
         self._refusal = "no manager is reachable"
@@ -84,6 +87,8 @@ class ManagerSearch:
         if self._found in managers:
             return self._found
         self._found = ""
+        if managers and trio.current_time() < self._began + QUICK_ELECTION_S:
+            managers = [random.choice(managers)]
         self._awaited = {manager for manager in managers if self._send(manager, Beat(PROBE_SESSION))}
         with trio.move_on_after(PROBE_WAIT_S):
             while self._awaited and not self._found:
