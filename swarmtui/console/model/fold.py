@@ -27,6 +27,7 @@ from swarmtui.console.model.service_book import ServiceBook
 from swarmtui.console.model.service_table import NodeContext, ServiceTable
 from swarmtui.console.model.situation import Situation
 from swarmtui.console.model.swarm_situation import SWARM_PROFILE, SwarmSituation
+from swarmtui.console.model.task_moves import MoveBook
 from swarmtui.console.model.traffic_marks import traffic_marks
 from swarmtui.console.model.write_rate import WriteRate
 from swarmtui.explain.entries import is_truncation
@@ -67,6 +68,7 @@ class Model:
         self.gone = ""
         self.down_by = 0  # the PID of the host that received `swarmtui down`
         self.records = RecordBook()
+        self.moves = MoveBook()
         self.usage: dict[str, observations.TaskUsage] = {}
         self._paths: dict[str, str] = {}
         self.swarm = observations.SwarmSeen() if manifest.profile == SWARM_PROFILE else None
@@ -231,6 +233,7 @@ class Model:
             self._set_nodes(
                 NodeEntry(id=one.id, name=one.name, role=one.role, address=one.status.address) for one in nodes
             )
+        self.moves.apply(change, self.records, self.names)
         for record in change.records:
             if isinstance(record, Task):
                 self._record_task_state(record)
@@ -349,6 +352,7 @@ class Model:
             services=table.rows(self.host, now),
             tasks=table.tasks,
             tasks_by_service=table.tasks_by_service,
+            moves=tuple(move for move in self.moves.moves if move.is_recent(now)),
             swarm=self.swarm,
             faults=table.active_faults(in_force),
             traffic_marks=traffic_marks(in_force, table.tasks),

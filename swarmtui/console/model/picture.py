@@ -13,6 +13,7 @@ from swarmtui.console.model.lanes import Changes
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.observations import SwarmSeen, TaskUsage
 from swarmtui.console.model.services import ServiceRow, TaskRow
+from swarmtui.console.model.task_moves import TaskMove
 from swarmtui.console.model.traffic_marks import TrafficMark
 from swarmtui.explain.facts import Facts
 from swarmtui.health.connectivity import Connectivity
@@ -134,6 +135,7 @@ class Picture:
     facts: Facts  # what the `e` key's explanations are built from
     usage: Mapping[str, TaskUsage]  # by task ID
     tasks_by_service: Mapping[str, tuple[TaskRow, ...]]
+    moves: tuple[TaskMove, ...]  # the recent ones, oldest first
     swarm: SwarmSeen | None  # None unless this is a Docker swarm
 
     def node(self, name: str) -> NodeRow | None:

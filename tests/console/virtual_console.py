@@ -1,0 +1,47 @@
+"""Feeds the console's model from the virtual cluster, through the console's real connection."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import AsyncIterator, Callable
+from contextlib import asynccontextmanager
+
+import trio
+
+from swarmtui.client.discovery import read_manifest
+from swarmtui.console.live.cluster_link import ClusterLink
+from swarmtui.console.model.fold import Model
+from swarmtui.console.model.observations import Observation
+from swarmtui.console.model.picture import Picture
+from tests.virtual.world import World
+
+PATIENCE_S = 30.0
+
+
+class VirtualConsole:
+    def __init__(self, world: World) -> None:
+        self.world = world
+        self.model = Model(read_manifest(world.cluster_directory))
+        self.observed: list[tuple[float, Observation]] = []
+
+    def take(self, observation: Observation) -> None:
+        self.observed.append((time.time(), observation))
+        self.model.apply_observation(observation, time.time())
+
+    @property
+    def picture(self) -> Picture:
+        return self.model.picture(time.time())
+
+    async def until(self, what: str, condition: Callable[[Picture], object]) -> Picture:
+        await self.world.until(lambda: condition(self.picture), PATIENCE_S, what)
+        return self.picture
+
+
+@asynccontextmanager
+async def watching(world: World) -> AsyncIterator[VirtualConsole]:
+    console = VirtualConsole(world)
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(ClusterLink(world.cluster_directory).observe, console.take)
+        await console.until("the records", lambda picture: picture.has_records)
+        yield console
+        nursery.cancel_scope.cancel()
