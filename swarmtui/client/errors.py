@@ -91,7 +91,7 @@ class NotHealthy(ClientError):
 class OldPortWarning(UserWarning):
     """`start` replaced the published `port`, and a service that still uses it would reach another program.
 
-    Or the development cluster has refused connections to that port because of the temporary cluster.
+    Or the development cluster has refused a task at that port, or has served a caller that may be one.
     """
 
     def __init__(self, text: str, port: int = 0) -> None:

@@ -26,7 +26,7 @@ from swarmtui.client.cluster import Cluster, connect_to
 from swarmtui.client.connection import Connection
 from swarmtui.client.errors import ClientError, OldPortWarning, StartFailed
 from swarmtui.datadir.markers.shell_variables import NAMES as PROGRAM_VARIABLES
-from swarmtui.datadir.refusals import RefusalReader
+from swarmtui.datadir.old_port_uses import OldPortReader
 from swarmtui.objects.codec import decode_json, encode_json
 from swarmtui.objects.templates import VOLUME_VARIABLE_PREFIX
 from swarmtui.program import command
@@ -144,7 +144,7 @@ class TemporaryConnection(Connection):
     """What `start` returns. The pytest plugin changes `directory`, `inherited` and `warn` before it enters."""
 
     _caller: _Caller
-    refusals: RefusalReader  # once it has started; what nobody has taken is reported when the block ends
+    port_uses: OldPortReader  # once it has started; what nobody has taken is reported when the block ends
 
     def __init__(self, request: StartRequest, added: Mapping[str, str]) -> None:
         super().__init__(self._run_cluster(request, added))
@@ -191,7 +191,7 @@ class TemporaryConnection(Connection):
             if reply.error:
                 raise StartFailed(reply.error)
             self.fixed_ports, _running[self] = reply.fixed_ports, self._caller
-            self.notes, self.refusals = reply.notes, RefusalReader(Path(reply.directory))
+            self.notes, self.port_uses = reply.notes, OldPortReader(Path(reply.directory))
             async with connect_to(Path(reply.directory), warns=True, is_temporary=True) as cluster:
                 try:
                     yield cluster
@@ -199,10 +199,10 @@ class TemporaryConnection(Connection):
                     cluster.host._injected.warns = self._error is None  # a filter can make a warning replace the error
                     if self._error is not None and _is_failure(self._error):
                         await _add_note(
-                            cluster, self._error, [f"note: {one}" for one in (*self.notes, *self.refusals.take())]
+                            cluster, self._error, [f"note: {one}" for one in (*self.notes, *self.port_uses.take())]
                         )
-            for refusal in self.refusals.take() if self._error is None else ():
-                _warn(OldPortWarning(str(refusal), refusal.port))
+            for use in self.port_uses.take() if self._error is None else ():
+                _warn(OldPortWarning(str(use), use.port))
         finally:
             _running.pop(self, None)
             with trio.CancelScope(shield=True):

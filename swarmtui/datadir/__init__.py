@@ -12,7 +12,7 @@ task_copies                  the copies of private files for tasks that run as a
 secrets_keys                 the key that encrypts secrets
 members                      whether a manager was removed from the cluster
 temporary_clusters           the clusters that `swarmtui.start` runs for a project
-refusals                     the connections that the development cluster refused because of such a cluster
+old_port_uses                the connections to the development cluster that came from such a cluster, or may have
 markers/                     decisions that pass between commands, the host and agents outside Raft
 output_directory, scratch    where task output and temporary files go; user_state is the per-user directory
 """

@@ -18,10 +18,8 @@ from pathlib import Path
 
 import trio
 
-from swarmtui.datadir.temporary_clusters import TemporaryCluster
 from swarmtui.engine.hosts_file import BRIDGE_NAME, NAMES_NAME, read_bridges, stack_file_path
 from swarmtui.host.feed import View
-from swarmtui.host.network.guard import Suspects
 from swarmtui.host.network.proxy import Connection, Proxy
 from swarmtui.host.network.relay import BROKEN
 from swarmtui.host.ports import ACCEPT_RETRY_S, PublishedPorts
@@ -160,23 +158,16 @@ class BridgePorts:
     ) -> None:
         """Accept connections on one bridge port. Open connections outlive the listener, so that requests can finish."""
         with scope, listener.socket, self._proxy.arrivals.watch(listener) as queue:
-            suspects = Suspects()
             while True:
                 try:
                     client = await queue.accept()
                 except OSError:
                     await trio.sleep(ACCEPT_RETRY_S)
                     continue
-                clusters = suspects.for_next_caller(self._ports.guard.find_clusters(), queue.count_waiting)
-                connections.start_soon(self._forward, client, clusters, *key)
+                connections.start_soon(self._forward, client, *key)
 
     async def _forward(
-        self,
-        client: trio.SocketStream,
-        clusters: list[TemporaryCluster],
-        bridge: ipaddress.IPv4Interface,
-        port: int,
-        address: str,
+        self, client: trio.SocketStream, bridge: ipaddress.IPv4Interface, port: int, address: str
     ) -> None:
         self._free_slots -= 1
         try:
@@ -184,7 +175,7 @@ class BridgePorts:
                 # Linux accepts packets for any local address on any interface, so the peer's address must be checked.
                 if self._free_slots < 0 or ipaddress.ip_address(client.socket.getpeername()[0]) not in bridge.network:
                     return
-                if await self._ports.guard.admits(client, port, clusters, is_from_container=True):
+                if await self._ports.guard.admits(client, port, is_from_container=True):
                     with self._proxy.accept(client, is_from_container=True) as connection:
                         if not await self._ports.forward_from_bridge(connection, port):
                             await self._forward_to_program(connection, address, port)

@@ -24,10 +24,9 @@ from collections.abc import Callable, Iterator
 import trio
 from msgspec import Struct, field
 
-from swarmtui.datadir.temporary_clusters import TemporaryCluster
 from swarmtui.host.events import EventRing
 from swarmtui.host.feed import View
-from swarmtui.host.network.guard import Guard, Suspects
+from swarmtui.host.network.guard import Guard
 from swarmtui.host.network.proxy import Connection, Proxy
 from swarmtui.host.network.relay import BROKEN
 from swarmtui.host.port_targets import Target, is_forwarded, is_usable, killed_tasks, select_targets, started_tasks
@@ -238,7 +237,6 @@ class PublishedPorts:
         """Accept connections on one port. Open connections outlive the listener, so that requests can finish."""
         async with await self._listen(published) as listener:
             with self._proxy.arrivals.watch(listener) as queue:
-                suspects = Suspects()
                 while True:
                     if not self._has_free_slot(published):
                         queue.stop_waiters()
@@ -251,8 +249,7 @@ class PublishedPorts:
                         continue
                     published.connections += 1
                     self._free_slots -= 1
-                    clusters = suspects.for_next_caller(self.guard.find_clusters(), queue.count_waiting)
-                    connections.start_soon(self._serve_connection, client, published, clusters)
+                    connections.start_soon(self._serve_connection, client, published)
 
     def _has_free_slot(self, published: _Published) -> bool:
         return published.connections < self._free_slots
@@ -308,12 +305,10 @@ class PublishedPorts:
         await self._forward(connection, published)
         return True
 
-    async def _serve_connection(
-        self, client: trio.SocketStream, published: _Published, clusters: list[TemporaryCluster]
-    ) -> None:
+    async def _serve_connection(self, client: trio.SocketStream, published: _Published) -> None:
         try:
             async with client:
-                if await self.guard.admits(client, published.port, clusters):
+                if await self.guard.admits(client, published.port):
                     with self._proxy.accept(client) as connection:
                         await self._forward(connection, published)
         except BROKEN:

@@ -12,8 +12,8 @@ import attrs
 
 from swarmtui.client import BlockingCluster, OldPortWarning, StartFailed, start
 from swarmtui.client.temporary import TemporaryConnection
-from swarmtui.datadir.refusals import RefusalReader
-from swarmtui.pytest_plugin.refusals import judge_refusals
+from swarmtui.datadir.old_port_uses import OldPortReader
+from swarmtui.pytest_plugin.old_ports import judge_old_port_uses
 from swarmtui.pytest_plugin.reset import Resetter
 
 
@@ -30,7 +30,7 @@ class Running:
     cluster: BlockingCluster
     resetter: Resetter
     is_shared: bool  # whether later tests may use it
-    refusals: RefusalReader
+    port_uses: OldPortReader
     notes: Sequence[str]  # of its start
 
 
@@ -72,12 +72,12 @@ class Clusters:
         self.remove()
         cluster = self._stack.enter_context(connection)
         # A service that connects only when it starts would make every test pass without that connection.
-        if problem := judge_refusals(connection.refusals.take(), self._settings.accepted_ports):
+        if problem := judge_old_port_uses(connection.port_uses.take(), self._settings.accepted_ports):
             self.remove()
             raise StartFailed(problem)
         others_wait = self._settings.is_worker and bool(connection.fixed_ports)
         self._running = Running(
-            cluster, Resetter(cluster), is_shared and not others_wait, connection.refusals, connection.notes
+            cluster, Resetter(cluster), is_shared and not others_wait, connection.port_uses, connection.notes
         )
         return self._running
 

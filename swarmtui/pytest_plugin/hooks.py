@@ -9,9 +9,9 @@ import attrs
 import pytest
 
 from swarmtui.client import BlockingCluster, ClientError, StartFailed
-from swarmtui.datadir.refusals import Refusal
+from swarmtui.datadir.old_port_uses import OldPortUse
 from swarmtui.pytest_plugin.clusters import Clusters, Running, Settings
-from swarmtui.pytest_plugin.refusals import judge_refusals
+from swarmtui.pytest_plugin.old_ports import judge_old_port_uses
 from swarmtui.pytest_plugin.report import describe_misses, real_time, report_sections
 from swarmtui.pytest_plugin.reset import heal_quietly
 
@@ -26,13 +26,13 @@ class _Test:
     has_missed: bool = False
     is_reset: bool = False
     reset_error: str = ""
-    refusals: list[Refusal] = attrs.Factory(list)
+    port_uses: list[OldPortUse] = attrs.Factory(list)
 
-    def take_refusals(self, settings: Settings) -> str:
-        """Keep the new refusals for the report, and return why they fail the test, or ""."""
-        new = self.running.refusals.take()
-        self.refusals += new
-        return judge_refusals(new, settings.accepted_ports)
+    def take_port_uses(self, settings: Settings) -> str:
+        """Keep the new uses for the report, and return why they fail the test, or ""."""
+        new = self.running.port_uses.take()
+        self.port_uses += new
+        return judge_old_port_uses(new, settings.accepted_ports)
 
 
 class Hooks:
@@ -78,7 +78,7 @@ class Hooks:
         try:
             result = yield
         finally:
-            problem = self._test.take_refusals(self._settings) if self._test is not None else ""
+            problem = self._test.take_port_uses(self._settings) if self._test is not None else ""
         if problem and self._test is not None:
             self._test.has_missed = True
             pytest.fail(problem, pytrace=False)
@@ -93,8 +93,8 @@ class Hooks:
         if report.failed and (test := self._test) is not None:
             if test.running.notes:
                 report.sections.append(("swarmtui start", "\n".join(test.running.notes)))
-            if refusals := [*test.refusals, *test.running.refusals.take()]:
-                report.sections.append(("swarmtui refusals", "\n".join(map(str, refusals))))
+            if port_uses := [*test.port_uses, *test.running.port_uses.take()]:
+                report.sections.append(("swarmtui refusals", "\n".join(map(str, port_uses))))
             report.sections.extend(report_sections(test.running.cluster, test.began, test.earlier_faults))
         return report
 

@@ -112,7 +112,7 @@ def test_beside_another_caller(swarmtui_cluster):
     finally:
         os.kill(host, signal.SIGCONT)
     refusals = swarmtui_cluster.directory.parent / "refusals"
-    wait_for("the refusal", lambda: "unidentified" in refusals.read_text())
+    wait_for("the warning", lambda: "unidentified" in refusals.read_text())
 """
 
 
@@ -130,7 +130,9 @@ def test_the_fixture_reports_what_the_development_cluster_refused(cluster: RealC
     refused = f"closed 1 connection to its port {port} from the test's tasks"
     assert refused in run.problems["test_that_would_pass"]
     assert refused in run.output.split("_ test_that_fails _")[1].split("swarmtui refusals")[1]
-    assert f"OldPortWarning: the development cluster dropped the data of 1 connection to its port {port}" in run.output
+    assert (
+        f"OldPortWarning: the development cluster could not tell whether 1 connection to its port {port}" in run.output
+    )
 
 
 @pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable())

@@ -23,7 +23,7 @@ from swarmtui.commands.machine.machine import ThisMachine
 from swarmtui.commands.temporary.directory import temporary_directory
 from swarmtui.commands.temporary.ports import Reservations, fixed_ports, open_reservations
 from swarmtui.commands.temporary.project import IsolatedProject, read_isolated_project, start_project
-from swarmtui.datadir.refusals import create_refusals
+from swarmtui.datadir.old_port_uses import create_use_file
 from swarmtui.datadir.temporary_clusters import record_origin, temporary_root
 from swarmtui.objects.codec import decode_json
 from swarmtui.util.exception_groups import open_unwrapping_nursery
@@ -67,7 +67,7 @@ async def _start_and_keep_cluster(
     reply: Reply,
 ) -> None:
     try:
-        create_refusals(base)
+        create_use_file(base)
         record_origin(base, context.place.start)
     except OSError as error:
         raise CommandFailed(f"cannot create a temporary cluster in {base}: {error.strerror}") from None

@@ -30,7 +30,7 @@ from swarmtui.commands.temporary.isolation import isolate_project
 from swarmtui.commands.temporary.old_ports import survey_old_ports
 from swarmtui.commands.temporary.ports import Reservations, fixed_ports, with_own_ports
 from swarmtui.commands.up.bring_up import prepare, start_host, up_detached
-from swarmtui.datadir.refusals import RefusalReader
+from swarmtui.datadir.old_port_uses import OldPortReader
 from swarmtui.health.readiness import Snapshot, why_server_exited
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.states import TaskState
@@ -150,7 +150,7 @@ async def _describe_failure(context: Context, loaded: LoadedProject, error: Expe
     failures = [item.problem or item.text for item in recorder.items if isinstance(item, Failure)]
     lines = [text for text in (*failures, error.problem) if text]
     lines += [f"note: {item.text}" for item in recorder.items if isinstance(item, Note)]
-    lines += [f"note: {refusal}" for refusal in RefusalReader(loaded.directory).take()]
+    lines += [f"note: {use}" for use in OldPortReader(loaded.directory).take()]
     if loaded.cluster_exists:
         with suppress(CommandFailed, ClientError):
             async with context.machine.connect(loaded.directory) as cluster:

@@ -1,8 +1,8 @@
 """Keeps the tasks of the project's temporary clusters (`swarmtui.start`) away from this cluster's forwarded ports.
 
 A temporary cluster gets ports of its own, but a port in source code or a library's default still leads here, where a
-test would change the development data. Callers are looked up only while such a cluster runs. A caller that may be one
-of its tasks is refused too.
+test would change the development data. Callers are looked up only while such a cluster runs. Only a caller that is
+identified as one of its tasks is refused. If that cannot be told, the caller is served and the test is warned.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ from __future__ import annotations
 import enum
 import math
 import socket
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Collection, Sequence
 from contextlib import aclosing, suppress
 from http import HTTPStatus
 from pathlib import Path
@@ -22,7 +22,7 @@ from msgspec import Struct
 from swarmtui.agent.launcher.task_labels import label_belongs_to, read_label
 from swarmtui.agent.launcher.trees import read_mark
 from swarmtui.datadir.host_info import running_host
-from swarmtui.datadir.refusals import record_refusal
+from swarmtui.datadir.old_port_uses import record_use
 from swarmtui.datadir.temporary_clusters import TemporaryCluster, running_temporary_clusters, temporary_root
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.engine.labels import CLUSTER
@@ -98,26 +98,6 @@ def _is_marked(process: Process, cluster_id: str) -> bool:
     return has_mark or any(label_belongs_to(label, cluster_id) for label in process.labels)
 
 
-class Suspects:
-    """Tells which temporary clusters may have opened each connection to one listener.
-
-    A connection can wait in the listener's queue for longer than its cluster runs, and still deliver its data.
-    """
-
-    def __init__(self) -> None:
-        self._remaining: dict[TemporaryCluster, float] = {}  # how many more connections may be its; inf while it runs
-
-    def for_next_caller(
-        self, running: Sequence[TemporaryCluster], count_waiting: Callable[[], int]
-    ) -> list[TemporaryCluster]:
-        """Call this for each accepted connection. `count_waiting` returns how many are queued behind it."""
-        remaining = self._remaining | dict.fromkeys(running, math.inf)
-        waiting = count_waiting() if remaining else 0
-        left = {one: count if one in running else min(count - 1, waiting) for one, count in remaining.items()}
-        self._remaining = {one: count for one, count in left.items() if count and waiting}
-        return list(remaining)
-
-
 class Guard:
     """Decides which connections the cluster with this ID accepts. It runs the project in the directory `project`."""
 
@@ -125,40 +105,29 @@ class Guard:
         self._cluster_id, self._project, self._events = cluster_id, project, events
         self._root = temporary_root()
         self._recent: list[int] = []  # the pids of the latest callers, which are searched first
-        self._reported_at: dict[tuple[int, str, Match], float] = {}
+        self._reported_at: dict[tuple[int, str], float] = {}
 
-    def find_clusters(self) -> list[TemporaryCluster]:
-        """Return the running clusters whose tasks must be refused."""
+    async def admits(self, client: trio.SocketStream, port: int, *, is_from_container: bool = False) -> bool:
+        """Whether to forward this new connection. A refusal is reported in an event, and to the test."""
         clusters = running_temporary_clusters(self._root, self._project)
         # A temporary cluster refuses nobody, or tests that run in parallel would affect each other.
-        return [] if any(one.id == self._cluster_id for one in clusters) else clusters
-
-    async def admits(
-        self,
-        client: trio.SocketStream,
-        port: int,
-        clusters: Sequence[TemporaryCluster],
-        *,
-        is_from_container: bool = False,
-    ) -> bool:
-        """Whether to forward this new connection. A refusal is reported in an event, and to the test."""
-        if not clusters:
+        if not clusters or any(cluster.id == self._cluster_id for cluster in clusters):
             self._reported_at.clear()
             return True
         origin = await self._find_origin(client, is_from_container)
-        suspected = []
+        to_warn = []
         for cluster in clusters:
             containers = await _list_containers(cluster) if may_be_container(origin) else []
             match = match_caller(origin, cluster.id, containers)
             if match is Match.YES:
-                self._report(port, cluster, match)
+                self._report_refusal(port, cluster)
                 return False
             if match is Match.PERHAPS:
-                suspected.append(cluster)
-        if suspected and not await _has_ended_without_data(client):
-            for cluster in suspected:
-                self._report(port, cluster, Match.PERHAPS)
-        return not suspected
+                to_warn.append(cluster)
+        if to_warn and not await _has_ended_without_data(client):
+            for cluster in to_warn:
+                record_use(cluster.directory, port, is_task=False)
+        return True
 
     async def _find_origin(self, client: trio.SocketStream, is_from_container: bool) -> Origin:
         with suppress(OSError):  # The connection was reset, or there are no descriptors for the search.
@@ -176,19 +145,18 @@ class Guard:
         process = read_process(pid)  # after the reads above, which find nothing if the process has exited
         return Unseen.GONE if process is None or process.zombie else found
 
-    def _report(self, port: int, cluster: TemporaryCluster, match: Match) -> None:
-        record_refusal(cluster.directory, port, is_task=match is Match.YES)
-        key, now = (port, cluster.id, match), trio.current_time()
+    def _report_refusal(self, port: int, cluster: TemporaryCluster) -> None:
+        record_use(cluster.directory, port, is_task=True)
+        key, now = (port, cluster.id), trio.current_time()
         if now < self._reported_at.get(key, -math.inf) + REPORT_INTERVAL_S:
             return
         self._reported_at[key] = now
-        who = "a task of" if match is Match.YES else "an unidentified caller, which may be a task of"
-        text = f"port {port} refused {who} the temporary cluster {cluster.name}; a test must use that cluster's port"
+        text = f"port {port} refused a task of the temporary cluster {cluster.name}; a test must use its own port"
         self._events.emit("host", text, data={"port": port})
 
 
 async def _has_ended_without_data(client: trio.SocketStream) -> bool:
-    """Whether the caller only probed the port, and so loses nothing."""
+    """Whether the caller only probed the port, and so changes nothing."""
     with trio.move_on_after(PEEK_TIMEOUT_S):
         try:
             return not await client.socket.recv(1, socket.MSG_PEEK)

@@ -5,13 +5,13 @@ from __future__ import annotations
 import pytest
 
 from swarmtui.agent.launcher.task_labels import label_for
+from swarmtui.datadir.old_port_uses import OldPortReader, OldPortUse, create_use_file
 from swarmtui.datadir.temporary_clusters import TemporaryCluster, is_test_of
 from swarmtui.engine.api import EngineRefused
 from swarmtui.host.network import guard
 from swarmtui.host.network.guard import BridgePeer, Match, Process, Unseen, _running_containers, match_caller
 from tests.host.network.test_proxy import Scene, send_and_close
 from tests.host.test_ports import published_service
-from tests.waiting import until
 
 NO, PERHAPS, YES = Match.NO, Match.PERHAPS, Match.YES
 ON_BRIDGE = {"Id": "a", "NetworkSettings": {"Networks": {"shared": {"IPAddress": "10.0.0.2"}}}}
@@ -73,16 +73,15 @@ def test_a_test_belongs_to_the_projects_above_and_below_it(tmp_path, project, fi
     assert is_test_of(tmp_path / project, tmp_path / files, tmp_path / started_in) is belongs
 
 
-async def test_writes_that_still_wait_at_the_port_when_a_test_ends_are_refused(monkeypatch, tmp_path):
-    listings = iter([[TemporaryCluster("test", "shop-test", tmp_path / ".swarmtui")]])  # it ends after the first
-    monkeypatch.setattr(guard, "running_temporary_clusters", lambda *_: next(listings, []))
+async def test_a_caller_that_is_gone_is_served_and_the_test_is_warned(monkeypatch, tmp_path):
+    test = TemporaryCluster("test", "shop-test", tmp_path / ".swarmtui")
+    create_use_file(tmp_path)
+    monkeypatch.setattr(guard, "running_temporary_clusters", lambda *_: [test])
     async with published_service() as web:
         scene = Scene(web)
         await scene.serve(1)
         await web.listening()
         for _ in range(20):
-            send_and_close(web.port, b"test")
-        await web.get(b"development")
-        await until(lambda: not web.ports._published[web.port].connections, "all connections have ended", 30)
-        send_and_close(web.port, b"later")
-        await scene.until_received(b"development", b"later")
+            send_and_close(web.port, b"metric")
+        await scene.until_received(*[b"metric"] * 20)
+    assert OldPortReader(test.directory).take() == [OldPortUse(web.port, is_task=False, count=20)]

@@ -1,7 +1,7 @@
-"""Tells a temporary cluster's user which connections the development cluster has refused because of that cluster.
+"""Tells a test which connections to the development cluster came from its tasks, or may have.
 
-The development cluster's host appends a line before it closes each connection, so a test that has seen the connection
-fail finds the line.
+The development cluster's host appends a line before it closes or forwards each connection, so a test that has seen the
+result finds the line.
 """
 
 from __future__ import annotations
@@ -17,8 +17,8 @@ FILE_NAME = "refusals"  # next to the temporary cluster's `.swarmtui/`, which is
 _TASK, _UNIDENTIFIED = "task", "unidentified"
 
 
-class Refusal(Struct, frozen=True):
-    """The refused connections to one port, either of the temporary cluster's tasks or of callers that may be."""
+class OldPortUse(Struct, frozen=True):
+    """The connections to one port: the refused ones of the test's tasks, or the served ones of unidentified callers."""
 
     port: int
     is_task: bool
@@ -30,27 +30,27 @@ class Refusal(Struct, frozen=True):
             advice = f"a service that still uses port {self.port} is refused, so take the address from a variable"
             return f"the development cluster closed {connections} from the test's tasks; {advice}"
         return (
-            f"the development cluster dropped the data of {connections}, because it could not tell the caller from "
-            "the test's tasks; if that was not the test, the development data lacks these writes"
+            f"the development cluster could not tell whether {connections} came from the test's tasks; "
+            "if so, the test may have changed the development data"
         )
 
 
-def create_refusals(base: Path) -> None:
+def create_use_file(base: Path) -> None:
     (base / FILE_NAME).touch()
 
 
-def record_refusal(directory: Path, port: int, *, is_task: bool) -> None:
+def record_use(directory: Path, port: int, *, is_task: bool) -> None:
     """This does not create the file, which could keep the cluster's directory from being deleted."""
     with suppress(OSError), open(os.open(directory.parent / FILE_NAME, os.O_WRONLY | os.O_APPEND), "w") as file:
         file.write(f"{port} {_TASK if is_task else _UNIDENTIFIED}\n")
 
 
-class RefusalReader:
+class OldPortReader:
     def __init__(self, directory: Path) -> None:
         self._path, self._offset = directory.parent / FILE_NAME, 0
 
-    def take(self) -> list[Refusal]:
-        """Return the refusals since the last call."""
+    def take(self) -> list[OldPortUse]:
+        """Return the uses since the last call."""
         counts = Counter[tuple[int, bool]]()
         with suppress(OSError), self._path.open("rb") as file:
             file.seek(self._offset)
@@ -61,4 +61,4 @@ class RefusalReader:
                 port, _, caller = line.decode(errors="replace").strip().partition(" ")
                 if port.isdecimal():  # a full disk can damage a line
                     counts[int(port), caller == _TASK] += 1
-        return [Refusal(port, is_task, count) for (port, is_task), count in sorted(counts.items())]
+        return [OldPortUse(port, is_task, count) for (port, is_task), count in sorted(counts.items())]

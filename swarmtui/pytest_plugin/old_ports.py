@@ -1,4 +1,4 @@
-"""Fails a test whose tasks the development cluster has refused, and warns of the other callers that it has refused."""
+"""Fails a test whose tasks the development cluster has refused, and warns of callers that it could not identify."""
 
 from __future__ import annotations
 
@@ -6,16 +6,16 @@ import warnings
 from collections.abc import Collection, Sequence
 
 from swarmtui.client import OldPortWarning
-from swarmtui.datadir.refusals import Refusal
+from swarmtui.datadir.old_port_uses import OldPortUse
 
 
-def judge_refusals(refusals: Sequence[Refusal], accepted_ports: Collection[int]) -> str:
+def judge_old_port_uses(port_uses: Sequence[OldPortUse], accepted_ports: Collection[int]) -> str:
     """Return why the test must fail, or "". An unidentified caller gets a warning, as it may be any program."""
-    for refusal in refusals:
-        if not refusal.is_task:
-            warnings.warn(OldPortWarning(str(refusal), refusal.port), stacklevel=1)
+    for use in port_uses:
+        if not use.is_task:
+            warnings.warn(OldPortWarning(str(use), use.port), stacklevel=1)
     return "\n".join(
         f"{one}; if that is intended, add {one.port} to swarmtui_accept_ports in pytest's settings"
-        for one in refusals
+        for one in port_uses
         if one.is_task and one.port not in accepted_ports
     )
