@@ -66,6 +66,7 @@ class StartReply:
     warning: PortWarning | None = None
     fixed_ports: tuple[int, ...] = ()  # that the cluster holds because they cannot be replaced
     notes: tuple[str, ...] = ()  # what `up` would have printed to standard error
+    cautions: tuple[str, ...] = ()  # shown even if the test passes
 
 
 def start(
@@ -121,6 +122,14 @@ def without_volume_paths(variables: Mapping[str, str], directory: Path) -> dict[
 
 def _warn(warning: OldPortWarning) -> None:
     warnings.warn(warning, stacklevel=1)
+
+
+def warn_without_failing(warning: Warning) -> None:
+    """Show the warning unless it is filtered out, but do not raise it, even under `-W error`."""
+    try:
+        warnings.warn(warning, stacklevel=1)
+    except type(warning):
+        warnings.showwarning(warning, type(warning), __file__, 0)
 
 
 @attrs.frozen
@@ -190,6 +199,8 @@ class TemporaryConnection(Connection):
                 self.warn(OldPortWarning(reply.warning.text, reply.warning.port))
             if reply.error:
                 raise StartFailed(reply.error)
+            for text in reply.cautions:
+                warn_without_failing(UserWarning(text))
             self.fixed_ports, _running[self] = reply.fixed_ports, self._caller
             self.notes, self.port_uses = reply.notes, OldPortReader(Path(reply.directory))
             async with connect_to(Path(reply.directory), warns=True, is_temporary=True) as cluster:

@@ -6,7 +6,7 @@ image_platform, image_pull          an image's platform, and the progress of a p
 pin_tags                            the tags that keep a cluster's pinned images
 labels                              the labels and names of a cluster's containers, networks and volumes
 networks, named_volumes             finding or creating a project's networks and volumes
-one_writer                          whether a container may start on data that another one uses
+one_writer, database_signs          whether a container may start on data that another one uses
 anonymous_volumes                   where a container gets one
 adopted_volumes                     keeping the anonymous volumes of 0.5.0
 synced_archive                      the files that `watch` copies into a container

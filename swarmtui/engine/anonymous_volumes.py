@@ -17,4 +17,10 @@ def has_anonymous_volume(spec: ContainerSpec, image: Mapping[str, Any] | None, i
             return mount.type is MountType.VOLUME and not mount.source
     if image is None:
         return True
-    return any(is_path(normalize_target(target)) for target in (image.get("Config") or {}).get("Volumes") or ())
+    return any(map(is_path, declared_volumes(image)))
+
+
+def declared_volumes(image: Mapping[str, Any] | None) -> list[str]:
+    """Return the paths that an inspected image declares with `VOLUME`."""
+    config = (image or {}).get("Config") or {}
+    return [normalize_target(target) for target in config.get("Volumes") or ()]

@@ -1,8 +1,8 @@
-"""One writer: nothing starts on a writable volume or data directory while another run of the project writes to it.
+"""One writer: nothing starts on a database's volume or directory while another run of the project writes to it.
 
 Two databases on one directory corrupt it, and their lock files do not help, because containers cannot see each other's
-processes. Another run is Docker Compose, another checkout or a temporary cluster. This module only decides;
-`agent.containers.data_uses` gathers the facts.
+processes. Another run is Docker Compose, another checkout or a temporary cluster. Data without a sign of a database
+(`database_signs`) is shared with a warning. This module only decides; `agent.containers.data_uses` gathers the facts.
 """
 
 from __future__ import annotations
@@ -42,15 +42,6 @@ class Relation(enum.Enum):
     UNRELATED = enum.auto()
 
 
-class Sharing(enum.Enum):
-    """Why a volume or directory may have several writers."""
-
-    EXTERNAL = enum.auto()
-    ALLOWED = enum.auto()  # it is listed in `allow_volumes`
-    SOURCE = enum.auto()  # it is the project's directory or contains it, is a build context, or has files in Git
-    NO_DATA = enum.auto()  # it is a single file, a socket, or a directory of sockets or devices
-
-
 @attrs.frozen(kw_only=True)
 class DataUse:
     """A container's writable mount of something that we want to write to as well."""
@@ -62,7 +53,7 @@ class DataUse:
     relation: Relation
     is_running: bool = True
     is_one_off: bool = False  # a container of `run`, which `down` may not remove
-    sharing: Sharing | None = None
+    database_sign: str = ""
     is_composes_volume: bool = False
 
 
@@ -89,12 +80,14 @@ def _letters(name: str) -> str:
 
 
 def judge_use(use: DataUse) -> Verdict:
-    if use.relation is Relation.SAME_RUN or use.sharing is not None:
+    if use.relation is Relation.SAME_RUN:
         return Verdict.SHARE
     if not use.is_running:
         # Nothing can keep `docker compose up` from starting its stopped container beside ours.
         is_composes = use.relation is Relation.SAME_PROJECT and use.run.runner is Runner.COMPOSE
-        return Verdict.WARN if is_composes and not use.is_one_off else Verdict.SHARE
+        return Verdict.WARN if is_composes and use.database_sign and not use.is_one_off else Verdict.SHARE
+    if not use.database_sign:
+        return Verdict.WARN
     # A container that `docker run` started on Compose's volume is probably the same database, run by hand.
     is_by_hand = use.is_composes_volume and use.run.runner is Runner.OTHER
     return Verdict.REFUSE if use.relation is Relation.SAME_PROJECT or is_by_hand else Verdict.WARN
@@ -105,20 +98,27 @@ def refusal_text(uses: Iterable[DataUse]) -> str:
     use = next((one for one in uses if judge_use(one) is Verdict.REFUSE), None)
     if use is None:
         return ""
-    share = f"if both may write to it, add {use.key} to `allow_volumes` under `x-swarmtui` or [cluster]"
-    return f"{use.data} is in use by {_describe_user(use)}; {_how_to_stop(use)}; {share}"
+    problem = f"{use.data} is in use by {_describe_user(use)}, and may hold a database, as {use.database_sign}"
+    return f"{problem}; {_how_to_stop(use)}; {how_to_allow(use.key)}"
+
+
+def how_to_allow(key: str) -> str:
+    return f"if both may write to it, add {key} to `allow_volumes` under `x-swarmtui` or [cluster]"
 
 
 def warning_texts(uses: Iterable[DataUse]) -> list[str]:
-    texts = (
-        f"{use.data} is also in use by {_describe_user(use)}, and two databases on it would corrupt it"
-        if use.is_running
-        else f"`docker compose up` would start the stopped container {use.container} as a second writer of {use.data}; "
-        f"remove it with: {_compose_down(use.run)}"
-        for use in uses
-        if judge_use(use) is Verdict.WARN
-    )
-    return list(dict.fromkeys(texts))
+    """Return one warning for each volume or directory."""
+    return list({use.data: _warning_text(use) for use in uses if judge_use(use) is Verdict.WARN}.values())
+
+
+def _warning_text(use: DataUse) -> str:
+    if not use.is_running:
+        risk = f"`docker compose up` would start the stopped container {use.container} as a second writer of {use.data}"
+        return f"{risk}; {_how_to_stop(use)}"
+    shared = f"{use.data} is also in use by {_describe_user(use)}"
+    if use.database_sign:
+        return f"{shared}, and two databases on it would corrupt it"
+    return f"{shared}; {how_to_allow(use.key)}"
 
 
 def _describe_user(use: DataUse) -> str:
@@ -131,13 +131,9 @@ def _how_to_stop(use: DataUse) -> str:
     if use.is_one_off:
         return f"stop it with: docker stop {use.container}"
     if use.run.runner is Runner.COMPOSE:
-        return f"stop it with: {_compose_down(use.run)}"
+        return f"remove that project's containers with: docker compose -p {use.run.project} down"
     if use.run.runner is Runner.CLUSTER and use.run.directory:
-        return f"stop it with: swarmtui down --cluster {shlex.quote(use.run.directory)}"
+        return f"stop that cluster with: swarmtui down --cluster {shlex.quote(use.run.directory)}"
     if use.run.runner is Runner.TEMPORARY_CLUSTER:
         return "wait until its test has ended"
     return f"stop it with: docker stop {use.container}"
-
-
-def _compose_down(run: Run) -> str:
-    return f"docker compose -p {run.project} down"

@@ -67,29 +67,31 @@ def why_unhealthy(service: Service, snapshot: Snapshot) -> str:
 
 
 def why_server_exited(service: Service, snapshot: Snapshot) -> str:
-    """Describe a server that exited with code 0 and will not be restarted, or return "".
-
-    A server has a port, or a health check that it never passed, and no other service waits for its completion.
-    """
-    dependencies = (one for other in snapshot.services for one in other.spec.depends_on if one.service == service.name)
-    if (
-        service.is_job
-        or service.schedule
-        or any(one.condition is DependencyCondition.COMPLETED for one in dependencies)
-    ):
+    """Describe a service that publishes a port but has exited with code 0 for good, or return ""."""
+    if not service.spec.endpoint_spec.ports or not _unexpected_exits(service, snapshot):
         return ""
+    exited = f"{service.name} exited with code 0 and will not be restarted"
+    return f"{exited}, but it publishes a port; a server must stay in the foreground"
+
+
+def has_exited_before_healthy(service: Service, snapshot: Snapshot) -> bool:
+    """Whether it exited with code 0 without passing its health check, which a script may only have inherited."""
+    if enabled_health_check(service.spec.task_template.container_spec) is None:
+        return False
+    return any(not task.status.healthy_s for task in _unexpected_exits(service, snapshot))
+
+
+def _unexpected_exits(service: Service, snapshot: Snapshot) -> list[Task]:
+    """Return the tasks that exited with code 0 and will not be restarted, unless the service is meant to complete."""
+    dependencies = (one for other in snapshot.services for one in other.spec.depends_on if one.service == service.name)
+    if service.is_job or any(one.condition is DependencyCondition.COMPLETED for one in dependencies):
+        return []
     own = [task for task in snapshot.tasks if task.service_id == service.id]
     convergence = compute_convergence(service, own, snapshot.nodes.values())
     if convergence.ended == len(convergence.failures):
-        return ""
-    exited = f"{service.name} exited with code 0 and will not be restarted"
-    if service.spec.endpoint_spec.ports:
-        return f"{exited}, but it publishes a port; a server must stay in the foreground"
-    newest = {task.name: task.status for task in sorted(own, key=lambda task: task.spec_version)}.values()
-    was_never_healthy = any(status.state is TaskState.COMPLETE and not status.healthy_s for status in newest)
-    if was_never_healthy and enabled_health_check(service.spec.task_template.container_spec):
-        return f"{exited}, and its health check never passed; if it is meant to exit, disable the check"
-    return ""
+        return []
+    newest = {task.name: task for task in sorted(own, key=lambda task: task.spec_version)}
+    return [task for task in newest.values() if task.status.state is TaskState.COMPLETE]
 
 
 def _count_healthy(service: Service, tasks: Sequence[Task], convergence: Convergence, snapshot: Snapshot) -> int:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import shutil
+import warnings
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -238,12 +239,19 @@ def test_a_second_checkout_does_not_start_on_the_first_ones_data(project: RealCl
     project.run("up", "-d", "db")
 
 
-def test_a_renamed_service_does_not_start_beside_its_old_self(project: RealCluster) -> None:
+def test_a_renamed_service_starts_beside_its_old_self_unless_it_has_a_database(project: RealCluster) -> None:
     enter(project, "rename")
-    for name, is_refused in (("db", False), ("db", False), ("postgres", True)):
-        compose(project, {name: box(volumes=["data:/data"])}, volumes={"data": {}})
-        said = project.run("up", "-d", expect=int(is_refused)).stderr
-        assert ("db is not in the file, but still writes to volume" in said) == is_refused
+
+    def up(name: str, mount: str, expect: int) -> str:
+        compose(project, {name: box(volumes=[mount])}, volumes={"data": {}})
+        return project.run("up", "-d", expect=expect).stderr
+
+    up("web", "data:/logs", 0)
+    assert "still writes to volume data" in up("db", "data:/data", 1)
+    assert "app and web both write to volume data" in up("app", "data:/logs", 0)
+    assert "both write" not in up("app", "data:/logs", 0)
+    project.run("exec", "app", "touch", "/logs/app.sqlite3")
+    assert "still writes to volume data" in up("api", "data:/logs", 1)
 
 
 def test_an_unrelated_project_is_only_warned(project: RealCluster, second: RealCluster) -> None:
@@ -256,7 +264,7 @@ def test_an_unrelated_project_is_only_warned(project: RealCluster, second: RealC
 
 def test_a_test_shares_the_projects_source_but_not_its_live_data(project: RealCluster) -> None:
     enter(project, "tested")
-    compose(project, {"db": box(volumes=["./pgdata:/data"]), "web": box(volumes=[".:/app"])})
+    compose(project, {"db": box(volumes=["./pgdata:/data"]), "web": box(volumes=[".:/app", "./logs:/logs"])})
     project.run("up", "-d")
     file, environment = project.directory / "compose.yaml", project.environment
     with (
@@ -265,6 +273,10 @@ def test_a_test_shares_the_projects_source_but_not_its_live_data(project: RealCl
     ):
         pytest.fail("started")
     for options in ({"services": ["web"]}, {"allow_volumes": ["./pgdata"]}):
-        with swarmtui.start(file, environment=environment, **options) as cluster:
+        with (
+            warnings.catch_warnings(record=True, action="error", category=UserWarning) as shown,
+            swarmtui.start(file, environment=environment, **options) as cluster,
+        ):
             assert cluster.services.list()
+        assert sum("logs is also in use by container tested-web-1" in str(one.message) for one in shown) == 1
     assert project.run("ls").stderr == ""

@@ -47,7 +47,7 @@ def rows(project: RealCluster) -> list[str]:
 def test_composes_volume_is_used_once_it_is_free_and_never_deleted(project: RealCluster, engine: OwnEngine) -> None:
     docker_compose(project, "up -d")
     engine.docker("exec", "pg", "touch", "/data/row")
-    refusal = "volume myshopv2_data is in use by container pg; stop it with: docker compose -p myshopv2 down"
+    refusal = "volume myshopv2_data is in use by container pg, and may hold a database"
     assert refusal in project.run("up", "-d", expect=1).stderr
     assert not project.data.exists()
 
@@ -90,7 +90,7 @@ def test_scripts_and_compose_find_the_data_under_composes_names(project: RealClu
 
     assert "warn" not in docker_compose(project, "up -d").lower()
     assert engine.docker("exec", "usual-db-1", "ls", "/data").stdout == b"row\n"
-    assert "stop it with: docker compose -p usual down" in project.run("up", "-d", expect=1).stderr
+    assert "with: docker compose -p usual down" in project.run("up", "-d", expect=1).stderr
     docker_compose(project, "down")
 
     original, project.directory = project.directory, project.directory.parent / "copy"

@@ -11,7 +11,6 @@ from swarmtui.engine.one_writer import (
     Relation,
     Run,
     Runner,
-    Sharing,
     refusal_text,
     relation_between,
     warning_texts,
@@ -38,9 +37,9 @@ def test_facts_that_are_unknown_on_both_sides_relate_nothing() -> None:
     assert relation_between(Run(Runner.ONE_OFF), Run(Runner.OTHER)) is Relation.UNRELATED
 
 
-def test_another_run_of_the_project_is_refused_and_an_unrelated_writer_is_reported() -> None:
-    for runner, relation, is_running, sharing, is_composes in itertools.product(
-        Runner, Relation, BOTH, (None, *Sharing), BOTH
+def test_another_run_of_the_projects_database_is_refused_and_other_writers_are_reported() -> None:
+    for runner, relation, is_running, sign, is_composes in itertools.product(
+        Runner, Relation, BOTH, ("", "it is mounted at /data"), BOTH
     ):
         use = DataUse(
             data="directory /shop/pgdata",
@@ -49,12 +48,12 @@ def test_another_run_of_the_project_is_refused_and_an_unrelated_writer_is_report
             run=Run(runner, "2", "shop", "/other"),
             relation=relation,
             is_running=is_running,
-            sharing=sharing,
+            database_sign=sign,
             is_composes_volume=is_composes,
         )
-        conflicts = sharing is None and relation is not Relation.SAME_RUN
-        is_rival = relation is Relation.SAME_PROJECT or (is_composes and runner is Runner.OTHER)
-        may_restart = relation is Relation.SAME_PROJECT and runner is Runner.COMPOSE
+        conflicts = relation is not Relation.SAME_RUN
+        is_rival = bool(sign) and (relation is Relation.SAME_PROJECT or (is_composes and runner is Runner.OTHER))
+        may_restart = bool(sign) and relation is Relation.SAME_PROJECT and runner is Runner.COMPOSE
         refusal, warnings = refusal_text([use]), warning_texts([use])
         assert bool(refusal) == (conflicts and is_running and is_rival), use
         assert bool(warnings) == (conflicts and (not is_rival if is_running else may_restart)), use
@@ -65,7 +64,13 @@ def test_another_run_of_the_project_is_refused_and_an_unrelated_writer_is_report
 def test_a_container_of_compose_run_is_stopped_by_name_and_never_restarted() -> None:
     run = Run(Runner.COMPOSE, project="shop")
     use = DataUse(
-        data="volume v", key="v", container="db-run", run=run, relation=Relation.SAME_PROJECT, is_one_off=True
+        data="volume v",
+        key="v",
+        container="db-run",
+        run=run,
+        relation=Relation.SAME_PROJECT,
+        is_one_off=True,
+        database_sign="a",
     )
     assert "stop it with: docker stop db-run;" in refusal_text([use])
     assert warning_texts([attrs.evolve(use, is_running=False)]) == []

@@ -6,7 +6,7 @@ import attrs
 import pytest
 
 from swarmtui.health.convergence import compute_convergence
-from swarmtui.health.readiness import Snapshot, why_unhealthy
+from swarmtui.health.readiness import Snapshot, has_exited_before_healthy, why_unhealthy
 from swarmtui.health.troubles import diagnose_service
 from swarmtui.objects.records import Node, NodeStatus, Service, Task, TaskStatus
 from swarmtui.objects.specs import (
@@ -131,7 +131,7 @@ def test_tasks_that_the_user_killed_make_no_crash_loop() -> None:
     [
         (True, False, 3, False, "it publishes a port"),
         (True, True, 0, False, "it publishes a port"),
-        (False, True, 0, False, "its health check never passed"),
+        (False, True, 0, False, ""),
         (False, True, 3, False, ""),
         (False, False, 0, False, ""),
         (True, True, 0, True, ""),
@@ -144,6 +144,8 @@ def test_a_server_that_exited_with_0_has_not_completed(has_port, has_check, heal
     condition = DependencyCondition.COMPLETED if is_awaited else DependencyCondition.STARTED
     other = Service(id="other", spec=ServiceSpec("other", depends_on=(Dependency("web", condition),)))
     ended = task(1, TaskState.COMPLETE, desired_state=TaskState.SHUTDOWN, spec=spec, ports=ports)
-    found = why_unhealthy(service, Snapshot({}, [with_status(ended, healthy_s=healthy_s)], (), NOW, [service, other]))
+    snapshot = Snapshot({}, [with_status(ended, healthy_s=healthy_s)], (), NOW, [service, other])
+    assert has_exited_before_healthy(service, snapshot) == (has_check and not healthy_s and not is_awaited)
+    found = why_unhealthy(service, snapshot)
     assert reason in found
     assert bool(found) is bool(reason)

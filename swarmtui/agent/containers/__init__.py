@@ -7,6 +7,7 @@ outages              waits for an unreachable engine
 synced_files         copies the files that `watch` has synced into the container
 networks, volumes    create and attach networks and volumes, serialized by `cluster_lock`
 data_uses            finds other containers that write to the same volumes and directories
+shared_directories   tells which of those directories hold source code or no data
 hidden_state         hides `.swarmtui/` from the container
 reuse, naming        pass a stopped container, and its name, on to the slot's next task
 probe, hooks         run health checks and lifecycle commands

@@ -3,24 +3,24 @@
 from __future__ import annotations
 
 import os
-import re
-import stat
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import cache, partial
-from itertools import islice
+from itertools import product
 from pathlib import Path
 
 import attrs
 from msgspec import Struct
 
+from swarmtui.agent.containers.shared_directories import is_shared_directory, real_path
 from swarmtui.agent.task.environment import TaskEnvironment
-from swarmtui.agent.task.stored_paths import resolve_path
 from swarmtui.datadir.manifest_file import UnreadableCluster, read_manifest
 from swarmtui.datadir.markers.shared_volumes import SharedVolumes
 from swarmtui.datadir.temporary_clusters import project_directory
 from swarmtui.datadir.user_state import registered_directory
-from swarmtui.engine.api import Engine
+from swarmtui.engine.anonymous_volumes import declared_volumes
+from swarmtui.engine.api import Engine, EngineRefused
+from swarmtui.engine.database_signs import MountPoint, find_database_sign
 from swarmtui.engine.labels import (
     CLUSTER,
     COMPOSE_DIRECTORY,
@@ -34,23 +34,17 @@ from swarmtui.engine.labels import (
     Owner,
 )
 from swarmtui.engine.named_volumes import find_volume, is_named_volume
-from swarmtui.engine.one_writer import DataUse, Relation, Run, Runner, Sharing, relation_between
+from swarmtui.engine.one_writer import DataUse, Relation, Run, Runner, relation_between
 from swarmtui.engine.responses import Json
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.project_paths import volume_bind_source
-from swarmtui.objects.specs import Mount
+from swarmtui.objects.specs import ContainerSpec, Mount
 from swarmtui.objects.states import MountType
-from swarmtui.util.git import place_in_repository, tracked_files
+from swarmtui.util.git import place_in_repository
 from swarmtui.util.threads import run_in_thread
 
-SOCKETS_MAX = 100  # the most entries of a directory of sockets
 _LIVE_STATES = ("running", "paused", "restarting")
 _DESKTOP_PREFIX = "/host_mnt"  # where Docker Desktop's VM has this machine's files
-_SYSTEM_DIRECTORIES = re.compile(
-    r"(?!/run/media/|/dev/shm/)/(dev|proc|sys|run)(/.*)?|(/private)?/(tmp|var/tmp|var/run)"
-)
-_SETTINGS_SUFFIXES = (".conf", ".cnf", ".cfg", ".ini")
-_PLACEHOLDER = re.compile(r"\..*|(readme|keep|placeholder|empty)(\..*)?", re.IGNORECASE)
 
 
 class _Place(Struct, frozen=True):
@@ -67,8 +61,20 @@ class _Place(Struct, frozen=True):
 
 class _Wanted(Struct, frozen=True):
     mount: Mount
+    image: str
     place: _Place
     is_composes_volume: bool = False
+
+
+class _Overlap(Struct, frozen=True):
+    """Another container's mount, at `target`, of data that we want."""
+
+    own: _Wanted
+    container: Json
+    target: str
+    run: Run
+    relation: Relation
+    directory: Path | None  # the one that both can write to
 
 
 def run_labels(manifest: Manifest, directory: Path) -> dict[str, str]:
@@ -78,68 +84,93 @@ def run_labels(manifest: Manifest, directory: Path) -> dict[str, str]:
 
 
 async def find_data_uses(
-    engine: Engine, mounts: Iterable[Mount], env: TaskEnvironment, shared: SharedVolumes
+    engine: Engine, specs: Iterable[ContainerSpec], env: TaskEnvironment, shared: SharedVolumes
 ) -> list[DataUse]:
-    """Return the uses of these mounts by containers outside the cluster. Raises EngineAway and EngineRefused."""
-    writable = [one for one in mounts if not one.read_only and (one.type is MountType.BIND or is_named_volume(one))]
-    containers = await engine.list_containers({}) if writable else []
+    """Return the uses of these containers' data from outside the cluster. Raises EngineAway and EngineRefused."""
+    mounts = [(mount, spec.image) for spec in specs for mount in spec.mounts if _is_own_data(mount)]
+    containers = await engine.list_containers({}) if mounts else []
     others = [one for one in containers if _labels(one).get(CLUSTER) != env.manifest.id and _writable_mounts(one)]
     if not others:
         return []
-    wanted = [await _locate(engine, mount, env) for mount in writable]
+    wanted = [await _locate(engine, mount, image, env) for mount, image in mounts]
     volumes = await engine.list_volumes({}) if any(one.place.path for one in wanted) else []
     devices = {one["Name"]: volume_bind_source(one["Driver"], one.get("Options") or {}) for one in volumes}
-    return await run_in_thread(lambda: list(_compare(wanted, others, devices, env, shared)))
+    overlaps = await run_in_thread(lambda: list(_find_overlaps(wanted, others, devices, env, shared)))
+    return [await _describe_use(engine, overlap) for overlap in overlaps]
 
 
-def is_shared_directory(mount: Mount, env: TaskEnvironment, shared: SharedVolumes) -> bool:
-    """Whether a bind mount may have several writers."""
-    path = _real_path(mount.source, env)
-    declared = _declared_sharing(_Wanted(mount, _Place(path=path)), env, shared)
-    return (declared or _directory_sharing(env, shared, path, "")) is not None
+async def read_mount_point(engine: Engine, image: str, target: str) -> MountPoint:
+    """Raises EngineAway. An image that is missing declares no volume."""
+    with suppress(EngineRefused):
+        return MountPoint(target, declared_volumes(await engine.image(image)))
+    return MountPoint(target)
 
 
-async def _locate(engine: Engine, mount: Mount, env: TaskEnvironment) -> _Wanted:
+async def find_volume_files(engine: Engine, name: str) -> Path | None:
+    """Return the directory with a volume's files. Usually only root can read it, or the user of a rootless engine."""
+    volume = await engine.volume(name) or {}
+    path = volume_bind_source(volume.get("Driver", ""), volume.get("Options") or {}) or volume.get("Mountpoint")
+    return Path(path) if path else None
+
+
+def _is_own_data(mount: Mount) -> bool:
+    """Whether the container writes to it. An `external` volume exists to be shared."""
+    return not (mount.read_only or mount.must_exist) and (mount.type is MountType.BIND or is_named_volume(mount))
+
+
+async def _locate(engine: Engine, mount: Mount, image: str, env: TaskEnvironment) -> _Wanted:
     if mount.type is MountType.BIND:
-        return _Wanted(mount, _Place(path=_real_path(mount.source, env)))
+        return _Wanted(mount, image, _Place(path=real_path(mount.source, env)))
     volume, device = await find_volume(engine, mount, env.manifest), volume_bind_source(mount.driver, mount.driver_opts)
-    place = _Place(volume.name, _real_path(device, env) if device else None)
-    return _Wanted(mount, place, volume.owner is Owner.COMPOSE and not mount.external)
+    place = _Place(volume.name, real_path(device, env) if device else None)
+    return _Wanted(mount, image, place, volume.owner is Owner.COMPOSE and not mount.external)
 
 
-def _compare(
+def _find_overlaps(
     wanted: Sequence[_Wanted],
     containers: Sequence[Json],
     devices: Mapping[str, str],
     env: TaskEnvironment,
     shared: SharedVolumes,
-) -> Iterator[DataUse]:
-    """Yield a use for each overlap. Git is asked only then, and once for each directory."""
-    repository_of, sharing_of = cache(_repository), cache(partial(_directory_sharing, env, shared))
+) -> Iterator[_Overlap]:
+    """Yield each overlap that is not known to be harmless. Git is asked only then, and once for each directory."""
+    repository_of = cache(_repository)
+    is_shared = cache(partial(is_shared_directory, env, shared))
     ours = _read_run({**run_labels(env.manifest, env.state_directory), CLUSTER: env.manifest.id})
     for container in containers:
         theirs = _read_run(_labels(container))
-        places = [_place_of(mount, devices) for mount in _writable_mounts(container)]
-        for own, place in ((own, place) for own in wanted for place in places if own.place.overlaps(place)):
+        places = {mount["Destination"]: _place_of(mount, devices) for mount in _writable_mounts(container)}
+        for own, (target, place) in product(wanted, places.items()):
+            if not own.place.overlaps(place) or {own.mount.source, own.place.volume} & {*shared.allowed}:
+                continue
+            # A mount of a whole project contains its data directories, but is not how a database gets them.
+            paths = sorted(filter(None, (own.place.path, place.path)))
+            if own.place.path and any(is_shared(path, theirs.directory) for path in (own.place.path, paths[0])):
+                continue
             relation = relation_between(ours, theirs)
             if relation is Relation.UNRELATED:
-                relation = relation_between(
-                    *(attrs.evolve(run, repository=repository_of(run.directory)) for run in (ours, theirs))
-                )
-            # A mount of a whole project contains its data directories, but is not how a database gets them.
-            paths = (own.place.path, min(own.place.path, place.path)) if own.place.path and place.path else ()
-            found = next(filter(None, (sharing_of(path, theirs.directory) for path in paths)), None)
-            yield DataUse(
-                data=f"volume {own.place.volume}" if own.place.volume else f"directory {own.place.path}",
-                key=own.mount.source,
-                container=container["Names"][0].lstrip("/"),
-                run=theirs,
-                relation=relation,
-                is_running=_may_write(container),
-                is_one_off=_labels(container).get(COMPOSE_ONE_OFF) == "True",
-                sharing=_declared_sharing(own, env, shared) or found,
-                is_composes_volume=own.is_composes_volume,
-            )
+                runs = [attrs.evolve(run, repository=repository_of(run.directory)) for run in (ours, theirs)]
+                relation = relation_between(*runs)
+            yield _Overlap(own, container, target, theirs, relation, max(paths, default=None))
+
+
+async def _describe_use(engine: Engine, overlap: _Overlap) -> DataUse:
+    own = overlap.own
+    container = overlap.container
+    ours = await read_mount_point(engine, own.image, own.mount.target)
+    theirs = await read_mount_point(engine, container["ImageID"], overlap.target)
+    files = overlap.directory or await find_volume_files(engine, own.place.volume)
+    return DataUse(
+        data=f"volume {own.place.volume}" if own.place.volume else f"directory {own.place.path}",
+        key=own.mount.source,
+        container=container["Names"][0].lstrip("/"),
+        run=overlap.run,
+        relation=overlap.relation,
+        is_running=_may_write(container),
+        is_one_off=_labels(container).get(COMPOSE_ONE_OFF) == "True",
+        database_sign=await run_in_thread(find_database_sign, (ours, theirs), files),
+        is_composes_volume=own.is_composes_volume,
+    )
 
 
 def _may_write(container: Json) -> bool:
@@ -163,53 +194,6 @@ def _read_run(labels: Mapping[str, str]) -> Run:
     return Run(Runner.OTHER)
 
 
-def _declared_sharing(wanted: _Wanted, env: TaskEnvironment, shared: SharedVolumes) -> Sharing | None:
-    if wanted.mount.must_exist:
-        return Sharing.EXTERNAL
-    path = wanted.place.path
-    is_named = wanted.mount.source in shared.allowed or wanted.place.volume in shared.allowed
-    is_inside = path is not None and any(path.is_relative_to(_real_path(one, env)) for one in shared.allowed)
-    return Sharing.ALLOWED if is_named or is_inside else None
-
-
-def _directory_sharing(env: TaskEnvironment, shared: SharedVolumes, path: Path, other_project: str) -> Sharing | None:
-    is_system = _SYSTEM_DIRECTORIES.fullmatch(str(path)) and not path.is_relative_to(_real_path(".", env))
-    if is_system or _holds_no_data(path):
-        return Sharing.NO_DATA
-    projects = [_real_path(".", env), *([Path(other_project)] if other_project else [])]
-    if any(project.is_relative_to(path) for project in projects):
-        return Sharing.SOURCE
-    if path in (_real_path(context, env) for context in shared.build_contexts):
-        return Sharing.SOURCE
-    return Sharing.SOURCE if _holds_source(path) else None
-
-
-def _holds_source(directory: Path) -> bool:
-    """Whether Git tracks files here, other than placeholders and the settings of a database beside its data."""
-    tracked = tracked_files(directory)
-    files = [one for one in tracked if not _is_placeholder(one)]
-    if any(one.suffix not in _SETTINGS_SUFFIXES for one in files):
-        return True
-    names = {one.relative_to(directory).parts[0] for one in tracked}
-    return bool(files) and all(one.name in names or _is_placeholder(one) for one in directory.glob("*"))
-
-
-def _holds_no_data(path: Path) -> bool:
-    """Whether the path is not a directory, or has only sockets. A missing path becomes a directory."""
-    try:
-        if not stat.S_ISDIR(path.stat().st_mode):
-            return True
-        entries = [one for one in islice(path.iterdir(), SOCKETS_MAX) if one.suffix not in (".lock", ".pid")]
-        return bool(entries) and all(one.is_socket() for one in entries)
-    except OSError:
-        return False
-
-
-def _is_placeholder(path: Path) -> bool:
-    """Whether a file may be there only to keep an empty directory in Git."""
-    return bool(_PLACEHOLDER.fullmatch(path.name)) or (os.path.isfile(path) and os.path.getsize(path) == 0)
-
-
 def _repository(directory: str) -> str:
     return directory and place_in_repository(Path(directory))
 
@@ -226,7 +210,3 @@ def _writable_mounts(container: Json) -> list[Json]:
 
 def _labels(container: Json) -> Mapping[str, str]:
     return container.get("Labels") or {}
-
-
-def _real_path(stored: str, env: TaskEnvironment) -> Path:
-    return Path(os.path.realpath(os.path.normpath(resolve_path(stored, env.state_directory, env.manifest))))

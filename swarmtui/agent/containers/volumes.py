@@ -237,7 +237,7 @@ async def recheck_volumes(engine: Engine, spec: ContainerSpec, config: Mapping[s
 async def _refuse_second_writer(engine: Engine, spec: ContainerSpec, env: TaskEnvironment) -> None:
     if not env.manifest.id:
         return  # no cluster records what may be shared, and `run` has just made this check with the project's files
-    uses = await find_data_uses(engine, spec.mounts, env, read_shared_volumes(env.state_directory))
+    uses = await find_data_uses(engine, [spec], env, read_shared_volumes(env.state_directory))
     if text := refusal_text(uses):
         raise EngineRefused(409, text)
 

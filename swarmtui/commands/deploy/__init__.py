@@ -9,5 +9,6 @@
     port_moves                                     moves a port from one service to another
     temporary_rules                                refuses files that would lead a test to the development cluster
     orphans                                        stops or removes the services that have left the file
+    orphan_writers, common_data                    keep a renamed service off the database of its old self
     spec_change, restart, renew, current_files     change one service, or replace its tasks
 """

@@ -1,10 +1,9 @@
-"""Keeps a renamed service from starting on the data that its old self, now an orphan or removed, still writes to."""
+"""Keeps a renamed service from starting on a database that its old self, now an orphan or removed, writes to."""
 
 from __future__ import annotations
 
-import os
+from typing import TYPE_CHECKING
 
-import attrs
 import trio
 
 from swarmtui.client.changes import change_service
@@ -12,38 +11,30 @@ from swarmtui.commands.deploy.data_rules import shared_volumes_of
 from swarmtui.commands.deploy.service_changes import find_orphans
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.output import Note
 from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.commands.waiting.polling import Poller
 from swarmtui.commands.waiting.stop_start import STOP_MARGIN_S, nodes_with_process, stops_in_time
 from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.markers.left_out import mark_left_out
+from swarmtui.engine.one_writer import how_to_allow
 from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.run_state import RunState
-from swarmtui.objects.specs import Mount, TaskSpec
+from swarmtui.objects.specs import TaskSpec
 from swarmtui.objects.stacks import stack_of
-from swarmtui.objects.states import MountType, TaskState
+from swarmtui.objects.states import TaskState
 from swarmtui.project.cluster_file import ClusterFile
 
-
-@attrs.frozen
-class _Data:
-    """A volume or directory that a task can write to. `key` is the same for every way to spell its `source`."""
-
-    kind: MountType
-    key: str
-    is_of_process: bool  # processes have other volumes than containers
-    source: str = attrs.field(eq=False)
-
-    def __str__(self) -> str:
-        return f"volume {self.source}" if self.kind is MountType.VOLUME else f"directory {self.source}"
+if TYPE_CHECKING:
+    from swarmtui.commands.deploy.common_data import CommonData
 
 
-async def prevent_second_writers(context: Context, file: ClusterFile, option: str, stack: str = "") -> None:
-    """Raise CommandFailed if a service would start on data that an orphan, or a removed service's task, writes to.
+async def prevent_second_writers(context: Context, file: ClusterFile, stack: str = "") -> None:
+    """Raise CommandFailed if a service would start on a database that an orphan or a removed service's task writes to.
 
     An orphan that does not run is left out instead, so that a later `start` of all services does not bring it back.
-    `option` is the command's option that removes orphans.
+    Other shared data gets a warning.
     """
     tables = await fetch(context, "service", "task", "node", consistent=True)
     own = find_orphans(tables.services, file.services, file.others, stack)
@@ -53,10 +44,14 @@ async def prevent_second_writers(context: Context, file: ClusterFile, option: st
     running = {one.name: one for one in tables.services if _may_write(one, tables)}
     idle = {}
     for orphan in (one for one in orphans.values() if one.run_state is not RunState.LEFT_OUT):
-        if found := _find_second_writer(context, file, running, orphan.spec.task_template):
-            if orphan.name in running:
-                raise CommandFailed(_refusal_text(orphan.name, *found, option if orphan in own else ""))
-            idle[orphan.name] = orphan
+        for data, name in (await _find_second_writers(context, file, running, orphan.spec.task_template)).items():
+            if orphan.name not in running:
+                if data.is_database:
+                    idle[orphan.name] = orphan
+            elif data.is_database:
+                raise CommandFailed(_refusal_text(orphan.name, name, data))
+            else:
+                context.out.show(Note(f"{name} and {orphan.name} both write to {data}"))
     staying = {one.id for one in tables.services} - set(orphans)
     for task in tables.tasks:
         is_old = task.service_id not in staying and task.service_name not in file.services
@@ -68,7 +63,9 @@ async def prevent_second_writers(context: Context, file: ClusterFile, option: st
 
 async def _wait_for_old_task(context: Context, file: ClusterFile, running: dict[str, Service], task: Task) -> None:
     """If a service needs the task's data, wait until it has ended. Raises CommandFailed if its node does not end it."""
-    if not (found := _find_second_writer(context, file, running, task.spec)):
+    writers = await _find_second_writers(context, file, running, task.spec)
+    data = next((data for data in writers if data.is_database), None)
+    if data is None:
         return
     await stops_in_time(context, task.service_id, task.spec)
     if not (node := await _node_that_may_run(context, task)):
@@ -77,10 +74,9 @@ async def _wait_for_old_task(context: Context, file: ClusterFile, running: dict[
         async for _ in Poller():
             if not await _node_that_may_run(context, task):
                 return
-    name, data = found
     raise CommandFailed(
-        f"the old {task.name_on(node)} on {node} may still write to {data}, on which {name} would start; "
-        f"end it, and then repeat this command: swarmtui kill {node}"
+        f"the old {task.name_on(node)} on {node} may still write to {data}, on which {writers[data]} would start; "
+        f"end that node with all its tasks, and then repeat this command: swarmtui kill {node}"
     )
 
 
@@ -108,50 +104,22 @@ def _may_write(service: Service, tables: Tables) -> bool:
     return has_task or (bool(service.schedule) and not service.stopped)
 
 
-def _find_second_writer(
+async def _find_second_writers(
     context: Context, file: ClusterFile, running: dict[str, Service], first: TaskSpec
-) -> tuple[str, _Data] | None:
-    """Return a service of the file that would begin to write to the data of `first`, and that data."""
-    taken = _written_data(context, first)
-    for name, spec in file.services.items() if taken else ():
-        present = _written_data(context, running[name].spec.task_template) if name in running else []
-        for data in _written_data(context, spec.task_template):
-            if data in taken and data not in present and not _may_be_shared(context, file, data):
-                return name, data
-    return None
+) -> dict[CommonData, str]:
+    """Return the data of `first` to which a service of the file would begin to write, with that service's name."""
+    from swarmtui.commands.deploy.common_data import find_common_data  # only a cluster with orphans needs it
+
+    writers: dict[CommonData, str] = {}
+    for name, spec in file.services.items():
+        present = running[name].spec.task_template if name in running else None
+        for data in await find_common_data(context, shared_volumes_of(file), first, spec.task_template, present):
+            writers.setdefault(data, name)
+    return writers
 
 
-def _written_data(context: Context, spec: TaskSpec) -> list[_Data]:
-    from swarmtui.agent.task.stored_paths import resolve_path
-    from swarmtui.agent.task.volumes import writable_volumes  # only a cluster with orphans needs it
-
-    def key_of(mount: Mount) -> str:
-        if mount.type is MountType.VOLUME:
-            return mount.source
-        return os.path.realpath(resolve_path(mount.source, context.cluster.directory, context.cluster.manifest))
-
-    if not spec.is_container:
-        return [_Data(MountType.VOLUME, one.key, True, one.name) for one in writable_volumes(spec.container_spec)]
-    mounts = (one for one in spec.container_spec.mounts if one.type in (MountType.VOLUME, MountType.BIND))
-    return [_Data(one.type, key_of(one), False, one.source) for one in mounts if one.source and not one.read_only]
-
-
-def _may_be_shared(context: Context, file: ClusterFile, data: _Data) -> bool:
-    from swarmtui.agent.task.volumes import volume_variable
-
-    if data.kind is MountType.VOLUME:
-        return data.key in (map(volume_variable, file.allow_volumes) if data.is_of_process else file.allow_volumes)
-    from swarmtui.agent.containers.data_uses import is_shared_directory  # loads an HTTP client
-    from swarmtui.commands.interactive.one_off import Project
-
-    cluster = context.cluster
-    env = Project(cluster.directory.parent, "", cluster.manifest, {}).task_environment(context.place.environment)
-    return is_shared_directory(Mount(data.kind, data.source, ""), env, shared_volumes_of(file))
-
-
-def _refusal_text(orphan: str, new: str, data: _Data, option: str) -> str:
+def _refusal_text(orphan: str, new: str, data: CommonData) -> str:
     return (
-        f"{orphan} is not in the file, but still writes to {data}, on which {new} would start; "
-        f"if it was renamed, {f'add {option} or ' if option else ''}first run: swarmtui stop {orphan}; "
-        f"if both may write to it, add {data.source} to `allow_volumes` under `x-swarmtui` or [cluster]"
+        f"{orphan} is not in the file, but still writes to {data}, on which {new} would start; that may be a "
+        f"database, so first stop {orphan} with: swarmtui stop {orphan}; {how_to_allow(data.source)}"
     )

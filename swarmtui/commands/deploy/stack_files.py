@@ -69,7 +69,7 @@ async def deploy(context: Context, arguments: Arguments) -> None:
     if arguments.get_flag("prune"):
         services = (await fetch(context, "service", consistent=True)).services
         await remove_services(context, find_orphans(services, file.services, file.others, stack))
-    await prevent_second_writers(context, file, "--prune", stack)
+    await prevent_second_writers(context, file, stack)
     reset = tuple(file.services) if stack else ()
     if await apply_file(context, file, reset, stack):
         raise SomeFailed(1)

@@ -21,7 +21,7 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Recorder
 from swarmtui.commands.machine.machine import ThisMachine
 from swarmtui.commands.temporary.directory import temporary_directory
-from swarmtui.commands.temporary.ports import Reservations, fixed_ports, open_reservations
+from swarmtui.commands.temporary.ports import Reservations, open_reservations
 from swarmtui.commands.temporary.project import IsolatedProject, read_isolated_project, start_project
 from swarmtui.datadir.old_port_uses import create_use_file
 from swarmtui.datadir.temporary_clusters import record_origin, temporary_root
@@ -71,15 +71,8 @@ async def _start_and_keep_cluster(
         record_origin(base, context.place.start)
     except OSError as error:
         raise CommandFailed(f"cannot create a temporary cluster in {base}: {error.strerror}") from None
-    directory, notes = await start_project(
-        context, request, project, base, reservations, lambda one: reply(StartReply(warning=one))
-    )
     reply(
-        StartReply(
-            directory=str(directory),
-            fixed_ports=tuple(fixed_ports(project.file, free_ports=request.free_ports)),
-            notes=notes,
-        )
+        await start_project(context, request, project, base, reservations, lambda one: reply(StartReply(warning=one)))
     )
     await trio.sleep_forever()
 

@@ -14,7 +14,7 @@ import trio
 from swarmtui.agent.task.other_user import can_switch_user
 from swarmtui.client.errors import ClientError
 from swarmtui.client.health import has_failed, last_output
-from swarmtui.client.temporary import PortWarning, StartRequest
+from swarmtui.client.temporary import PortWarning, StartReply, StartRequest
 from swarmtui.commands.deploy.cluster_files import Choice, read_project_files
 from swarmtui.commands.deploy.port_choice import refuse_port_conflicts
 from swarmtui.commands.deploy.project import LoadedProject
@@ -31,7 +31,7 @@ from swarmtui.commands.temporary.old_ports import survey_old_ports
 from swarmtui.commands.temporary.ports import Reservations, fixed_ports, with_own_ports
 from swarmtui.commands.up.bring_up import prepare, start_host, up_detached
 from swarmtui.datadir.old_port_uses import OldPortReader
-from swarmtui.health.readiness import Snapshot, why_server_exited
+from swarmtui.health.readiness import Snapshot, has_exited_before_healthy, why_server_exited
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.states import TaskState
 from swarmtui.platforms.ports import bind_error
@@ -79,8 +79,8 @@ async def start_project(
     base: Path,
     reservations: Reservations,
     warn: Callable[[PortWarning], None],
-) -> tuple[Path, tuple[str, ...]]:
-    """Start the project in `base`, wait until it is healthy, and return its `.swarmtui/` and the notes of `up`.
+) -> StartReply:
+    """Start the project in `base`, and wait until it is healthy.
 
     `warn` is called before any task starts. Raises CommandFailed with the errors, notes and last task output.
     """
@@ -101,14 +101,22 @@ async def start_project(
         with trio.CancelScope(shield=True):  # until the host has taken its lock, cleanup could not find it
             await start_host(context, loaded.directory, options.timeout_s)
         await up_detached(context, deployment, plan)
-        await _refuse_exited_servers(context, loaded.directory)
+        early_exits = await _check_exits(context, loaded.directory)
     except (CommandFailed, ClientError) as error:
         raise CommandFailed(await _describe_failure(context, loaded, error, recorder)) from None
-    return loaded.directory, tuple(item.text for item in recorder.items if isinstance(item, Note))
+    return StartReply(
+        directory=str(loaded.directory),
+        fixed_ports=tuple(fixed_ports(file, free_ports=request.free_ports)),
+        notes=tuple(item.text for item in recorder.items if isinstance(item, Note)),
+        cautions=(*deployment.shared_data, *early_exits),
+    )
 
 
-async def _refuse_exited_servers(context: Context, directory: Path) -> None:
-    """`up` accepts any exit with code 0, but a test would take such a server for one that its fault has ended."""
+async def _check_exits(context: Context, directory: Path) -> list[str]:
+    """Raise CommandFailed if a server has exited, and return a warning for each service that may be such a server.
+
+    `up` accepts any exit with code 0, but a test would take such a server for one that its fault has ended.
+    """
     async with context.machine.connect(directory) as cluster:
         read = await cluster.records(Service.TABLE, Task.TABLE, Node.TABLE, consistency=Consistency.LINEARIZABLE)
     services = [one for one in read.records if isinstance(one, Service)]
@@ -116,6 +124,11 @@ async def _refuse_exited_servers(context: Context, directory: Path) -> None:
     snapshot = Snapshot(nodes, [one for one in read.records if isinstance(one, Task)], (), time.time(), services)
     if reasons := [why for service in services if (why := why_server_exited(service, snapshot))]:
         raise CommandFailed("\n".join(reasons))
+    return [
+        f"{service.name} exited with code 0 before its health check passed; if it is meant to exit, disable the check"
+        for service in services
+        if has_exited_before_healthy(service, snapshot)
+    ]
 
 
 async def _reserve_fixed_ports(

@@ -122,7 +122,7 @@ async def _apply_steps(
                 to_start = selected
             case Apply.WRITE_SERVICES:
                 wanted = await _with_kept_mounts(context, deployment, file, selected)
-                await prevent_second_writers(context, wanted, "--remove-orphans")
+                await prevent_second_writers(context, wanted)
                 await start_with_file(context, to_start)  # only now, so that a refusal leaves them stopped
                 rejected += await _write_services(context, deployment, wanted)
             case Apply.REPORT_STOPPED_SERVICES:

@@ -9,6 +9,7 @@ from pathlib import Path
 
 import attrs
 import trio
+from msgspec.structs import replace
 
 from swarmtui.commands.deploy.file_choice import load_with_chosen_files
 from swarmtui.commands.deploy.project import LoadedProject
@@ -25,6 +26,7 @@ from swarmtui.commands.up.create import Deployment, prepare_cluster, provide_pro
 from swarmtui.commands.up.facts import DataSurvey, read_up_facts
 from swarmtui.commands.up.file_options import with_up_options
 from swarmtui.commands.up.plan import UpPlan, plan_up, version_refusal
+from swarmtui.engine.one_writer import warning_texts
 from swarmtui.version import __version__, rank
 from swarmtui.wire import codec
 from swarmtui.wire.node_calls import NodeReport, Propose, Proposed, Records
@@ -55,7 +57,8 @@ async def prepare(context: Context, options: UpOptions, project: LoadedProject) 
         context.out.show(Note(note))
     if plan.provides_images:  # a build can take minutes, after which the facts may be outdated
         survey, plan = await _decide(context, options, await provide_project_images(context, options, project))
-    return await prepare_cluster(context, options, survey.project, survey.facts.state, plan.prepare), plan
+    deployment = await prepare_cluster(context, options, survey.project, survey.facts.state, plan.prepare)
+    return replace(deployment, shared_data=tuple(warning_texts(survey.facts.uses))), plan
 
 
 async def _decide(context: Context, options: UpOptions, project: LoadedProject) -> tuple[DataSurvey, UpPlan]:

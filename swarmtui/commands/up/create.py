@@ -34,6 +34,7 @@ class Deployment(Struct, frozen=True):
     manifest: Manifest
     was_running: bool
     previous_path: str | None  # the PATH that was saved before this command
+    shared_data: tuple[str, ...] = ()  # a warning for each volume or directory that another run writes to
 
 
 async def prepare_cluster(

@@ -25,20 +25,18 @@ from swarmtui.engine.labels import CLUSTER, COMPOSE_DIRECTORY, COMPOSE_PROJECT, 
 from swarmtui.engine.named_volumes import find_volume, is_named_volume
 from swarmtui.engine.one_writer import DataUse
 from swarmtui.objects.manifest import Manifest
-from swarmtui.objects.specs import Mount, ServiceSpec
+from swarmtui.objects.specs import ContainerSpec, Mount, ServiceSpec
 
 HOW_TO_USE = "to use one, set its `name` under the top-level `volumes`"
 
 
-def container_mounts(services: Iterable[ServiceSpec]) -> list[Mount]:
-    templates = (service.task_template for service in services if service.task_template.is_container)
-    return [mount for template in templates for mount in template.container_spec.mounts]
+def _container_specs(services: Iterable[ServiceSpec]) -> list[ContainerSpec]:
+    return [service.task_template.container_spec for service in services if service.task_template.is_container]
 
 
 def named_mounts(services: Iterable[ServiceSpec]) -> list[Mount]:
-    return list(
-        {(one.source, one.external): one for one in filter(is_named_volume, container_mounts(services))}.values()
-    )
+    mounts = [mount for spec in _container_specs(services) for mount in spec.mounts if is_named_volume(mount)]
+    return list({(mount.source, mount.external): mount for mount in mounts}.values())
 
 
 def first_node_environment(project: LoadedProject, manifest: Manifest) -> TaskEnvironment:
@@ -49,8 +47,8 @@ def first_node_environment(project: LoadedProject, manifest: Manifest) -> TaskEn
 async def read_uses(
     context: Context, project: LoadedProject, manifest: Manifest, shared: SharedVolumes
 ) -> list[DataUse]:
-    mounts, env = container_mounts(project.services.values()), first_node_environment(project, manifest)
-    return await ask_engine(context, lambda engine: find_data_uses(engine, mounts, env, shared)) or []
+    specs, env = _container_specs(project.services.values()), first_node_environment(project, manifest)
+    return await ask_engine(context, lambda engine: find_data_uses(engine, specs, env, shared)) or []
 
 
 async def with_compose_history(context: Context, checkout: Checkout, name: str, base: Path) -> Checkout:

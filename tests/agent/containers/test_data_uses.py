@@ -19,7 +19,7 @@ from swarmtui.datadir.manifest_file import encode_manifest
 from swarmtui.datadir.markers.shared_volumes import SharedVolumes
 from swarmtui.engine.labels import CLUSTER, COMPOSE_DIRECTORY, COMPOSE_PROJECT, TASK
 from swarmtui.engine.one_writer import Verdict, judge_use
-from swarmtui.objects.specs import Mount
+from swarmtui.objects.specs import ContainerSpec, Mount
 from swarmtui.objects.states import MountType
 from tests.agent.containers.test_named_volumes import COMPOSES, DATA, NEW, FakeVolumeEngine
 from tests.agent.fakes import NODE
@@ -71,6 +71,9 @@ class Engine(FakeVolumeEngine):
     async def list_containers(self, labels: Mapping[str, str], **filters: object) -> list[Any]:
         return [self._container]
 
+    async def image(self, name: str) -> Any:
+        return {"Config": {"Volumes": {f"/declared/{name}/": {}}}}
+
     async def list_volumes(self, labels: Mapping[str, str]) -> list[Any]:
         return [{"Name": "bound", "Driver": "local", "Options": {"o": "bind", "device": self._device}}]
 
@@ -85,10 +88,11 @@ async def verdict(
     """Judge our mount beside a container that mounts `theirs`, which is a volume's name or a path in the project."""
     is_bind = theirs.startswith((".", "/"))
     place = {"Type": "bind", "Source": str(shop / theirs)} if is_bind else {"Type": "volume", "Name": theirs}
-    mounts = [{**place, "RW": options.pop("is_writable", True)}]
-    engine: Any = Engine({"Names": ["/db"], "State": state, "Labels": labels, "Mounts": mounts}, str(shop / "pgdata"))
+    mounts = [{**place, "Destination": options.pop("target", ours.target), "RW": options.pop("is_writable", True)}]
+    container = {"Names": ["/db"], "ImageID": "theirs", "State": state, "Labels": labels, "Mounts": mounts}
+    engine: Any = Engine(container, str(shop / "pgdata"))
     env = TaskEnvironment(NEW, NODE, shop / ".swarmtui/nodes/n1", {})
-    uses = await find_data_uses(engine, [ours], env, SharedVolumes(**options))
+    uses = await find_data_uses(engine, [ContainerSpec(image="ours", mounts=(ours,))], env, SharedVolumes(**options))
     return judge_use(uses[0]) if uses else Verdict.SHARE
 
 
@@ -137,6 +141,28 @@ async def test_source_single_files_and_sockets_are_shared(shop: Path, source: st
 )
 async def test_mounts_conflict_if_they_reach_the_same_data(shop: Path, ours: Mount, theirs: str, expected) -> None:
     assert await verdict(shop, ours, theirs) is expected
+
+
+@pytest.mark.parametrize(
+    ("ours", "theirs", "file", "expected"),
+    [
+        ("/app/logs", "/app/logs", "web.log", Verdict.WARN),
+        ("/root/.cache/pip", "/root/.cache/pip", "wheels/a.whl", Verdict.WARN),
+        ("/app/src", "/app/src", "db.py", Verdict.WARN),
+        ("/database", "/data/uploads", "MANIFEST.in", Verdict.WARN),
+        ("/declared/theirs", "/declared/ours", "a", Verdict.WARN),
+        ("/declared/ours", "/in", "a", Verdict.REFUSE),
+        ("/in", "/declared/theirs", "a", Verdict.REFUSE),
+        ("/data/", "/in", "a", Verdict.REFUSE),
+        ("/in", "/var/lib/postgresql/data", "a", Verdict.REFUSE),
+        ("/app/storage", "/app/storage", "development.sqlite3", Verdict.REFUSE),
+        ("/srv", "/srv", "pgdata/PG_VERSION", Verdict.REFUSE),
+    ],
+)
+async def test_only_evidence_of_a_database_refuses(shop: Path, tmp_path: Path, ours, theirs, file, expected) -> None:
+    (tmp_path / file).parent.mkdir(exist_ok=True)
+    (tmp_path / file).touch()
+    assert await verdict(shop, Mount(MountType.BIND, str(tmp_path), ours), str(tmp_path), target=theirs) is expected
 
 
 async def test_the_projects_files_can_allow_sharing(shop: Path) -> None:

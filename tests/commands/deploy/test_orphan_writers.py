@@ -36,7 +36,7 @@ def deploy(run_command, cluster, tmp_path, autojump_clock):
 )
 async def test_a_second_writer_is_refused(deploy, cluster, keys):
     await deploy("stack deploy -d shop", "db", keys)
-    with pytest.raises(CommandFailed, match=r"shop_db is not in the file, but still writes to .*data.* add --prune"):
+    with pytest.raises(CommandFailed, match=r"shop_db is not in the file, but still writes to .*data.* stop shop_db"):
         await deploy("stack deploy -d shop", "postgres", keys)
     assert [one.name for one in cluster.store.all(Service)] == ["shop_db"]
 
@@ -45,6 +45,7 @@ async def test_a_second_writer_is_refused(deploy, cluster, keys):
     ("keys", "allowed"),
     [
         (PROCESS, "data"),
+        ("image: box, volumes: ['./logs:/app/logs', 'data:/root/.cache']", ""),
         ("image: box, volumes: ['./data:/data']", "./data"),
         ("image: box, volumes: ['data:/data:ro', '/cache', '.:/app']", ""),
     ],

@@ -44,4 +44,4 @@ async def test_prune_is_advised_only_if_it_would_remove_the_first_writer(apply, 
     await apply(line, file, "db", command=writes)
     with pytest.raises(CommandFailed, match="db is not in the file, but still writes") as raised:
         await apply("stack deploy -d -c a.yaml", "a.yaml", "postgres", command=writes)
-    assert ("--prune" in str(raised.value)) == (file == "a.yaml")
+    assert "swarmtui stop db;" in str(raised.value)

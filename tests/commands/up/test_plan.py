@@ -17,7 +17,9 @@ from swarmtui.version import __version__
 from tests.commands.down.test_plan import BOTH, identities
 
 WITHOUT_CLUSTER = (State.NO_CLUSTER, State.COPY, State.DELETED)
-USE = DataUse(data="volume v", key="v", container="c", run=Run(Runner.COMPOSE), relation=Relation.SAME_PROJECT)
+USE = DataUse(
+    data="volume v", key="v", container="c", run=Run(Runner.COMPOSE), relation=Relation.SAME_PROJECT, database_sign="a"
+)
 USES = ((), (USE,), (attrs.evolve(USE, relation=Relation.UNRELATED),), (attrs.evolve(USE, is_running=False),))
 
 

@@ -1,0 +1,65 @@
+"""Tells which bind mounts several containers share without a warning, even where a database would be mounted."""
+
+from __future__ import annotations
+
+import os
+import re
+import stat
+from itertools import islice
+from pathlib import Path
+
+from swarmtui.agent.task.environment import TaskEnvironment
+from swarmtui.agent.task.stored_paths import resolve_path
+from swarmtui.datadir.markers.shared_volumes import SharedVolumes
+from swarmtui.util.git import tracked_files
+
+SOCKETS_MAX = 100  # the most entries of a directory of sockets
+_SYSTEM_DIRECTORIES = re.compile(
+    r"(?!/run/media/|/dev/shm/)/(dev|proc|sys|run)(/.*)?|(/private)?/(tmp|var/tmp|var/run)"
+)
+_SETTINGS_SUFFIXES = (".conf", ".cnf", ".cfg", ".ini")
+_PLACEHOLDER = re.compile(r"\..*|(readme|keep|placeholder|empty)(\..*)?", re.IGNORECASE)
+
+
+def is_shared_directory(env: TaskEnvironment, shared: SharedVolumes, path: Path, other_project: str = "") -> bool:
+    """Whether the path is in `allow_volumes`, is source code, or holds no data. This blocks."""
+    project = real_path(".", env)
+    if any(path.is_relative_to(real_path(allowed, env)) for allowed in shared.allowed):
+        return True
+    if _SYSTEM_DIRECTORIES.fullmatch(str(path)) and not path.is_relative_to(project):
+        return True
+    if project.is_relative_to(path) or Path(other_project).is_relative_to(path):
+        return True
+    if any(path == real_path(context, env) for context in shared.build_contexts):
+        return True
+    return _holds_no_data(path) or _holds_source(path)
+
+
+def real_path(stored: str, env: TaskEnvironment) -> Path:
+    return Path(os.path.realpath(os.path.normpath(resolve_path(stored, env.state_directory, env.manifest))))
+
+
+def _holds_source(directory: Path) -> bool:
+    """Whether Git tracks files here, other than placeholders and the settings of a database beside its data."""
+    tracked = tracked_files(directory)
+    files = [one for one in tracked if not _is_placeholder(one)]
+    if any(one.suffix not in _SETTINGS_SUFFIXES for one in files):
+        return True
+    names = {one.relative_to(directory).parts[0] for one in tracked}
+    return bool(files) and all(one.name in names or _is_placeholder(one) for one in directory.glob("*"))
+
+
+def _holds_no_data(path: Path) -> bool:
+    """Whether the path is not a directory, or has only sockets. A missing path becomes a directory."""
+    try:
+        if not stat.S_ISDIR(path.stat().st_mode):
+            return True
+        entries = [one for one in islice(path.iterdir(), SOCKETS_MAX) if one.suffix not in (".lock", ".pid")]
+        return bool(entries) and all(one.is_socket() for one in entries)
+    except OSError:
+        return False
+
+
+def _is_placeholder(path: Path) -> bool:
+    """Whether a file may be there only to keep an empty directory in Git."""
+    return bool(_PLACEHOLDER.fullmatch(path.name)) or (os.path.isfile(path) and os.path.getsize(path) == 0)

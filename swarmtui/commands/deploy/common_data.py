@@ -1,0 +1,90 @@
+"""Finds the volumes and directories that two services of one cluster both write to, and which hold a database."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from msgspec import Struct
+
+from swarmtui.agent.containers.data_uses import find_volume_files, read_mount_point
+from swarmtui.agent.containers.shared_directories import is_shared_directory, real_path
+from swarmtui.agent.task.environment import TaskEnvironment
+from swarmtui.agent.task.volumes import volume_variable, writable_volumes
+from swarmtui.commands.deploy.declared_volumes import ask_engine
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.interactive.one_off import Project
+from swarmtui.datadir.markers.shared_volumes import SharedVolumes
+from swarmtui.engine.api import Engine
+from swarmtui.engine.database_signs import MountPoint, find_database_sign
+from swarmtui.engine.named_volumes import find_volume, is_named_volume
+from swarmtui.objects.specs import Mount, TaskSpec
+from swarmtui.objects.states import MountType
+
+
+class CommonData(Struct, frozen=True):
+    """Data with two writers. Nothing shows what a process keeps in its volume, so that always counts as a database."""
+
+    kind: str  # "volume" or "directory"
+    source: str  # as the new writer spells it
+    is_database: bool
+
+    def __str__(self) -> str:
+        return f"{self.kind} {self.source}"
+
+
+async def find_common_data(
+    context: Context, shared: SharedVolumes, old: TaskSpec, new: TaskSpec, present: TaskSpec | None
+) -> list[CommonData]:
+    """Return what `new` would begin to share with `old`. `present` is how the new writer runs now, if it does."""
+    taken = _process_volumes(old).keys() - _process_volumes(present).keys() - {*map(volume_variable, shared.allowed)}
+    found = [CommonData("volume", name, True) for key, name in _process_volumes(new).items() if key in taken]
+
+    cluster = context.cluster
+    env = Project(cluster.directory.parent, "", cluster.manifest, {}).task_environment(context.place.environment)
+    old_mounts = _written_mounts(old, env)
+    present_mounts = _written_mounts(present, env)
+    for place, mount in _written_mounts(new, env).items():
+        if place not in old_mounts or place in present_mounts or place in shared.allowed:
+            continue
+        if isinstance(place, Path) and is_shared_directory(env, shared, place):
+            continue
+        writers = [(old.container_spec.image, old_mounts[place].target), (new.container_spec.image, mount.target)]
+        kind = "directory" if isinstance(place, Path) else "volume"
+        found.append(CommonData(kind, mount.source, await _holds_database(context, env, mount, writers)))
+    return found
+
+
+async def _holds_database(context: Context, env: TaskEnvironment, mount: Mount, writers: list[tuple[str, str]]) -> bool:
+    """`writers` has the image and the mount's target for each container."""
+    directory = real_path(mount.source, env) if mount.type is MountType.BIND else None
+    if find_database_sign([MountPoint(target) for _, target in writers], directory):
+        return True
+
+    async def find_sign_in_engine(engine: Engine) -> str:
+        points = [await read_mount_point(engine, image, target) for image, target in writers]
+        if directory is not None:
+            return find_database_sign(points, None)
+        volume = await find_volume(engine, mount, env.manifest)
+        return find_database_sign(points, await find_volume_files(engine, volume.name))
+
+    return bool(await ask_engine(context, find_sign_in_engine))
+
+
+def _process_volumes(spec: TaskSpec | None) -> dict[str, str]:
+    """Return the names of the volumes that a process writes to, by a key that is the same for every spelling."""
+    if spec is None or spec.is_container:
+        return {}
+    return {volume.key: volume.name for volume in writable_volumes(spec.container_spec)}
+
+
+def _written_mounts(spec: TaskSpec | None, env: TaskEnvironment) -> dict[Path | str, Mount]:
+    """Return the mounts that a container writes to, by a directory's real path or a volume's name."""
+    if spec is None or not spec.is_container:
+        return {}
+    mounts: dict[Path | str, Mount] = {}
+    for mount in spec.container_spec.mounts:
+        if mount.type is MountType.BIND and not mount.read_only:
+            mounts[real_path(mount.source, env)] = mount
+        elif is_named_volume(mount) and not mount.read_only:
+            mounts[mount.source] = mount
+    return mounts

@@ -1,0 +1,80 @@
+"""The evidence that a volume or directory holds a database. Without it, a second writer gets only a warning.
+
+The data's own name is no evidence either way: `cache:/data` is Redis.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Collection, Iterable, Iterator
+from contextlib import suppress
+from fnmatch import fnmatchcase
+from itertools import islice
+from pathlib import Path
+
+from msgspec import Struct
+
+from swarmtui.engine.labels import normalize_target
+
+DATA_DIRECTORIES = (
+    "/data",
+    "/data/db",  # MongoDB
+    "/var/lib/*",
+    "/var/opt/*",  # SQL Server
+    "/bitnami*",
+    "/usr/share/*/data",  # Elasticsearch and OpenSearch
+)
+DATABASE_FILES = (
+    "PG_VERSION",
+    "ibdata1",  # MySQL and MariaDB
+    "WiredTiger",  # MongoDB
+    "MANIFEST-[0-9]*",  # LevelDB, RocksDB and Pebble
+    "*.rdb",  # Redis
+    "*.aof",
+    "*.mdb",  # LMDB
+    "*.sqlite",
+    "*.sqlite3",
+    "*.db",
+)
+NAMES_MAX = 10_000  # the most names that are compared in one volume or directory
+
+
+class MountPoint(Struct, frozen=True):
+    """Where a container mounts the data, and the paths that its image declares with `VOLUME`."""
+
+    target: str
+    image_volumes: Collection[str] = ()
+
+
+def find_database_sign(points: Iterable[MountPoint], directory: Path | None) -> str:
+    """Describe the first evidence, or return "". `directory` has the data's files, if this machine has them."""
+    for point in points:
+        target = normalize_target(point.target)
+        if target in point.image_volumes:
+            return f"the image declares {target} as a VOLUME"
+        if _matches(target, DATA_DIRECTORIES):
+            return f"it is mounted at {target}"
+    if directory is not None and (name := find_database_file(directory)):
+        return f"it has the file {name}"
+    return ""
+
+
+def find_database_file(directory: Path) -> str:
+    """Return the name of a database's file in the directory or directly below it, or ""."""
+    for name in islice(_list_names(directory), NAMES_MAX):
+        if _matches(name, DATABASE_FILES):
+            return name
+    return ""
+
+
+def _list_names(directory: Path) -> Iterator[str]:
+    with suppress(OSError):
+        names = os.listdir(directory)
+        yield from names
+        for name in names:
+            with suppress(OSError):  # it is a file, or another user's
+                yield from os.listdir(directory / name)
+
+
+def _matches(text: str, patterns: Iterable[str]) -> bool:
+    return any(fnmatchcase(text, pattern) for pattern in patterns)
