@@ -18,7 +18,7 @@ LIST_ROWS_MIN = 8
 STORY_ROWS_MIN, STORY_ROWS = 2, 5
 WIDE_LOWER_ROWS_MIN = 2 * STORY_ROWS + 1  # what the wide layout needs below the log
 
-RETELLING_ROWS_MAX = 14
+RETELLING_ROWS_MIN, RETELLING_ROWS_MAX = 9, 16
 
 Regions = dict[int, Region]
 
@@ -124,7 +124,7 @@ def _arrange_retelling(needs: Needs, area: Region) -> Regions:
     nodes = max(1, min(needs.nodes[-1], area.height - STORY_ROWS_MIN))
     log = needs.managers + TABLE_EDGES
     story = area.height - nodes - log
-    story = min(story, RETELLING_ROWS_MAX) if story >= STORY_ROWS_MIN else area.height
+    story = min(story, RETELLING_ROWS_MAX) if story >= RETELLING_ROWS_MIN else area.height
     return stack_panes(area, [(NODES, nodes if nodes >= needs.nodes[0] else 1), (STORY, story), (RAFT, area.height)])[0]
 
 

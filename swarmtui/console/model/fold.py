@@ -303,7 +303,8 @@ class Model:
             return SwarmSituation(self.nodes, self.records.records_of(Node), self.swarm, now)
         links = self.host.links if self.host is not None else {}
         timers_run = self.host is None or not any(fault.stops_timers for fault in self.host.faults)
-        return Situation(self.nodes, self.names, links, now, is_down=self.is_down, timers_run=timers_run)
+        pace = faults.slow_motion_factor(self.host)
+        return Situation(self.nodes, self.names, links, now, is_down=self.is_down, timers_run=timers_run, pace=pace)
 
     def state(self, now: float) -> ClusterState:
         situation = self.situation(now)
@@ -328,7 +329,7 @@ class Model:
         situation = self.situation(now)
         table = self._service_table(situation)
         connection, connection_since, connection_reason = situation.connection
-        facts = collect_facts(situation, self.records.all_records(), faults.slow_motion_factor(self.host))
+        facts = collect_facts(situation, self.records.all_records(), situation.pace)
         if isinstance(situation, SwarmSituation):
             banner = situation.banner
         else:

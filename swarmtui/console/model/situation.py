@@ -19,6 +19,7 @@ from swarmtui.objects.membership import majority, node_of
 from swarmtui.objects.states import NodeState
 from swarmtui.wire.node_calls import LinkFault
 
+FIRST_REPLY_S = 0.5  # how long a voter may take to answer a new leader
 VERSION_WORDS = ("this version speaks", "this version reads")  # substrings of the protocol's version mismatch errors
 
 
@@ -70,6 +71,7 @@ class Situation:
         *,
         is_down: bool = False,
         timers_run: bool = True,
+        pace: float = 1.0,
     ) -> None:
         self.nodes = nodes
         self.names = names
@@ -77,6 +79,7 @@ class Situation:
         self.now = now
         self.is_down = is_down
         self.timers_run = timers_run
+        self.pace = pace
 
     @cached_property
     def voters(self) -> tuple[str, ...]:
@@ -178,11 +181,15 @@ class Situation:
     @cached_property
     def reachable_voters(self) -> frozenset[str]:
         """The voters that the leader reaches, including itself. Without a leader, all voters that respond."""
-        return (
-            self.responding_nodes.intersection(self.voters)
-            if self.leader is None
-            else self.voters_reached_by(self.leader)
-        )
+        responding = self.responding_nodes.intersection(self.voters)
+        leader = self.leader
+        if leader is None:
+            return responding
+        reached = self.voters_reached_by(leader)
+        if self.now - (leader.leader_since or 0.0) > FIRST_REPLY_S * self.pace:
+            return reached
+        # A leader wins with the first majority. The other voters are not lost: their answers are on the way.
+        return reached.union(name for name in responding - self.cut_off_nodes if self.nodes[name].term <= leader.term)
 
     @cached_property
     def connectivity(self) -> Connectivity:

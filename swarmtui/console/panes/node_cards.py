@@ -71,6 +71,8 @@ def _followed_node(node: NodeRow, picture: Picture) -> NodeRow | None:
         if other is not node and other.term == node.term:
             if other.condition in (NodeCondition.LEADER, NodeCondition.DOUBTED) and node.name in other.reached:
                 return other
+            if other.condition is NodeCondition.LEADER and node.name in other.votes & picture.reachable:
+                return other
             if other.condition is NodeCondition.CANDIDATE and node.name in other.votes:
                 return other
     return None
@@ -86,6 +88,8 @@ def _status_note(node: NodeRow, picture: Picture) -> Span | None:
     if node.cut_off and (len(picture.sides) == 1 or not node.is_manager or is_asking):
         return "cut off", "bad"
     votes = node.votes.intersection(node.electorate or picture.voters)
+    if node.condition is NodeCondition.CANDIDATE and len(votes) >= picture.quorum.needed:
+        return "votes due", ""  # they are cast, but it would lead if they had arrived
     if node.condition is NodeCondition.LEADER and len(votes) < picture.quorum.needed:
         return f"hears {len(node.reached)}/{len(picture.voters)}", "quiet"
     return ("has no vote", "quiet") if node.condition is NodeCondition.WORKER else None
