@@ -132,8 +132,8 @@ ADMISSION = Rule(
 )
 PLACEMENT = Rule(
     "A task needs a node that is ready and active, has room for its reservations, meets its constraints and is below "
-    "its maximum per node. Of those, the one with the fewest tasks of the service is chosen, then the one with the "
-    "fewest in total."
+    "its maximum per node. A spread preference narrows those to the group with the fewest tasks of the service. "
+    "Then the node with the fewest tasks of the service is chosen, and then the one with the fewest in total."
 )
 DESIRED_STATE = Rule(
     "A service says what should run. The leader compares that with what does run, and starts or stops tasks. A task "

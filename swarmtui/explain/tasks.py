@@ -15,6 +15,7 @@ from swarmtui.objects.dispatch import NEW_LEADER_PATIENCE
 from swarmtui.objects.health import is_paused
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import Availability, NodeState, RestartCondition, TaskState
+from swarmtui.placement.choice import spread_keys
 from swarmtui.placement.node_usage import has_failed
 
 
@@ -151,13 +152,22 @@ def _describe_placement(task: Task, facts: Facts) -> str:
     where = facts.node_name(task.node_id)
     if not task.node_id or not task.slot:
         return ""
+    best = _describe_best_node(task, facts)
     if had := placement_counts(facts, task.service_id).get(task.id):
-        return (
-            f"{where} was the best eligible node: it had {had[0]} of {task.service_name}'s tasks and {had[1]} in total."
-        )
+        return f"{best}: it had {had[0]} of {task.service_name}'s tasks and {had[1]} in total."
     if task.node_hint == task.node_id:
         return f"{where} was chosen by a rebalance."
-    return f"{where} was the best eligible node; the task counts from that time are no longer kept."
+    return f"{best}; the task counts from that time are no longer kept."
+
+
+def _describe_best_node(task: Task, facts: Facts) -> str:
+    best = f"{facts.node_name(task.node_id)} was the best eligible node"
+    keys = spread_keys(task)
+    if not keys:
+        return best
+    group = keys[-1].rpartition(".")[2]
+    spread = f"{task.service_name} is spread evenly by {', then by '.join(keys)}"
+    return f"{spread}, so the {group} was chosen first. Within that {group}, {best}"
 
 
 def _describe_successor(task: Task, slot: Sequence[Task], facts: Facts) -> str:

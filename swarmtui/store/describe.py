@@ -10,7 +10,7 @@ from swarmtui.objects import codec
 from swarmtui.objects.operations import Advance, Create, Operation, Put, Remove, Require, Transaction, Update
 from swarmtui.objects.records import TABLES, Config, KeyValue, Lease, Node, Record, Secret, Service, Task
 from swarmtui.objects.specs import ReplicatedMode
-from swarmtui.objects.states import Availability, TaskState, UpdateState
+from swarmtui.objects.states import Availability, NodeRole, TaskState, UpdateState
 from swarmtui.objects.transactions import decode_transactions
 from swarmtui.objects.updates import current_update
 from swarmtui.store.store import Store
@@ -133,13 +133,21 @@ def _describe_update(record: Record, store: Store | None) -> str:
         stopped = "stopped, " if record.stopped else ""
         return f"service {record.name} {stopped}{_describe_progress(record)}{_describe_mode(record)}"
     if isinstance(record, Node):
-        availability = "" if record.spec.availability is Availability.ACTIVE else f" {record.spec.availability.value}"
-        return f"node {record.name} {record.status.state.value}{availability}{_colon_suffix(record.status.message)}"
+        return _describe_node(record)
     if isinstance(record, Task):
         return f"task {_task_name(record, store)} {record.status.state.name.lower()}"
     if isinstance(record, Lease):
         return f"renew lease of {record.name}"
     return f"update {_title(record)}"
+
+
+def _describe_node(node: Node) -> str:
+    """Describe the whole record, because an entry does not say which of its fields have changed."""
+    role = node.role.value
+    if node.spec.role is not node.role:
+        role = "to be promoted" if node.spec.role is NodeRole.MANAGER else "to be demoted"
+    availability = "" if node.spec.availability is Availability.ACTIVE else f" {node.spec.availability.value}"
+    return f"node {node.name} ({role}) {node.status.state.value}{availability}{_colon_suffix(node.status.message)}"
 
 
 _DESIRED_STATE_VERBS = {

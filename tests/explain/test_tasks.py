@@ -135,3 +135,10 @@ def test_a_service_that_has_recovered_is_not_crashing():
     for later_s, is_crashing in ((0, True), (15, False)):
         then = attrs.evolve(facts, records=[*ended, *facts.records], now=facts.now + later_s)
         assert ("It is crashing" in explain_service(facts.services["id-web"], then).answer[0]) == is_crashing
+
+
+@pytest.mark.parametrize("spread", [(), ("node.labels.zone",)])
+def test_a_tasks_explanation_names_the_preference_that_placed_it(spread):
+    cluster = started(4, 4, spread=spread)
+    answer = " ".join(explain_task(cluster.tasks()[-1], facts_of(cluster)).answer)
+    assert ("spread evenly by node.labels.zone, so the zone was chosen first" in answer) == bool(spread)

@@ -12,7 +12,7 @@ from swarmtui.objects import codec
 from swarmtui.objects.operations import Advance, Create, Operation, Put, Remove, Require, Transaction, Update
 from swarmtui.objects.records import Node, NodeStatus, Service, Task, TaskStatus
 from swarmtui.objects.specs import GlobalMode, NodeSpec, ReplicatedMode, ServiceSpec
-from swarmtui.objects.states import Availability, NodeState, TaskState
+from swarmtui.objects.states import Availability, NodeRole, NodeState, TaskState
 from swarmtui.objects.transactions import encode_transactions
 from swarmtui.store.describe import describe, describe_encoded, describe_entry
 from tests.objects.strategies import stored
@@ -40,11 +40,16 @@ N3 = Node(id="abcdefghijklmnop", spec=NodeSpec("n3"))
         (Create(TASK), "create task web.2"),
         (Create(Task(id="t", service_id="s2", service_name="agent", node_id=N3.id)), "create task agent.n3 on n3"),
         (Update(WEB, version=1), "service web replicas 5"),
-        (Update(N3, version=1), "node n3 unknown"),
-        (Update(Node(id="n", spec=NodeSpec("n3", availability=Availability.DRAIN)), 1), "node n3 unknown drain"),
+        (Update(Node(id="n", spec=NodeSpec("n3", role=NodeRole.MANAGER)), 1), "node n3 (to be promoted) unknown"),
+        (Update(Node(id="n", spec=NodeSpec("n3"), role=NodeRole.MANAGER), 1), "node n3 (to be demoted) unknown"),
+        (Update(N3, version=1), "node n3 (worker) unknown"),
+        (
+            Update(Node(id="n", spec=NodeSpec("n3", availability=Availability.DRAIN)), 1),
+            "node n3 (worker) unknown drain",
+        ),
         (
             Update(Node(id="n", spec=NodeSpec("n3"), status=NodeStatus(NodeState.DOWN, "connection refused")), 1),
-            "node n3 down: connection refused",
+            "node n3 (worker) down: connection refused",
         ),
         (Remove("task", "t1"), "remove task web.2"),
         (Remove("kv", "color"), "remove key color"),
