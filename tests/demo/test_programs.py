@@ -239,6 +239,7 @@ def test_programs_import_no_heavy_modules(name: str) -> None:
 def test_the_default_cluster_has_the_documented_nodes_and_services() -> None:
     file = parse_cluster_file(default_cluster_file().read_text(), environment={}, name="x")
     assert file.name == "demo"
+    assert not file.raft.hurry
     assert [node.name for node in file.nodes] == [f"n{number}" for number in range(1, 8)]
     assert [node.name for node in file.managers] == [f"n{number}" for number in range(1, 6)]
     assert {node.labels["zone"] for node in file.nodes} == {"a", "b", "c"}

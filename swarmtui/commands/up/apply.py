@@ -21,7 +21,11 @@ from swarmtui.commands.query.quorum_advice import quorum_advice
 from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.commands.up.changed_programs import find_changed_processes
 from swarmtui.commands.up.create import Deployment
-from swarmtui.commands.up.differences import describe_node_differences, describe_setting_differences
+from swarmtui.commands.up.differences import (
+    describe_node_differences,
+    describe_setting_differences,
+    describe_tuning_differences,
+)
 from swarmtui.commands.up.dropped_mounts import with_dropped_mounts
 from swarmtui.commands.up.free_ports import apply_with_free_port
 from swarmtui.commands.up.plan import Apply
@@ -138,6 +142,9 @@ def _compare_settings(context: Context, deployment: Deployment, file: ClusterFil
     if file.task_history_limit not in limits:
         update = f"swarmtui docker swarm update --task-history-limit {file.task_history_limit}"
         context.out.show(Note(f"the file's task_history_limit differs from the cluster's; run: {update}"))
+    if not deployment.project.is_packaged:  # the built-in file changes with a release, and not by the user's hand
+        for line in describe_tuning_differences(file, deployment.manifest):
+            context.out.show(Note(line))
     settings = describe_setting_differences(file, deployment.manifest)
     for line in settings:
         context.out.show(Failure(line))

@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from typing import Any
+
+import attrs
 
 from swarmtui.commands.deploy.timing import RECREATE_ADVICE
-from swarmtui.objects.manifest import Manifest, NodeEntry
+from swarmtui.objects.manifest import Manifest, NodeEntry, RaftSettings
 from swarmtui.objects.records import Node
 from swarmtui.objects.states import Availability, NodeRole
 from swarmtui.project.cluster_file import ClusterFile, NodeDefinition
@@ -16,7 +19,7 @@ def describe_setting_differences(file: ClusterFile, manifest: Manifest) -> list[
     fixed = (
         ("name", file.name, manifest.name),
         ("profile", file.profile, manifest.profile),
-        ("raft", file.raft, manifest.raft),
+        ("raft", attrs.evolve(file.raft, **_tuning(manifest.raft)), manifest.raft),
         ("agent_heartbeat", file.agent_heartbeat_s, manifest.agent_heartbeat_s),
         ("node_timeout", file.node_timeout_s, manifest.node_timeout_s),
         ("restart_delay", file.restart_delay_s, manifest.restart_delay_s),
@@ -24,6 +27,20 @@ def describe_setting_differences(file: ClusterFile, manifest: Manifest) -> list[
         ("task_ports", file.task_ports, manifest.task_ports),
     )
     different = [key for key, wanted, actual in fixed if wanted != actual]
+    return _describe_different(different)
+
+
+def describe_tuning_differences(file: ClusterFile, manifest: Manifest) -> list[str]:
+    """Return a note if the file changes fixed settings that affect only how quickly the cluster recovers."""
+    actual = _tuning(manifest.raft)
+    return _describe_different([f"raft.{key}" for key, wanted in _tuning(file.raft).items() if wanted != actual[key]])
+
+
+def _tuning(raft: RaftSettings) -> dict[str, Any]:
+    return {"hurry": raft.hurry, "keep_entries": raft.keep_entries}
+
+
+def _describe_different(different: Sequence[str]) -> list[str]:
     if not different:
         return []
     verb = "differs" if len(different) == 1 else "differ"
