@@ -58,9 +58,12 @@ async def run_ask(context: Context, arguments: Arguments) -> None:
 async def _send_request(context: Context, node: str, request: Callable[[], Awaitable[str]], failure_text: str) -> None:
     """Send a request and print its result, or a notice after RESPONSE_WAIT_S. In a lesson the request stays open."""
     # The status request also opens the connection, so that connecting does not count against RESPONSE_WAIT_S.
-    if not (await context.cluster.ask(node, GetStatus())).raft_role:
+    report = await context.cluster.ask(node, GetStatus())
+    if not report.raft_role:
         raise CommandFailed(f"{node} is a worker; name a manager")
     text, finished = f"sent to {node}; {failure_text} yet", trio.Event()
+    if report.raft_role != "leader" and not report.leader_id:
+        text += f": {node} is not the leader and knows of none, so it can only wait for one"
 
     async def wait_for_response() -> None:
         nonlocal text

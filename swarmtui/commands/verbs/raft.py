@@ -192,6 +192,11 @@ async def run_snapshot(context: Context, arguments: Arguments) -> None:
     if answer.refused:
         raise CommandFailed(answer.refused)
     context.out.show(Line(answer.text or node, "Text"))
+    kept = context.cluster.manifest.raft.keep_entries
+    if any(status.name == node and (status.last or 0) <= kept for status in view.status.nodes):
+        context.out.show(
+            Note(f"the log stays complete, because {node} keeps its last {kept} entries (raft.keep_entries)")
+        )
 
 
 def _has_container_volume(spec: TaskSpec) -> bool:

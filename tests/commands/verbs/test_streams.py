@@ -284,7 +284,8 @@ async def test_raft_state_shows_how_far_a_learner_is(run_command, cluster):
 
 async def test_raft_snapshot_is_sent_to_the_named_node(run_command, cluster):
     cluster.answers[TakeSnapshot] = Done(text="snapshot at 412")
-    (line,) = (await run_command("raft snapshot n2")).items
+    line, note = (await run_command("raft snapshot n2")).items
+    assert "n2 keeps its last 500 entries" in note.text
     assert line.text == "snapshot at 412"
     assert cluster.asked[-1][0] == "n2"
 
