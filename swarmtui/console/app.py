@@ -28,6 +28,7 @@ from swarmtui.console.actions.input_line import InputLine
 from swarmtui.console.actions.order_keys import OrderKeys
 from swarmtui.console.actions.page_keys import PageKeys
 from swarmtui.console.actions.text_keys import SEARCH, TextKeys
+from swarmtui.console.arrangement import NODES
 from swarmtui.console.backend import Backend
 from swarmtui.console.cluster_screen import ClusterScreen
 from swarmtui.console.drawing.ink import one_line, shorten, to_ascii
@@ -35,8 +36,10 @@ from swarmtui.console.help_text import help_lines
 from swarmtui.console.keys.commands import Invocation, Target, expand_short_form
 from swarmtui.console.keys.table import ALIASES, KEY_BY_ID, KEYS, unavailable_actions
 from swarmtui.console.keys.user_keys import key_hints, load_custom_keys
-from swarmtui.console.layouts import OUTPUT, Layout, initial_layout
+from swarmtui.console.layouts import EVENTS, OUTPUT, SERVICES, TASKS, Layout, initial_layout
+from swarmtui.console.modals.stop_or_leave import StopOrLeave
 from swarmtui.console.modals.text import TextPage
+from swarmtui.console.model.picture import Connection
 from swarmtui.console.output_follower import EVERYTHING
 from swarmtui.console.painter import Painter
 from swarmtui.console.panes.command_line import CommandLine
@@ -54,6 +57,13 @@ from swarmtui.objects.manifest import Manifest
 PAINT_INTERVAL_S = 0.1
 FIRST_FRAME_S = 0.5  # the first frame is assumed to be on screen this long after mounting
 TOAST_TITLE_LETTERS_MAX, TOAST_LETTERS_MAX = 70, 400
+# As in k9s, the name of a kind of object opens its pane.
+PANE_NAMES = {
+    **dict.fromkeys(("nodes", "no"), NODES),
+    **dict.fromkeys(("services", "svc"), SERVICES),
+    **dict.fromkeys(("tasks", "pods", "po"), TASKS),
+    **dict.fromkeys(("events", "ev"), EVENTS),
+}
 # These actions are disabled while a dialog or the input line is open.
 MAIN_SCREEN_ACTIONS = frozenset(
     {
@@ -86,7 +96,7 @@ class ConsoleApp(ShareableApp):
             if key.key != "tab"
         ),
         *(Binding(key, KEY_BY_ID[id].action, show=False, priority=True) for key, id in ALIASES.items()),
-        Binding("ctrl+c", "copy_or_show_quit_hint", "quit", show=False, system=True),
+        Binding("ctrl+c", "interrupt", "quit", show=False, system=True),
         Binding("ctrl+l", "redraw", show=False, priority=True),
         Binding("0", "show_pane(0)", "the nodes", id="pane.nodes", show=False, priority=True),
     ]
@@ -110,6 +120,8 @@ class ConsoleApp(ShareableApp):
         self._paint_interval_s = paint_interval_s
         self._on_first_frame = on_first_frame
         self._forget_signals: Callable[[], None] = lambda: None
+        self.offers_stop = False  # whether Ctrl-C offers to stop the project
+        self.should_stop = False  # whether the user has accepted that offer
 
         self.custom_keys, self._key_problems = load_custom_keys()
         self.key_hint = key_hints(self.custom_keys)
@@ -327,18 +339,30 @@ class ConsoleApp(ShareableApp):
     def action_leave(self) -> None:
         self.exit(0)
 
-    def action_copy_or_show_quit_hint(self) -> None:
+    def action_interrupt(self) -> None:
         if self.screen is self.main_screen and self.main_screen.active_pane.selection():
             self._text_keys.copy()
+        elif self.offers_stop and self._may_be_running:
+            self.push_screen(StopOrLeave(self.state.model.manifest.name), self._stop_or_leave)
         else:
             self.action_show_quit_hint()
+
+    @property
+    def _may_be_running(self) -> bool:
+        picture = self.state.live_picture()
+        return picture.connection is not Connection.DOWN and not picture.gone
+
+    def _stop_or_leave(self, should_stop: bool | None) -> None:
+        if should_stop is not None:
+            self.should_stop = should_stop and self._may_be_running
+            self.action_leave()
 
     @property
     def how_to_quit(self) -> str:
         return self.key_hint("app.leave", "press {} to quit") or "type :q to quit"
 
     def action_show_quit_hint(self) -> None:
-        self.notify(f"{self.how_to_quit}; the cluster keeps running")
+        self.notify(self.how_to_quit + "; the cluster keeps running" * self._may_be_running)
 
     def action_escape(self) -> None:
         view_keys.handle_escape(self._key_context, self.developer_keys.toggle_full_screen)
@@ -416,8 +440,8 @@ class ConsoleApp(ShareableApp):
                 self.action_record(*names)
             case ["help"]:
                 self.action_help()
-            case ["events"]:
-                self.main_screen.show_pane(5)
+            case [name] if name in PANE_NAMES:
+                self.action_show_pane(PANE_NAMES[name])
             case ["logs" | "log", *rest] if all(word in ("-f", "--follow") for word in rest if word.startswith("-")):
                 self._show_named_output([word for word in rest if not word.startswith("-")])
             case _:

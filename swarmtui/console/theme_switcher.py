@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from contextlib import suppress
 from pathlib import Path
 
@@ -10,6 +11,8 @@ from textual.app import App
 from textual.theme import Theme
 
 from swarmtui.console.theming import DEFAULT_THEME, Themes, has_256_colours, in_256_colours, load_themes
+
+LIGHT_BACKGROUNDS = ("7", "15")  # the ANSI colours white and bright white
 
 
 class ThemeSwitcher:
@@ -29,7 +32,7 @@ class ThemeSwitcher:
         self._themes = load_themes()
         for theme in self._themes.themes:
             self._register(theme)
-        for name in (_load_choice(), DEFAULT_THEME):
+        for name in (_load_choice(), _theme_for_terminal()):
             if name in self._themes.names:
                 app.set_reactive(App.theme, name)  # skips the watchers, which would restyle the application
                 app.set_class(app.current_theme.dark, "-dark-mode", update=False)
@@ -71,6 +74,12 @@ class ThemeSwitcher:
         if not self._themes.problems:  # their warning matters more, and there is room for one notification
             self._app.notify(f"the theme is now {name}", timeout=2, markup=False)
         _save_choice(name)
+
+
+def _theme_for_terminal() -> str:
+    """Return the theme that suits the terminal's background, which is the last field of COLORFGBG."""
+    background = os.environ.get("COLORFGBG", "").rpartition(";")[2]
+    return "light" if background in LIGHT_BACKGROUNDS else DEFAULT_THEME
 
 
 def _choice_file() -> Path:

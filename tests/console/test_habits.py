@@ -1,6 +1,7 @@
 """Tests common terminal habits (Ctrl-C, `fg`, resizing, progress bars) and the colours of services."""
 
 import attrs
+import platformdirs
 import pytest
 from textual.driver import Driver
 
@@ -9,7 +10,8 @@ from swarmtui.console.model.services import ServiceState
 from swarmtui.console.panes.badge import health_badge
 from swarmtui.health.troubles import Kind, Trouble
 from swarmtui.wire.task_calls import OutputLine, OutputLines
-from tests.console.driver import wait_for_text
+from tests.console.driver import press, wait_for_text
+from tests.console.scenes import scripted
 
 
 def test_a_service_has_one_colour_in_badge_and_row(ui):
@@ -66,3 +68,47 @@ def test_stopping_a_service_opens_a_confirmation_that_stays_centred(ui):
         assert app.screen.query_one(".dialog").region.center == pytest.approx((70, 20), abs=1)
 
     ui(scene)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("key", "should_stop"), [("s", True), ("ctrl+c", True), ("q", False)])
+def test_ctrl_c_offers_to_stop_the_project_only_in_the_console_of_up(ui, key, should_stop):
+    async def scene(app, cluster, pilot):
+        assert "Stop it (s)" not in await press(app, pilot, "ctrl+c")
+        app.offers_stop = True
+        assert "Leave it running (q)" in await press(app, pilot, "ctrl+c")
+        await press(app, pilot, "escape")
+        assert app.return_value is None
+        assert "Stop it (s)" in await press(app, pilot, "?", "ctrl+c")
+        await pilot.press(key)
+        assert (app.return_value, app.should_stop) == (0, should_stop)
+
+    ui(scene)
+
+
+@pytest.mark.slow
+def test_the_names_of_k9s_open_panes_and_enter_explains_an_entry(ui):
+    async def scene(app, cluster, pilot):
+        await press(app, pilot, *":svc", "enter")
+        assert app.main_screen.current_pane is app.main_screen.service_list
+        await press(app, pilot, *":no", "enter")
+        assert app.main_screen.current_pane is app.main_screen.nodes
+        await press(app, pilot, "1")
+        assert f"entry {cluster.leader.last}" in await press(app, pilot, "enter")
+        assert not cluster.ran
+
+    ui(scene)
+
+
+@pytest.mark.parametrize(
+    ("colours", "theme"), [("0;15", "light"), ("0;default;7", "light"), ("15;0", "dark"), ("x", "dark")]
+)
+def test_the_theme_suits_the_terminal_until_one_is_chosen(monkeypatch, colours, theme):
+    monkeypatch.setenv("COLORFGBG", colours)
+    app, _ = scripted()
+    app.theme_switcher.apply_initial_theme()
+    assert app.theme == theme
+    choice = platformdirs.user_state_path("swarmtui", ensure_exists=True) / "theme"
+    choice.write_text("paper")
+    app.theme_switcher.apply_initial_theme()
+    assert app.theme == "paper"

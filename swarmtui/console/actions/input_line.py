@@ -54,6 +54,6 @@ class InputLine:
                 self._screen.menu.narrow_to(None)
                 if message.sign == "/" and message.done:  # focus the filtered rows
                     self._screen.set_focus(self._screen.panes[self._screen.active])
-                elif not isinstance(self._screen.focused, ListPane):  # restore the focus unless the command moved it
+                elif not isinstance(self._screen.focused, ListPane | NodeStrip):  # unless the command moved the focus
                     self._screen.set_focus(self._typed_from)
                 self._paint()

@@ -18,6 +18,10 @@ class PageKeys:
         self._app, self._screen, self._state, self._view = context.app, context.screen, context.state, context.view
 
     def show_details(self) -> None:
+        if self._screen.current_pane in (self._screen.log_grid, self._screen.event_stream):
+            self._screen.active_pane.ensure_cursor()
+            self.show_explanation()  # it has all that is known about an entry or an event
+            return
         target = self._screen.target or self._screen.selected_output
         if target is None:
             self._app.notify(self._screen.why_no_target)
