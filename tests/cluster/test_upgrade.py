@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-import subprocess
-
 import pytest
 
-from tests.cluster.conftest import ROOT
+from tests.promises.history import NO_HISTORY, unpack_commit
 
 FILE = '[cluster]\nmanagers = 1\n[services.web]\ncommand = ["sleep", "1000"]\n'
 STACK = """
@@ -27,11 +25,9 @@ volumes: {data: {driver_opts: {type: tmpfs, device: tmpfs}}}
 def test_a_newer_option_is_refused_until_up_upgrades_the_cluster(
     cluster, tmp_path_factory, monkeypatch, commit, version, newer, missing
 ):
-    archive = subprocess.run(["git", "-C", ROOT, "archive", commit, "swarmtui"], capture_output=True, check=False)
-    if archive.returncode:
-        pytest.skip("this checkout has no history")
     release = tmp_path_factory.mktemp("release")
-    subprocess.run(["tar", "-xf", "-", "-C", release], input=archive.stdout, check=True)
+    if not unpack_commit(commit, release, "swarmtui"):
+        pytest.skip(NO_HISTORY)
     with monkeypatch.context() as patch:
         patch.setitem(cluster.environment, "PYTHONPATH", str(release))
         cluster.up(FILE)
