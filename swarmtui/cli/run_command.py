@@ -152,13 +152,17 @@ async def execute(
     if command.needs is Needs.NOTHING:
         await command.run(context, arguments)
         return
+    if arguments.if_declared("no_up"):
+        from swarmtui.commands.watch.actions import wait_for_project
+
+        await wait_for_project(context, arguments)
     scope = command_scope(command, arguments)
     try:
         directory = select(context, scope).directory
     except ProjectNotStarted as error:
-        from swarmtui.interpreter.stopped_cluster import accept_stop_or_rm
+        from swarmtui.interpreter.stopped_cluster import accept_teardown
 
-        if accept_stop_or_rm(context, command, arguments, str(error)):
+        if accept_teardown(context, command, arguments, str(error)):
             return
         raise
     if command.risk is not Risk.READ or scope is Scope.OWN_CLUSTER:

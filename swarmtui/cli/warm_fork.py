@@ -30,6 +30,7 @@ from swarmtui.interpreter.completion import print_completions
 from swarmtui.interpreter.exit_codes import DONE
 from swarmtui.interpreter.grammar import UsageProblem, parse
 from swarmtui.interpreter.streams import reopen_input, reopen_outputs
+from swarmtui.parsing.user_files import DESCRIPTOR_PATH
 from swarmtui.platforms.linux_calls import get_process_limit, peer_credentials
 
 REQUEST_TIMEOUT_S = 1.0
@@ -135,6 +136,8 @@ def _prepare_command(argv: list[str], when_done: Callable[[], None], *, reads_te
     if not parsed.name or not REGISTRY[parsed.name].brief or parsed.values.get("follow"):
         raise Declined
     if parsed.docker:  # ssh may need the caller's controlling terminal
+        raise Declined
+    if any(map(DESCRIPTOR_PATH.search, argv)):  # The fork lacks the caller's pipe for `<(…)`.
         raise Declined
     if reads_terminal:  # The fork is in the background, so reading the terminal would suspend it.
         raise Declined

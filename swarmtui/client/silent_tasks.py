@@ -10,10 +10,11 @@ from collections.abc import Awaitable, Callable, Iterable
 import trio
 from msgspec import Struct
 
-from swarmtui.objects.addresses import process_ports
+from swarmtui.objects.addresses import process_ports, slot_port
 from swarmtui.objects.fixed_ports import is_bound_directly
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.states import TaskState
+from swarmtui.platforms import sock_diag
 from swarmtui.util import loopback
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 
@@ -55,6 +56,16 @@ async def silent_tasks(
             for port in ports:
                 nursery.start_soon(probe, silent.task, port)
     return [silent for silent, _ in probed if silent.task.id not in answering]
+
+
+def closed_slot_ports(tasks: Iterable[Task]) -> dict[str, int]:
+    """Return, by task ID, each Procfile `PORT` on which nothing listens. Connecting to it would show in the logs."""
+    ports = {task.id: port for task in tasks if (port := slot_port(task.spec, task.slot))}
+    try:
+        listening = sock_diag.listening_ports() if ports else set()
+    except OSError:  # only Linux tells
+        return {}
+    return {id: port for id, port in ports.items() if port not in listening}
 
 
 async def is_port_listening(port: int) -> bool:

@@ -14,12 +14,6 @@ COMMANDS: Mapping[str, str] = {
     "wait": "use: swarmtui up --exit-code-from SERVICE",
 }
 
-ARGUMENTS: Mapping[str, str] = {
-    "down": "to stop one service: swarmtui stop SERVICE; to remove it: swarmtui rm --stop SERVICE",
-    "kill": "to kill all services: swarmtui stop --timeout 0",
-}
-"""Advice for the commands that treat service names differently from Compose."""
-
 _ORPHANS = "use: swarmtui up -d --remove-orphans"
 _REPLICA = "name the replica, as in web.2"
 
@@ -28,6 +22,7 @@ OPTIONS: Mapping[str, Mapping[str, str]] = {
     "": {
         "--all-resources": "create unused networks and volumes with docker",
         "--parallel": "order the services with depends_on",
+        "--context -H --host --tls --tlscacert --tlscert --tlskey --tlsverify": "select the engine with DOCKER_HOST",
     },
     "attach": {"--index": _REPLICA},
     "build": {"--builder --check -m --memory --print --provenance --sbom": "use docker build"},
@@ -49,7 +44,7 @@ OPTIONS: Mapping[str, Mapping[str, str]] = {
         "-t --timeout": "use stop --timeout, then start",
     },
     "run": {
-        "--cap-add --cap-drop -l --label": "set it for the service in the project file",
+        "--cap-add --cap-drop -l --label --labels": "set it for the service in the project file",
         "-d --detach": "start a service in the background with: swarmtui up -d SERVICE",
         "--env-from-file": "use -e, or env_file in the project file",
         "--name": "omit it; the container is removed when the command exits",
@@ -62,16 +57,15 @@ OPTIONS: Mapping[str, Mapping[str, str]] = {
     "stats": {"-a --all": "list exited tasks with: swarmtui ps --all"},
     "up": {
         "--always-recreate-deps": "use --force-recreate and name the dependencies too",
-        "--attach --attach-dependencies --no-attach": "follow selected services with: swarmtui logs -f SERVICE",
+        "--attach-dependencies --no-attach": "use --foreground, or name the services to show with --attach",
         "--menu": "omit it; up opens the console",
         "--no-recreate": "start services without updating them with: swarmtui start",
         "--no-start": COMMANDS["create"],
         "-t --timeout": "set stop_grace_period in the project file",
-        "-y --yes": "omit it; up asks nothing when its input is not a terminal",
+        "-y --y --yes": "omit it; up asks nothing when its input is not a terminal",
     },
     "version": {"-f": "use --format"},
     "watch": {
-        "--no-up": "omit it; only up --watch starts the project",
         "--prune": "use docker image prune",
         "--quiet": "redirect the build output with 2> FILE",
     },

@@ -135,7 +135,10 @@ def listing_lines(listing: Listing, form: Format, *, quiet: bool, width: int | N
         return [render_template(form.parts, row.values) for row in listing.rows]
     if form.style is Style.TEMPLATE:
         return _template_table(listing, form)
-    cells = [[one_line(row.cell(column.field)) for column in listing.columns] for row in listing.rows]
+    rows = listing.rows
+    if form.style is not Style.PLAIN:
+        rows = [row.for_default_table() for row in rows]
+    cells = [[one_line(row.cell(column.field)) for column in listing.columns] for row in rows]
     if form.style is Style.PLAIN:
         return ["\t".join(row).rstrip("\t") for row in cells]
     headings = [column.heading for column in listing.columns]

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from swarmtui.commands.index import COMMON, IndexedParameter
+from swarmtui.interpreter.compose_hidden import HIDDEN_GLOBAL_OPTIONS
 
 PROJECT_OPTIONS = (
     IndexedParameter(
@@ -34,7 +35,8 @@ GLOBAL_OPTIONS = (
     *COMMON,
     IndexedParameter("version", "Show the version", ("-V", "--version"), is_flag=True),
 )
-BY_FLAG = {flag: option for option in GLOBAL_OPTIONS for flag in option.flags}
+BY_FLAG = {flag: option for option in (*GLOBAL_OPTIONS, *HIDDEN_GLOBAL_OPTIONS) for flag in option.flags}
+_SELECTING = {option.name for option in (*PROJECT_OPTIONS, *DOCKER_OPTIONS)}
 CHOICES = {"ansi": ("auto", "never"), "progress": ("auto", "plain")}
 
 
@@ -55,7 +57,7 @@ def split_global_options(words: list[str]) -> tuple[dict[str, Any], list[str]]:
         value = rest.pop(0) if word == flag and rest else word.removeprefix(flag).removeprefix("=")
         is_missing = not value and word == flag and not rest
         # An empty value usually comes from an unset variable, and must not select another cluster.
-        if is_missing or (not value and option in (*PROJECT_OPTIONS, *DOCKER_OPTIONS)):
+        if is_missing or (not value and option.name in _SELECTING):
             raise ValueError(f"{flag} needs a value")
         if option.name == "docker" and (value.startswith("-") or values.get("docker", value) != value):
             raise ValueError("--docker needs the name of one context; list them with: docker context ls")

@@ -15,9 +15,9 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 import click
 
 from swarmtui.commands.index import INDEX, USE_DOCKER_COMMAND, IndexedCommand, IndexedParameter, common_options
-from swarmtui.interpreter.compose_alternatives import ARGUMENTS as COMPOSE_ARGUMENTS
 from swarmtui.interpreter.compose_alternatives import COMMANDS as COMPOSE_COMMANDS
 from swarmtui.interpreter.compose_alternatives import find_alternative
+from swarmtui.interpreter.compose_hidden import IGNORED, with_hidden_options
 from swarmtui.interpreter.formats import Format, InvalidFormat, parse_format
 from swarmtui.interpreter.global_options import BY_FLAG, DOCKER_OPTIONS, PROJECT_OPTIONS, split_global_options
 from swarmtui.interpreter.help_text import PROGRAM, command_help, group_help, usage
@@ -114,7 +114,7 @@ def parse(words: Sequence[str]) -> Parsed:
 
 
 def _parse_command(options: Mapping[str, Any], words: list[str]) -> Parsed:
-    if "version" in options:
+    if "version" in options or words == ["-v"]:  # before a command, -v more likely means verbose
         return Parsed(help=f"{PROGRAM} {__version__}")
     if words and words[0].startswith("-"):
         flag = words[0].partition("=")[0]
@@ -136,14 +136,24 @@ def _parse_command(options: Mapping[str, Any], words: list[str]) -> Parsed:
         return Parsed(command.name, help=command_help(command))
     if "docker" in options:
         command = _with_detach_off(command)
+    command = _with_progress_default(with_hidden_options(command), options.get("progress"))
     parsed = _parse_arguments(_with_docker_advice(command, options.get("docker")), rest, cluster, form)
-    is_plain = options.get("ansi") == "never" or options.get("progress") == "plain"
+    is_plain = "no_ansi" in options or options.get("ansi") == "never" or options.get("progress") == "plain"
     return parsed._replace(project=project, is_plain=is_plain or bool(parsed.values.get("no_color")))
 
 
 def _with_detach_off(command: IndexedCommand) -> IndexedCommand:
     """Turn `--detach` off by default, so that with `--docker` even `stack deploy` waits for its result."""
     parameters = (one._replace(default=False) if one.name == "detach" else one for one in command.parameters)
+    return command._replace(parameters=tuple(parameters))
+
+
+def _with_progress_default(command: IndexedCommand, progress: str | None) -> IndexedCommand:
+    """Make `--progress plain build` mean the same as `build --progress plain`."""
+    parameters = (
+        parameter._replace(default=progress) if parameter.name == "progress" else parameter
+        for parameter in command.parameters
+    )
     return command._replace(parameters=tuple(parameters))
 
 
@@ -228,7 +238,7 @@ def _parse_arguments(command: IndexedCommand, words: list[str], cluster: str | N
     if "--help" in words or "-h" in words:
         stop = words.index("--") if "--" in words else len(words)
         if {"--help", "-h"} & set(words[:stop]):
-            return Parsed(command.name, help=command_help(command))
+            return Parsed(command.name, help=command_help(INDEX[command.name]))
     words, switched = _extract_boolean_flags(command, words)
     try:
         context = _click_command(command).make_context(command.words, list(words))
@@ -238,8 +248,6 @@ def _parse_arguments(command: IndexedCommand, words: list[str], cluster: str | N
         text = _lower_first(error.format_message())
         if rest_parameter is not None and not after and text.startswith("got unexpected"):
             text = f"the command to run goes after --: {usage(command)}"
-        elif command.words in COMPOSE_ARGUMENTS and text.startswith(("got unexpected", "missing argument")):
-            text = f"{text.rstrip('.')}; {COMPOSE_ARGUMENTS[command.words]}"
         raise UsageProblem(text, command.name) from None
     values: dict[str, Any] = {**context.params, **switched}
     values |= {one.name: after if one is rest_parameter else () for one in command.parameters if one.rest}
@@ -249,6 +257,7 @@ def _parse_arguments(command: IndexedCommand, words: list[str], cluster: str | N
         raise UsageProblem("--cluster needs a value", command.name)
     form = values.pop("format", None) or form
     values.pop("help", None)
+    values.pop(IGNORED, None)
     return Parsed(command.name, values, cluster, _parse_format_option(form, command.name))
 
 

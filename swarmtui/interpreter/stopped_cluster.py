@@ -1,7 +1,7 @@
-"""Runs `ps`, `logs`, `cp`, `stop` and `rm` while the project's cluster is not running.
+"""Runs `ps`, `logs`, `cp`, `stop`, `kill` and `rm` while the project's cluster is not running.
 
-`up --foreground` stops the cluster when it exits. As with Compose, the stopped containers and their output remain until
-`down`.
+`up --foreground` and `run` stop the cluster when they exit. As with Compose, the stopped containers and their output
+remain until `down`.
 """
 
 from __future__ import annotations
@@ -23,12 +23,12 @@ from swarmtui.commands.verbs.ps import run_ps
 from swarmtui.datadir.host_info import is_locked
 from swarmtui.engine.leftovers import node_engines
 
-_TEARDOWN = ("stop", "rm")
+_TEARDOWN = ("stop", "kill", "rm")
 
 
 async def run_without_cluster(context: Context, command: Command, arguments: Arguments, directory: Path) -> bool:
     """Run a command on a stopped cluster. Return False, having done nothing, if it needs a running one."""
-    if command.words not in _HANDLERS or is_locked(directory):
+    if command.words not in _HANDLERS or _is_fault(command, arguments) or is_locked(directory):
         return False
     if (run := LastRun.load(directory)) is not None:
         await _HANDLERS[command.words](attrs.evolve(context, swarm_reader=run), arguments, run)
@@ -38,14 +38,14 @@ async def run_without_cluster(context: Context, command: Command, arguments: Arg
     if not manifest.compose_project or may_have_containers:
         return False
     in_project = attrs.evolve(context, place=attrs.evolve(context.place, selector=str(directory)))
-    return accept_stop_or_rm(in_project, command, arguments, f"{manifest.name} is not running")
+    return accept_teardown(in_project, command, arguments, f"{manifest.name} is not running")
 
 
-def accept_stop_or_rm(context: Context, command: Command, arguments: Arguments, why: str) -> bool:
-    """Let `stop` and `rm` succeed in a project that is down, as in Compose. Return False for any other command."""
-    if command.words not in _TEARDOWN:
+def accept_teardown(context: Context, command: Command, arguments: Arguments, why: str) -> bool:
+    """Let `stop`, `kill` and `rm` succeed in a project that is down, as in Compose. Return False for other commands."""
+    if command.words not in _TEARDOWN or _is_fault(command, arguments):
         return False
-    if names := arguments.get_texts("targets" if command.words == "stop" else "names"):
+    if names := arguments.get_texts("names" if command.words == "rm" else "targets"):
         from swarmtui.commands.deploy.project import read_project  # slow to import
 
         file, _ = read_project(context, UpOptions())
@@ -53,6 +53,11 @@ def accept_stop_or_rm(context: Context, command: Command, arguments: Arguments, 
             return False
     context.out.show(Note(why))
     return True
+
+
+def _is_fault(command: Command, arguments: Arguments) -> bool:
+    """Whether this is `kill TARGET`, which simulates a crash and so needs something that runs."""
+    return command.words == "kill" and bool(arguments.get_texts("targets"))
 
 
 @attrs.frozen
@@ -112,5 +117,6 @@ _HANDLERS: Mapping[str, Callable[[Context, Arguments, LastRun], Awaitable[None]]
     "logs": _run_logs,
     "cp": _run_cp,
     "stop": _run_stop,
+    "kill": _run_stop,
     "rm": _run_rm,
 }

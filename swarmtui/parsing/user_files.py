@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import errno
 import os
+import re
 import stat
 import time
 from pathlib import Path
@@ -16,6 +17,11 @@ WRITER_TIMEOUT_S = 1.0  # time to wait for a writer to open a pipe
 PIPE_TIMEOUT_S = 5.0  # time to wait for the writer to close it
 POLL_INTERVAL_S = 0.01
 _CHUNK = 64 * 1024
+DESCRIPTOR_PATH = re.compile(r"/dev/stdin|(/dev|/proc/self)/fd/\d+")
+"""A file that the process has inherited, such as the pipe that a shell passes for `<(command)`."""
+
+# An inherited pipe gives its data to the process only once, but a command may read its project several times.
+_inherited_data: dict[tuple[Path, int], bytes] = {}
 
 
 def read_user_file(path: Path) -> bytes:
@@ -27,6 +33,8 @@ def read_user_file(path: Path) -> bytes:
         mode = os.fstat(descriptor).st_mode
         if stat.S_ISDIR(mode):
             raise IsADirectoryError(errno.EISDIR, os.strerror(errno.EISDIR), str(path))
+        if stat.S_ISFIFO(mode) and DESCRIPTOR_PATH.fullmatch(str(path)):
+            return _read_inherited_pipe(descriptor, path)
         if stat.S_ISFIFO(mode):
             return _read_pipe(descriptor, path)
         if not stat.S_ISREG(mode) and not os.path.samestat(os.fstat(descriptor), os.stat(os.devnull)):
@@ -36,6 +44,17 @@ def read_user_file(path: Path) -> bytes:
             data += chunk
             _check_length(data, path)
         return data
+
+
+def _read_inherited_pipe(descriptor: int, path: Path) -> bytes:
+    """Read the pipe like standard input, without a time limit: its writer may be asking for a password."""
+    key = (path, os.fstat(descriptor).st_ino)
+    if key not in _inherited_data:
+        os.set_blocking(descriptor, True)
+        with open(descriptor, "rb", closefd=False) as pipe:
+            _inherited_data[key] = pipe.read(BYTES_MAX + 1)
+    _check_length(_inherited_data[key], path)
+    return _inherited_data[key]
 
 
 def _read_pipe(descriptor: int, path: Path) -> bytes:

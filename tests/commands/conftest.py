@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable
+import os
+from collections.abc import Awaitable, Callable, Iterator
+from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
 
@@ -63,3 +65,18 @@ def empty(machine: FakeMachine) -> FakeMachine:
     """A machine without a cluster."""
     machine.cluster = None
     return machine
+
+
+@pytest.fixture
+def pipe() -> Iterator[Callable[[str], str]]:
+    """`pipe(text)` returns the path that a shell would pass for `<(echo text)`."""
+    with ExitStack() as stack:
+
+        def make(text: str) -> str:
+            reading, writing = os.pipe()
+            stack.callback(os.close, reading)
+            with open(writing, "w") as file:
+                file.write(text)
+            return f"/dev/fd/{reading}"
+
+        yield make

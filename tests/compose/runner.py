@@ -25,7 +25,7 @@ class Project(RealCluster):
         self.environment = {key: value for key, value in self.environment.items() if not key.startswith("COMPOSE_")}
         self.environment |= {"DOCKER_HOST": engine.address, "DOCKER_CONFIG": str(directory / "docker")}
 
-    def compose(self, *words: str) -> None:
+    def compose(self, *words: str) -> str:
         done = subprocess.run(
             ["docker-compose", *words],
             cwd=self.directory,
@@ -37,3 +37,4 @@ class Project(RealCluster):
             check=False,
         )
         assert done.returncode == 0, done.stderr
+        return done.stdout

@@ -76,7 +76,7 @@ def test_options_before_the_command_are_kept_apart_from_its_own():
     assert parsed.is_plain
 
 
-@pytest.mark.parametrize("line", ["-p '' down -v", "-f '' down", "--project-directory= down", "-f"])
+@pytest.mark.parametrize("line", ["-p '' down -v", "-f '' down", "--project-directory= down", "--workdir= down", "-f"])
 def test_an_empty_value_selects_no_project(line):
     with pytest.raises(UsageProblem, match="needs a value"):
         parse(split_line(line))
@@ -93,3 +93,35 @@ def test_backup_and_restore_name_their_commands(word, line):
     with pytest.raises(UsageProblem, match=f"use: swarmtui {line}"):
         parse([word])
     parse(line.split())
+
+
+HIDDEN = {
+    "build --force-rm --no-rm --parallel --compress=false web": "build web",
+    "build --progress=plain": "--progress plain build",
+    "pull --parallel --no-parallel": "pull",
+    "rm -fa --all": "rm -f",
+    "down --volume": "down --volumes",
+    "run --volumes ./a:/a web": "run --volume ./a:/a web",
+    "--verbose --debug --log-level error --insecure-registry example.com ps": "ps",
+    "--workdir . ps": "--project-directory . ps",
+}
+
+
+@pytest.mark.parametrize(("hidden", "usual"), HIDDEN.items())
+def test_a_hidden_option_means_what_it_does_in_compose(hidden, usual):
+    parsed, expected = parse(hidden.split()), parse(usual.split())
+    assert (parsed.name, parsed.values, parsed.project) == (expected.name, expected.values, expected.project)
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(not shutil.which("docker-compose"), reason="not installed: docker-compose")
+def test_compose_accepts_the_hidden_options():
+    for line in HIDDEN:
+        assert "Usage:" in compose_help(*line.removesuffix(" web").split())
+
+
+def test_hidden_options_for_output_are_obeyed_and_none_is_in_the_help():
+    assert parse(["--no-ansi", "up"]).is_plain
+    assert parse(["-v"]) == parse(["--version"])
+    assert "--force-rm" not in parse(["build", "--help"]).help
+    assert "--no-ansi" not in parse(["--help"]).help

@@ -87,8 +87,6 @@ def test_valid_command_lines_are_parsed(line, name, values):
             "kv put neg -5",
             "no such option '-5'; put -- before a value that starts with a dash: swarmtui kv put -- KEY VALUE. See",
         ),
-        ("kill", "missing argument 'TARGET'; to kill all services: swarmtui stop --timeout 0"),
-        ("down -v db", "(db); to stop one service: swarmtui stop SERVICE; to remove it: swarmtui rm --stop SERVICE"),
         ("logs --index 2 web", "web.2"),
         ("up --managers x", "'x' is not a whole number"),
         ("up --wait-timeout 5x", "invalid duration '5x'"),

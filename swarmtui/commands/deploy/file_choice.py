@@ -1,7 +1,7 @@
 """Records which project files a cluster uses, and offers to switch back to the directory's default files.
 
 A cluster keeps the files of its first `up`. These may differ from the default files, in which case an `up` without -f
-asks or warns when it starts the cluster. Naming exactly the default files with -f switches the cluster to them.
+warns, or asks if it starts the cluster. Naming exactly the default files with -f switches the cluster to them.
 """
 
 from __future__ import annotations
@@ -21,6 +21,7 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.options.up import UpOptions
+from swarmtui.commands.selection.files import PIPED_NAME
 from swarmtui.commands.selection.identity import defaults_are_another_project, stated_name
 from swarmtui.commands.selection.surroundings import outer_dot_envs
 from swarmtui.datadir.markers.kept_files import KeptFiles, read_kept_files, write_kept_files
@@ -35,8 +36,6 @@ def load_with_chosen_files(context: Context, options: UpOptions) -> LoadedProjec
         return project
     if options.for_run or project.copied is not None or (project.identity and project.identity.other_name):
         return project
-    if context.machine.is_running(project.directory):
-        return project
     kept, defaults = describe_files(selection.files, start), describe_files(selection.defaults, start)
     difference = f"this cluster keeps the files of an earlier up, {kept}, instead of the default, {defaults}"
     cluster, usual = context.machine.manifest(project.directory), replace(selection, files=selection.defaults)
@@ -44,7 +43,7 @@ def load_with_chosen_files(context: Context, options: UpOptions) -> LoadedProjec
         delete = f"swarmtui -p {cluster.name} down --volumes"
         way_back = f"that has another project name; to switch, first delete this cluster's data: {delete}"
         context.out.show(Note(f"{difference}; {way_back}"))
-    elif context.confirm is None:
+    elif context.confirm is None or context.machine.is_running(project.directory):
         words = _switch_flags(context, selection.defaults)
         context.out.show(Note(f"{difference}; to return to the default: swarmtui up {words}"))
     elif context.confirm(f"T{difference[1:]}.\nUse the default from now on?"):
@@ -86,7 +85,9 @@ def remember_project_files(context: Context, options: UpOptions, project: Loaded
     names = tuple(os.path.relpath(path, project.base) for path in selection.files)
     is_from_run = is_new and options.for_run
     is_named_by_run = is_from_run and project.states_name and (project.former is None or project.former.is_named_by_run)
-    files = KeptFiles(names, "".join(selection.piped.values()), is_from_run, is_named_by_run)
+    texts = {path.name: text for path, text in selection.piped.items()}
+    standard_input = texts.pop(PIPED_NAME, "")
+    files = KeptFiles(names, standard_input, is_from_run, is_named_by_run, texts)
     are_defaults = selection.is_named and selection.files == selection.defaults
     replaces = not options.for_run and (kept.is_from_run or are_defaults or names == kept.names)
     if files != kept and (is_new or replaces):

@@ -26,6 +26,10 @@ class Row(Struct, frozen=True):
 
     values: Mapping[str, Any]
     cells: Mapping[str, str] = {}
+    default_table_cells: Mapping[str, str] = {}  # unlike `cells`, not for `--format plain` or a template
+
+    def for_default_table(self) -> Row:
+        return Row(self.values, {**self.cells, **self.default_table_cells})
 
     def cell(self, field: str) -> str:
         if field in self.cells:

@@ -1,4 +1,4 @@
-"""Saves and reads the records of a cluster that `up --foreground` has stopped, for `logs` and `ps`.
+"""Saves and reads the records of a cluster that `up --foreground` or `run` has stopped, for `logs` and `ps`.
 
 The records are saved to a file before the shutdown, because the nodes and the host keep stopped containers only if
 that file exists. It therefore lacks each task's final status, which is read from the task's own directory instead.

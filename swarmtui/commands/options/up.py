@@ -14,7 +14,7 @@ from swarmtui.commands.framework.command import Arguments
 from swarmtui.commands.framework.errors import WrongUsage
 
 WAIT_TIMEOUT_S = 30.0  # the default of --wait-timeout
-FOREGROUND_OPTIONS = ("exit_code_from", "abort_on_container_exit", "abort_on_container_failure", "foreground")
+FOREGROUND_OPTIONS = ("exit_code_from", "abort_on_container_exit", "abort_on_container_failure", "foreground", "attach")
 
 
 @attrs.frozen(kw_only=True)
@@ -53,6 +53,7 @@ class UpOptions:
     wait: bool = False
     watch: bool = False
     foreground: bool = False
+    attach: tuple[str, ...] = ()
     exit_code_from: str = ""
     abort_on_container_exit: bool = False
     abort_on_container_failure: bool = False

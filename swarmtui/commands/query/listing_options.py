@@ -7,6 +7,7 @@ from typing import TypeVar
 
 from msgspec.structs import replace
 
+from swarmtui.client.silent_tasks import closed_slot_ports
 from swarmtui.commands.framework.command import Arguments, Context, flag, option
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed
 from swarmtui.commands.framework.output import Failure
@@ -54,7 +55,8 @@ def show_tasks(context: Context, arguments: Arguments, tables: Tables, tasks: It
     known = make_lookup(tables.services, tables.tasks, tables.nodes, now)
     reasons = {task.id: why_not_running(task, known) or crashing.get(task.name, "") for task in wanted}
     shown = tables.row_format(context, arguments)
-    context.out.show(task_listing(wanted, tables.nodes, shown, resolve=resolve, reasons=reasons))
+    closed = closed_slot_ports(wanted)
+    context.out.show(task_listing(wanted, tables.nodes, shown, resolve=resolve, reasons=reasons, closed_ports=closed))
 
 
 def _crash_loops_by_slot(service: Service, tasks: Sequence[Task], now: float) -> dict[str, str]:

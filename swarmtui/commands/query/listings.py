@@ -27,6 +27,7 @@ if TYPE_CHECKING:
     from swarmtui.client.status import ClusterStatus
 
 STALE = {"Stale": True}
+HEALTH_WORDS = {"starting": "health: starting", "healthy": "healthy", "unhealthy": "unhealthy"}  # as in `docker ps`
 
 NODE_COLUMNS = (
     Column("ID", "ID"),
@@ -154,11 +155,13 @@ def task_listing(
     *,
     resolve: bool = True,
     reasons: Mapping[str, str] = {},
+    closed_ports: Mapping[str, int] = {},
 ) -> Listing:
     """Build the table of `ps`, `service ps` and `node ps`.
 
     Tasks are sorted by name, then current before finished, then newest first. A slot's later rows are indented.
     `reasons`, keyed by task ID, fills the ERROR column of current tasks that have no error of their own.
+    `closed_ports`, also by task ID, are left out of the PORTS column.
     """
     tasks, nodes = list(tasks), list(nodes)
     node_names = {node.id: node.name for node in nodes}
@@ -203,7 +206,12 @@ def task_listing(
             cells["CurrentState"] = f"Paused {time_ago(task.status.paused_at, row_format.now)}"
         if not task.status.error and task.desired_state <= TaskState.RUNNING and (reason := reasons.get(task.id)):
             cells["Error"] = reason
-        rows.append(Row(values, cells))
+        table_cells = {}
+        if container_state(task, down) is ContainerState.RUNNING and task.status.health in HEALTH_WORDS:
+            table_cells["CurrentState"] = f"{state} ({HEALTH_WORDS[task.status.health]})"
+        if runs and task.id in closed_ports:
+            table_cells["Ports"] = _format_process_ports(task, without=closed_ports[task.id])
+        rows.append(Row(values, cells, table_cells))
         previous = name
     return Listing(TASK_COLUMNS, rows)
 
@@ -237,4 +245,8 @@ def _task_ports(task: Task, row_format: RowFormat) -> str:
         return format_ports(EndpointSpec(task.status.ports))
     if task.spec.is_container:
         return format_ports(EndpointSpec(task.ports), LOOPBACK)
-    return ", ".join(f"{LOOPBACK}:{port}/tcp" for port in process_ports(task)) if task.status.pid > 0 else ""
+    return _format_process_ports(task) if task.status.pid > 0 else ""
+
+
+def _format_process_ports(task: Task, without: int | None = None) -> str:
+    return ", ".join(f"{LOOPBACK}:{port}/tcp" for port in process_ports(task) if port != without)

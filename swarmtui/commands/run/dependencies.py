@@ -73,7 +73,7 @@ async def running_dependencies(
     finally:
         with ExitStack() as locks, trio.CancelScope(shield=True):
             if _try_lock(marker, fcntl.LOCK_EX, locks) and context.machine.is_running(directory):
-                await shut_down(context, directory, context.machine.manifest(directory).name)
+                await shut_down(context, directory, context.machine.manifest(directory).name, keep_run=True)
 
 
 async def _run_until_signal(step: Callable[[], Awaitable[None]]) -> None:

@@ -8,6 +8,7 @@ world-writable. A file named with -f is always trusted.
 from __future__ import annotations
 
 import os
+import re
 import shlex
 import stat
 from collections.abc import Iterator, Mapping, Sequence
@@ -20,6 +21,8 @@ from swarmtui.commands.selection.links import entered_path
 from swarmtui.commands.selection.variables import EnvFiles, read_dot_env
 from swarmtui.datadir.directory_identity import user_name
 from swarmtui.datadir.layout import CLUSTER_FILE_NAME
+from swarmtui.parsing.text_files import decode_text
+from swarmtui.parsing.user_files import DESCRIPTOR_PATH, read_user_file
 
 COMPOSE_FILES = ("compose.yaml", "compose.yml", "docker-compose.yaml", "docker-compose.yml")
 PROJECT_FILES = (CLUSTER_FILE_NAME, *COMPOSE_FILES, "Procfile", "Procfile.dev")  # in order of precedence
@@ -31,6 +34,7 @@ OVERRIDE_FILES = (
 )
 STANDARD_INPUT = "-"
 PIPED_NAME = "(standard input).yaml"  # the file name used for a project read from standard input
+_PLACEHOLDER = re.compile(r"\((standard input|pipe \d+)\)\.yaml")
 COMPOSE_FILE, SEPARATOR = "COMPOSE_FILE", "COMPOSE_PATH_SEPARATOR"
 NO_PROJECT = f"no {CLUSTER_FILE_NAME}, Compose file or Procfile in this directory or its parents"
 
@@ -58,11 +62,14 @@ class FoundFiles(Struct, frozen=True):
 
 
 def named_files(names: Sequence[str], start: Path, piped_in: Path | None = None) -> tuple[Path, ...]:
-    """Resolve the arguments of -f. A directory means its default files, and `-` becomes a placeholder path."""
+    """Resolve the arguments of -f. A directory means its default files, and a pipe becomes a placeholder path."""
     paths: list[Path] = []
+    pipes = _pipe_placeholders(names, piped_in) if piped_in else {}
     for name in filter(None, names):
         if name == STANDARD_INPUT:
             paths.append((piped_in or start.resolve()) / PIPED_NAME)
+        elif name in pipes:
+            paths.append(pipes[name])
         elif not os.path.isdir(path := locate_file(name, start)):
             paths.append(path)
         elif found := project_file_in(path):
@@ -70,6 +77,31 @@ def named_files(names: Sequence[str], start: Path, piped_in: Path | None = None)
         else:
             raise CommandFailed(f"no {CLUSTER_FILE_NAME}, Compose file or Procfile in {name}")
     return tuple(paths)
+
+
+def is_pipe(name: str) -> bool:
+    """Whether this argument of -f is `-` or `<(…)`, which is in no directory."""
+    return name == STANDARD_INPUT or DESCRIPTOR_PATH.fullmatch(name) is not None
+
+
+def _pipe_placeholders(names: Sequence[str], base: Path) -> dict[str, Path]:
+    """Name each `-f <(…)` by its position, because the next command may get another descriptor for it."""
+    pipes = filter(DESCRIPTOR_PATH.fullmatch, names)
+    return {name: base / f"(pipe {number}).yaml" for number, name in enumerate(pipes, 1)}
+
+
+def read_pipes(names: Sequence[str], base: Path) -> dict[Path, str]:
+    """Return the text of each `-f <(…)`, by its placeholder path. Raises CommandFailed."""
+    texts = {}
+    for name, placeholder in _pipe_placeholders(names, base).items():
+        try:
+            data = read_user_file(Path(name))
+        except OSError as error:
+            raise CommandFailed(f"cannot read {name}: {error.strerror}") from None
+        if not data.strip():
+            raise CommandFailed(f"{name} is empty; the command that writes it may have failed")
+        texts[placeholder] = decode_text(data)
+    return texts
 
 
 def locate_file(name: str, start: Path) -> Path:
@@ -147,7 +179,7 @@ def _first_existing(base: Path, names: Sequence[str]) -> Path | None:
 
 
 def _check_owner(path: Path, start: Path) -> None:
-    if path.name == PIPED_NAME or path.stat().st_uid in (os.getuid(), 0):
+    if _PLACEHOLDER.fullmatch(path.name) or path.stat().st_uid in (os.getuid(), 0):
         return
     if path.parent != start or path.parent.stat().st_mode & stat.S_IWOTH:
         raise _foreign_file_error(path, f"-f {shlex.quote(str(path))}")

@@ -28,7 +28,7 @@ from swarmtui.commands.framework.command import Context, ProjectOptions
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.selection import files
-from swarmtui.commands.selection.files import PIPED_NAME, STANDARD_INPUT, FoundFiles
+from swarmtui.commands.selection.files import PIPED_NAME, FoundFiles
 from swarmtui.commands.selection.links import earlier_cluster_beside_target
 from swarmtui.commands.selection.scopes import Scope
 from swarmtui.commands.selection.surroundings import Surroundings
@@ -53,7 +53,7 @@ class Selection(Struct, frozen=True):
 
     directory: Path  # the cluster's `.swarmtui/`; may not exist yet in the scopes FILES and PROJECT
     files: tuple[Path, ...] = ()
-    piped: Mapping[Path, str] = {}  # the text of the file that came from standard input
+    piped: Mapping[Path, str] = {}  # the texts of the files that came from standard input or other pipes
     defaults: tuple[Path, ...] = ()  # the directory's default project files
     is_named: bool = False  # `files` were named with -f, or with a COMPOSE_FILE that replaces the cluster's
     are_defaults_listed: bool = False  # COMPOSE_FILE names `defaults`
@@ -152,7 +152,7 @@ class _Selector:
         if is_through_link := paths[0].parent != base:
             paths = tuple(path.resolve() for path in paths)
         defaults = self._surroundings.default_paths(base)
-        piped = self._read_piped(paths)
+        piped = self._read_piped(paths) | files.read_pipes(self._options.files, base)
         return Selection(base / DIRECTORY_NAME, paths, piped, defaults, is_named=True, is_through_link=is_through_link)
 
     def _listed_files(self, base: Path) -> tuple[Path, ...]:
@@ -224,7 +224,7 @@ class _Selector:
     def _explicit_project_directory(self) -> Path:
         paths = []
         for name in (*self._options.files[:1], self._options.directory):
-            if name and name != STANDARD_INPUT:
+            if name and not files.is_pipe(name):
                 if not os.path.isabs(os.path.expanduser(name)):
                     self._surroundings.working_directory()  # raises if it was deleted
                 paths.append(files.locate_file(name, self._surroundings.entered))

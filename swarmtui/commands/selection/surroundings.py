@@ -32,7 +32,7 @@ class Surroundings:
         return files.find_project_files(self.upward_directories(), self._env_files)
 
     def cluster_files(self, directory: Path) -> tuple[FoundFiles | None, Mapping[Path, str]]:
-        """Return a cluster's project files, and the text of any that came from standard input.
+        """Return a cluster's project files, and the text of any that came from a pipe.
 
         If the recorded files no longer exist or were used only by `run`, return the directory's default files. For a
         cluster created without a file, only a cluster.toml counts, because other files may be meant for other tools.
@@ -40,6 +40,7 @@ class Surroundings:
         base, kept = directory.parent, read_kept_files(directory, self._context.machine.manifest(directory))
         paths = tuple(base / name for name in kept.names)
         piped = {base / PIPED_NAME: kept.piped_text} if kept.piped_text else {}
+        piped |= {base / name: text for name, text in kept.pipe_texts.items()}
         exist = bool(paths) and all(path in piped or path.is_file() for path in paths)
         if exist and not kept.is_from_run:
             return FoundFiles(paths), piped

@@ -39,8 +39,14 @@ def _check_service_names(project: LoadedProject, options: UpOptions) -> None:
     for name in options.reset:
         if name not in project.services:
             raise CommandFailed(f"--reset: no such service in the file: {name}; {typo_hint(name, project.services)}")
-    name = options.exit_code_from
+    if options.exit_code_from:
+        _check_is_started(project, "--exit-code-from", options.exit_code_from)
+    for name in options.attach:
+        _check_is_started(project, "--attach", name)
+
+
+def _check_is_started(project: LoadedProject, flag: str, name: str) -> None:
     if project.file is not None and name in project.file.others:
-        raise WrongUsage(f"--exit-code-from: {name} is not among the services to start; add it to the command")
-    if name and name not in project.services:
-        raise WrongUsage(f"--exit-code-from: no such service: {name}; {typo_hint(name, project.services)}")
+        raise WrongUsage(f"{flag}: {name} is not among the services to start; add it to the command")
+    if name not in project.services:
+        raise WrongUsage(f"{flag}: no such service: {name}; {typo_hint(name, project.services)}")

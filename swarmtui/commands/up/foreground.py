@@ -16,6 +16,7 @@ from swarmtui.commands.logs.task_output import LOG_OPTIONS, show_logs
 from swarmtui.commands.machine.child import SIGNALED
 from swarmtui.commands.machine.shutdown import shut_down
 from swarmtui.commands.options.up import UpOptions
+from swarmtui.commands.query.targets import Kind
 from swarmtui.commands.up.create import Deployment
 from swarmtui.commands.waiting.task_exits import ExitWatcher
 from swarmtui.util.errors import ExpectedError
@@ -166,4 +167,4 @@ async def _follow_output(options: UpOptions, began: float, context: Context) -> 
     arguments = Arguments.of(
         LOG_OPTIONS, follow=True, since=lambda _: began, raw=options.no_log_prefix, timestamps=options.timestamps
     )
-    await show_logs(context, arguments, ())
+    await show_logs(context, arguments, options.attach, (Kind.SERVICE,))

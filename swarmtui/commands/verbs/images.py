@@ -20,6 +20,20 @@ from swarmtui.commands.options.up import UpOptions
 COLUMNS = (Column("SERVICE", "Service"), Column("IMAGE", "Image"), Column("IMAGE ID", "ID"), Column("SIZE", "Size"))
 QUIET = flag("-q --quiet", "Hide the progress")
 INCLUDE_DEPS = flag("--include-deps", "Include the services' dependencies")
+BUILDKIT_PROGRESS = {"auto": "auto", "tty": "tty", "plain": "plain", "json": "rawjson", "quiet": "quiet"}
+"""BuildKit's name for each of Compose's types of progress output."""
+
+
+def _parse_progress(text: str) -> str:
+    if text not in BUILDKIT_PROGRESS:
+        raise ValueError(f"expected one of {', '.join(BUILDKIT_PROGRESS)}, not {text!r}")
+    return text
+
+
+def _with_build_progress(context: Context, progress: str) -> Context:
+    """Pass --progress on as a variable, because the older builder rejects the flag."""
+    environment = {**context.place.environment, "BUILDKIT_PROGRESS": BUILDKIT_PROGRESS[progress]}
+    return attrs.evolve(context, place=attrs.evolve(context.place, environment=environment))
 
 
 def _service_selection(arguments: Arguments) -> UpOptions:
@@ -34,6 +48,11 @@ async def run_build(context: Context, arguments: Arguments) -> None:
     flags = [word for name, word in switches.items() if arguments.get_flag(name)]
     flags += [f"--build-arg={text}" for text in arguments.get_texts("build_arg")]
     flags += [f"--ssh={text}" for text in arguments.get_texts("ssh")]
+    progress = arguments.get_text("progress")
+    if progress == "quiet":
+        flags.append("--quiet")
+    elif progress:
+        context = _with_build_progress(context, progress)
     await with_built_images(context, file, directory, rebuild=True, message_type=Note, flags=flags)
     if arguments.get_flag("push"):
         await run_push(context, arguments)
@@ -93,6 +112,7 @@ COMMANDS: tuple[Command, ...] = (
         run_build,
         option("--build-arg", "Set a build-time variable", metavar="KEY=VALUE", repeated=True),
         flag("--no-cache", "Do not use the build cache"),
+        option("--progress", f"Build output: {', '.join(BUILDKIT_PROGRESS)}", metavar="TYPE", reader=_parse_progress),
         flag("--pull", "Pull newer base images", name="pull_base"),
         flag("--push", "Push the images afterwards"),
         option("--ssh", "SSH agent or key for the build", metavar="ID[=PATH]", repeated=True),

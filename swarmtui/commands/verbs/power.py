@@ -34,6 +34,7 @@ from swarmtui.commands.framework.errors import CommandFailed, Reworded, WrongUsa
 from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.options.compose import TIMEOUT
+from swarmtui.commands.query.confirmation import confirm_and_run
 from swarmtui.commands.query.quorum_advice import recovery_advice
 from swarmtui.commands.query.target_effects import pause_effect, power_off_effect, restart_effect, stop_effect
 from swarmtui.commands.query.targets import (
@@ -46,7 +47,8 @@ from swarmtui.commands.query.targets import (
     has_process,
     resolve,
 )
-from swarmtui.commands.query.views import fetch_view
+from swarmtui.commands.query.views import fetch, fetch_view
+from swarmtui.commands.selection.project import select_files_of
 from swarmtui.commands.verbs.faults import FOR
 from swarmtui.commands.waiting.all_services import for_all_services, in_dependency_order
 from swarmtui.commands.waiting.nodes import wait_until_started
@@ -58,6 +60,7 @@ from swarmtui.commands.waiting.stop_start import (
 )
 from swarmtui.commands.waiting.stop_timeout import stop_with_timeout
 from swarmtui.health.obstacles import is_coming_up
+from swarmtui.objects.run_state import RunState
 from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.host_calls import PowerAction
 
@@ -70,6 +73,7 @@ _PARAMETERS_WITH_OPTIONAL_TARGETS: Mapping[str, tuple[Parameter, ...]] = {
     "stop": (TIMEOUT, _ANY_TARGETS),
     "start": (flag("--wait", "Ignored; start always waits"), _ANY_TARGETS),
     "restart": (_ANY_TARGETS,),
+    "kill": (replace(_ANY_TARGETS, help="Without one, stop a Compose project's services with --timeout 0"),),
 }
 
 
@@ -176,6 +180,35 @@ async def _apply_to_service_or_task(
             await wait_until_replaced(context, task)
 
 
+async def run_kill(context: Context, arguments: Arguments) -> None:
+    if arguments.get_texts("targets"):
+        await _apply_action(context, arguments, "kill")
+    else:
+        await _kill_project(context, arguments)
+
+
+async def _kill_project(context: Context, arguments: Arguments) -> None:
+    """End the services of the command's files and profiles at once. As in Compose, nothing restarts them."""
+    from swarmtui.commands.deploy.project import read_cluster_project  # slow to import
+
+    manifest = context.cluster.manifest
+    selection = select_files_of(context, context.cluster.directory)
+    is_compose = bool(manifest.compose_project and selection.files)
+    # The console asks for confirmation by a command's targets, so it would not ask here.
+    if not is_compose or context.stays_connected or arguments.get(FOR) is not None:
+        raise WrongUsage("kill needs a TARGET; to kill all services: swarmtui stop --timeout 0")
+    in_files = read_cluster_project(context, selection, manifest).services
+    services = (await fetch(context, "service")).services
+    targets = [
+        service.id for service in services if service.name in in_files and service.run_state is not RunState.LEFT_OUT
+    ]
+    if not targets:
+        context.out.show(Note("no services to kill"))
+        return
+    stop = Arguments.of(STOP.parameters, targets=targets, timeout=0.0, yes=arguments.get(YES))
+    await confirm_and_run(context, STOP, stop)
+
+
 def _make_handler(action: PowerAction) -> Callable[[Context, Arguments], Awaitable[None]]:
     async def run(context: Context, arguments: Arguments) -> None:
         await _apply_action(context, arguments, action)
@@ -197,13 +230,13 @@ def _power_command(action: PowerAction, summary: str, risk: Risk, undo: str, *, 
         summary=summary,
         detail="TARGET is a node, a task (web.2), a service, an ID prefix, or one of leader, follower and worker. "
         "If a node and a service have the same name, use node/NAME or service/NAME."
-        + (" Default: all services." if action in _PARAMETERS_WITH_OPTIONAL_TARGETS else ""),
+        + (" Default: all services." if action in ("stop", *_START_ACTIONS) else ""),
         parameters=(
             *((FOR,) if takes_for else ()),
             *((YES,) if effect else ()),
             *_PARAMETERS_WITH_OPTIONAL_TARGETS.get(action, (TARGETS,)),
         ),
-        run=_make_handler(action),
+        run=run_kill if action == "kill" else _make_handler(action),
         on_docker=run_docker_restart if action == "restart" else None,
         risk=risk,
         undo=undo,
@@ -212,9 +245,10 @@ def _power_command(action: PowerAction, summary: str, risk: Risk, undo: str, *, 
     )
 
 
+STOP = _power_command("stop", "Stop nodes, services or tasks gracefully", Risk.FAULT, "start", takes_for=True)
 COMMANDS: tuple[Command, ...] = (
     _power_command("kill", "Kill nodes or tasks to simulate a crash (SIGKILL)", Risk.FAULT, "start", takes_for=True),
-    _power_command("stop", "Stop nodes, services or tasks gracefully", Risk.FAULT, "start", takes_for=True),
+    STOP,
     _power_command("start", "Start killed or stopped nodes and services", Risk.CHANGE, "stop"),
     _power_command("restart", "Restart nodes, services or tasks", Risk.FAULT, ""),
     _power_command("pause", "Pause nodes or tasks (SIGSTOP)", Risk.FAULT, "resume", takes_for=True),

@@ -93,6 +93,13 @@ COMMANDS: tuple[Command, ...] = (
                 "Run in the foreground and show all output; Ctrl-C or closing the terminal stops the cluster",
             ),
             option(
+                "--attach",
+                "Run in the foreground and show only this service's output",
+                metavar="SERVICE",
+                repeated=True,
+                completes=Completes.SERVICE,
+            ),
+            option(
                 "--exit-code-from",
                 "Run in the foreground until this service exits, and return its exit code",
                 metavar="SERVICE",

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Risk, positional
+from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Risk, flag, positional
 from swarmtui.commands.options.project import FILE_OPTIONS
 from swarmtui.commands.options.up import UpOptions
 
@@ -29,6 +29,7 @@ COMMANDS: tuple[Command, ...] = (
                 metavar="SERVICE",
             ),
             *FILE_OPTIONS,
+            flag("--no-up", "If the project is not running, wait until another command starts it"),
         ),
         run=run_watch,
         risk=Risk.CHANGE,

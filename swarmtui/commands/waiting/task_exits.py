@@ -11,7 +11,9 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.query.listings import task_display_name
+from swarmtui.commands.query.targets import has_process
 from swarmtui.commands.query.views import Tables, fetch
+from swarmtui.health.convergence import compute_convergence
 from swarmtui.objects.causes import was_lost_in_restart
 from swarmtui.objects.jobs import run_progress
 from swarmtui.objects.records import Task
@@ -50,10 +52,30 @@ class ExitWatcher:
                 context.out.show(Line(_describe_exit(task, tables)))
         if (code := awaited_exit_code(self._options, ended, tables)) is not None:
             return code
+        if self._options.attach and not self._options.awaits_exit:
+            return self._attached_exit_code(ended, tables)
         service = self._options.exit_code_from
         aborts = self._options.abort_on_container_exit or self._options.abort_on_container_failure
         if self.cannot_start and (not self._is_awaited_service_running(tables) if service else aborts):
             context.out.show(Note(f"{service or 'the project'} cannot start"))
+            return 1
+        return None
+
+    def _attached_exit_code(self, ended: Sequence[Task], tables: Tables) -> int | None:
+        """As in Compose, succeed once the named or else the attached services have exited for good, with any code."""
+        tasks = tables.tasks_by_service()
+        over = {
+            service.name
+            for service in tables.services
+            if not service.schedule and compute_convergence(service, tasks[service.id], tables.nodes).is_over
+        }
+        exited = over & {task.service_name for task in ended}
+        live = {task.service_name for task in tables.tasks if not task.status.state.is_terminal}
+        awaited = set(self._options.names or self._options.attach)
+        if awaited <= exited - live:
+            return 0
+        started = {task.service_name for task in (*ended, *filter(has_process, tables.tasks))}
+        if self.cannot_start and not awaited & started:
             return 1
         return None
 

@@ -13,12 +13,13 @@ import trio
 
 from swarmtui.commands.deploy.project import load_project
 from swarmtui.commands.deploy.restart import restart_service
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.concurrently import gather
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Failure, Line, Note
 from swarmtui.commands.images.build import build_and_record
 from swarmtui.commands.options.up import UpOptions
+from swarmtui.commands.waiting.polling import Poller
 from swarmtui.commands.watch.container_sync import container_paths, existing_files, record_synced_files, sync_containers
 from swarmtui.commands.watch.file_changes import follow_changes
 from swarmtui.commands.watch.watched_directories import DirectoryFilter
@@ -33,6 +34,18 @@ NAMES_SHOWN_MAX = 3
 LOOP_MIN = 5  # this many quick restarts suggest that the service writes the file itself
 LOOP_GAP_S = 5.0
 NO_RULES = 'no service has files to watch; add `develop: {watch: [src]}` (in TOML `develop.watch = ["src"]`)'
+
+
+async def wait_for_project(context: Context, arguments: Arguments) -> None:
+    """Wait until the project's cluster runs, because scripts start `watch --no-up` beside `up`."""
+    project = load_project(context, UpOptions.from_arguments(arguments))
+    directory = project.directory
+    if not project.paths or context.machine.is_running(directory):
+        return
+    context.out.show(Note("waiting for the project to start; press Ctrl-C to stop"))
+    async for _ in Poller():
+        if context.machine.is_running(directory):
+            return
 
 
 async def watch_project(context: Context, options: UpOptions) -> None:

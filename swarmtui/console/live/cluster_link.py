@@ -24,6 +24,7 @@ from swarmtui.client.cluster import Cluster, connect_to
 from swarmtui.client.discovery import find_cluster, read_manifest
 from swarmtui.client.errors import ClientError, NoCluster, NotReached
 from swarmtui.client.journals import FetchedJournal, fetch_journals
+from swarmtui.client.silent_tasks import closed_slot_ports
 from swarmtui.commands.machine.machine import ThisMachine
 from swarmtui.commands.verbs.stats import usage_of_tasks
 from swarmtui.console.backend import Sink
@@ -47,12 +48,10 @@ from swarmtui.explain.event_fields import event_subtype
 from swarmtui.interpreter.answer import Answer
 from swarmtui.interpreter.captured_run import console_command_names, run_captured
 from swarmtui.interpreter.completion_names import TIMEOUT_S, fetch_names
-from swarmtui.objects.addresses import slot_port
 from swarmtui.objects.events import Event
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.objects.records import Node, Task
 from swarmtui.objects.states import TaskState
-from swarmtui.platforms import sock_diag
 from swarmtui.util.exception_groups import primary_error
 from swarmtui.wire.node_calls import GetStatus, Mark, NodeReport, Observe, RecordsChanged, WatchRecords
 from swarmtui.wire.rpc import CallFailed
@@ -351,16 +350,6 @@ def should_switch_source(current: Mark | None, best: Mark | None) -> bool:
     return best.applied > current.applied or is_on_the_wrong_side
 
 
-def _tasks_with_closed_port(tasks: Sequence[Task]) -> set[str]:
-    """Return the IDs of the tasks that do not listen on their `PORT`. Connecting to it would show in their logs."""
-    ports = {task.id: port for task in tasks if (port := slot_port(task.spec, task.slot))}
-    try:
-        listening = sock_diag.listening_ports() if ports else set()
-    except OSError:  # only Linux tells
-        return set()
-    return {id for id, port in ports.items() if port not in listening}
-
-
 async def _measure_usage(machine: Machine, cluster: Cluster, records: RecordBook, sink: Sink, is_admin: bool) -> None:
     """Report task usage until cancelled, as `stats` does. Containers are measured only if `is_admin`."""
     before: Mapping[str, Usage] = {}
@@ -372,7 +361,7 @@ async def _measure_usage(machine: Machine, cluster: Cluster, records: RecordBook
         tasks = [task for task in started if is_admin or not task.spec.is_container]
         now = await usage_of_tasks(machine, cluster, tasks, {node.id: node.name for node in records.records_of(Node)})
         if now or before:
-            closed = _tasks_with_closed_port(tasks)
+            closed = closed_slot_ports(tasks)
             used = (
                 TaskUsage(id, one.cpu_percent(before.get(id, one)), one.memory_bytes, id in closed)
                 for id, one in now.items()

@@ -5,6 +5,7 @@ At first the manifest lists them. Changes go to `project-files.json`, because a 
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from pathlib import Path
 
 import attrs
@@ -22,6 +23,7 @@ class KeptFiles:
     piped_text: str = ""  # the contents of the file that was read from standard input
     is_from_run: bool = False  # `swarmtui run` created the cluster, so the first `up` replaces this list
     is_named_by_run: bool = False  # that `run` stated a name, so until then a command without one is another project
+    pipe_texts: Mapping[str, str] = attrs.field(factory=dict)  # the contents of each `-f <(…)`, by its name in `names`
 
 
 def read_kept_files(directory: Path, manifest: Manifest) -> KeptFiles:

@@ -39,10 +39,13 @@ def up_again(run_command):
 
 async def test_a_plain_up_warns_and_its_suggested_command_restores_the_defaults(run_command, up_again):
     await run_command("up -d -f compose.yaml -f prod.yaml")
-    assert not any(isinstance(item, Note) for item in (await run_command("up -d")).items)
+    while_running = [
+        item.text for item in (await run_command("up -d", confirm=pytest.fail)).items if isinstance(item, Note)
+    ]
     assert await up_again("-f compose.yaml -f prod.yaml") == (PRODUCTION, [])
     used, (warning,) = await up_again()
     assert used == PRODUCTION
+    assert while_running == [warning]
     assert "instead of the default, compose.yaml with compose.override.yaml" in warning
     await run_command(warning.rpartition(": swarmtui ")[2])
     assert await up_again() == (DEFAULT, [])
@@ -119,3 +122,12 @@ async def test_a_run_does_not_give_its_name_to_commands_without_one(run_command,
         await run_command(line)
     await run_command("-p ci up -d")
     await run_command("up -d")
+
+
+async def test_a_cluster_keeps_the_latest_files_from_process_substitutions(run_command, pipe):
+    for command in ("first", "second"):
+        web, db = (pipe(f"services: {{{name}: {{command: {command}-{name}}}}}") for name in ("web", "db"))
+        await run_command(f"up -d -f compose.yaml -f {web} -f {db}")
+        (shown,) = [item for item in (await run_command("config")).items if isinstance(item, Document)]
+        assert f"{command}-web" in shown.text
+        assert f"{command}-db" in shown.text

@@ -106,3 +106,20 @@ async def test_a_checkout_does_not_use_the_image_of_another(tmp_path: Path, monk
     assert await image_in(main, "main") == "main"
     assert await image_in(branch, "main") == "main"
     assert await image_in(main, "edited") == "main", "both have built this image"
+
+
+@pytest.mark.parametrize(
+    ("line", "expected"),
+    [
+        ("build --progress json", "rawjson: build"),
+        ("--progress plain build", "plain: build"),
+        ("build --progress quiet", " --quiet "),
+    ],
+)
+async def test_the_type_of_progress_reaches_the_builder(run_command, empty, tmp_path, line, expected) -> None:
+    (tmp_path / "compose.yaml").write_text("services: {web: {build: {dockerfile_inline: FROM scratch}}}")
+    (tmp_path / "docker").write_text(f'#!/bin/sh\necho "$BUILDKIT_PROGRESS: $*" >> {tmp_path}/calls\n')
+    (tmp_path / "docker").chmod(0o755)
+    run_command.environment |= {"PATH": f"{tmp_path}:{os.defpath}", "DOCKER_HOST": os.environ["DOCKER_HOST"]}
+    await run_command(line)
+    assert expected in (tmp_path / "calls").read_text()

@@ -243,6 +243,19 @@ def test_the_console_accepts_only_options_that_select_its_own_cluster(shop, monk
 PIPED = "services: {piped: {command: serve}}"
 
 
+def test_files_are_read_from_process_substitutions(shell, shop, pipe):
+    second = pipe("services: {second: {command: serve}}")
+    assert shell(shop, f"-f compose.yaml -f {pipe(PIPED)} -f {second} config --services").out == "db\npiped\nsecond\n"
+    assert shell(shop, f"-f {pipe(PIPED)} run piped true").used == shop
+    assert "is empty; the command" in shell(shop, f"-f compose.yaml -f {pipe('')} up -d").error
+    assert "cannot read /dev/fd/9999" in shell(shop, "-f /dev/fd/9999 config").error
+
+
+def test_an_env_file_is_read_from_a_process_substitution(shell, shop, pipe):
+    write(shop / "compose.yaml", "services: {db: {image: 'box:$TAG'}}")
+    assert shell(shop, f"--env-file {pipe('TAG=7')} config --images").out == "box:7\n"
+
+
 def test_a_file_is_read_from_standard_input(shell, shop):
     assert shell(shop, "-f - config --services", PIPED).out == "piped\n"
     assert shell(shop, "config -f compose.yaml -f - --services", PIPED).out == "db\npiped\n"

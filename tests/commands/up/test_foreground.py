@@ -230,3 +230,32 @@ async def test_a_connection_that_fails_as_the_cluster_ends_does_not_change_the_e
     monkeypatch.setattr("swarmtui.commands.up.foreground.show_logs", show_logs)
     project.after_connect = exits_with("tests", 7)
     assert await run_for_exit_code(run_command, "up --exit-code-from tests") == 7
+
+
+async def test_attach_succeeds_once_its_service_has_exited_with_any_code(run_command, project, autojump_clock):
+    project.after_connect = exits_with("tests", 7)
+    assert await run_for_exit_code(run_command, "up --attach tests") == 0
+    assert "tests.1 exited with code 7" in shown_texts(run_command)
+    assert not project.cluster.running
+
+
+@pytest.mark.parametrize("line", ["up --attach db", "up --attach tests tests db"])
+async def test_attach_stays_while_an_awaited_service_runs(run_command, project, autojump_clock, line):
+    project.after_connect = exits_with("tests", 7)
+    with trio.move_on_after(20) as waiting:
+        await run_command(line)
+    assert waiting.cancelled_caught
+
+
+@pytest.mark.parametrize(
+    ("options", "problem"),
+    [
+        ("--attach bd", "--attach: no such service: bd"),
+        ("--attach tests db", "tests is not among the services to start"),
+        ("--attach db -d", "--detach cannot be combined with --attach"),
+    ],
+)
+async def test_attach_is_checked_before_anything_starts(run_command, project, options, problem):
+    with pytest.raises(WrongUsage, match=problem):
+        await run_command(f"up {options}")
+    assert project.cluster is None

@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
+import socket
+
 import attrs
 import pytest
 
 from swarmtui.commands.framework.errors import WrongUsage
 from swarmtui.commands.framework.output import Listing
+from swarmtui.interpreter.formats import listing_lines, parse_format
 from swarmtui.objects.records import Service, Task, TaskStatus
 from swarmtui.objects.states import TaskState
+from tests.tiers import linux_only
 
 FAILED = TaskStatus(TaskState.FAILED, exit_code=3)
 
@@ -58,3 +62,38 @@ async def test_ps_filters_the_current_task_of_each_slot_by_state(rows, options, 
 async def test_an_unknown_state_is_refused(rows):
     with pytest.raises(WrongUsage, match="status=runing"):
         await rows("--status runing")
+
+
+async def printed(run_command, form: str = "table") -> str:
+    (listing,) = (item for item in (await run_command("ps")).items if isinstance(item, Listing))
+    return "\n".join(listing_lines(listing, parse_format(form), quiet=False, width=None))
+
+
+def add_running_task(cluster, health: str = "", slot: int = 1) -> None:
+    service = cluster.store.by_name(Service, "web")
+    task = Task(id="running", service_id=service.id, service_name="web", slot=slot, spec=service.spec.task_template)
+    cluster.add_task(attrs.evolve(task, status=TaskStatus(TaskState.RUNNING, pid=7, health=health)))
+
+
+@pytest.mark.parametrize(
+    ("health", "text"), [("healthy", "(healthy)"), ("unhealthy", "(unhealthy)"), ("starting", "(health: starting)")]
+)
+async def test_only_the_default_table_adds_the_health_to_the_state(run_command, cluster, health, text):
+    await run_command("service create -d --name web -- sleep 1")
+    add_running_task(cluster, health)
+    assert text in await printed(run_command)
+    for form in ("json", "plain", "{{.CurrentState}}", "table {{.CurrentState}}"):
+        assert text not in await printed(run_command, form)
+
+
+@linux_only("the list of listening ports")
+async def test_the_table_shows_an_assigned_port_only_while_something_listens(run_command, cluster):
+    with socket.socket() as server:
+        server.bind(("127.0.0.1", 0))
+        port = server.getsockname()[1]
+        await run_command("service create -d --name web -e PORT={{.Task.Slot}} -- sleep 1")
+        add_running_task(cluster, slot=port)
+        assert f":{port}/tcp" not in await printed(run_command)
+        assert f":{port}/tcp" in await printed(run_command, "json")
+        server.listen()
+        assert f":{port}/tcp" in await printed(run_command)

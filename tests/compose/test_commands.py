@@ -1,0 +1,76 @@
+"""The same command lines must leave the same containers and volumes with Docker Compose and with swarmtui."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from pathlib import Path
+
+import pytest
+
+from tests.cluster.conftest import ended
+from tests.compose.runner import Project, why_no_compose
+from tests.container_engine import OwnEngine
+
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.cluster,
+    pytest.mark.skipif(bool(why_no_compose()), reason=why_no_compose()),
+]
+
+FILE = """
+name: shop
+x-box: &box {image: "box:1", command: [sh, -c, "echo from-server; exec sleep 999"], stop_grace_period: 0s}
+services:
+  db: {<<: *box, restart: always, volumes: ["data:/data", "shared:/shared", /anonymous]}
+  web: {<<: *box, depends_on: [db], volumes: ["shared:/shared", "uploads:/uploads"]}
+  slow: {<<: *box, profiles: [slow], stop_grace_period: 10m}
+  tests: {<<: *box, profiles: [test], command: [echo, from-tests], depends_on: [db], volumes: ["reports:/reports"]}
+volumes: {data: {}, shared: {}, uploads: {}, reports: {}}
+"""
+
+Run = Callable[[str], str]
+
+
+@pytest.fixture(params=["swarmtui", pytest.param("compose", marks=pytest.mark.soak)])
+def run(request: pytest.FixtureRequest, tmp_path: Path, engine: OwnEngine) -> Iterator[Run]:
+    """Run a command line with one of the tools, and return its standard output."""
+    project = Project(tmp_path, engine)
+    (tmp_path / "compose.yaml").write_text(FILE)
+
+    def run(line: str) -> str:
+        if request.param == "compose":
+            return project.compose(*line.split())
+        return project.run(*line.split()).stdout
+
+    try:
+        yield run
+        run("--profile * down --volumes --timeout 0")
+    finally:
+        ended(project)
+
+
+def containers(engine: OwnEngine, *flags: str) -> set[str]:
+    """Return the services that have a container."""
+    return {
+        name.split("-")[1] for name in engine.docker("ps", "--format", "{{.Names}}", *flags).stdout.decode().split()
+    }
+
+
+def test_kill_ends_the_active_services_at_once_and_keeps_their_containers(run: Run, engine: OwnEngine) -> None:
+    run("--profile slow up -d db slow")
+    run("kill")
+    assert containers(engine) == {"slow"}
+    run("--profile slow kill")
+    assert containers(engine) == set()
+    assert containers(engine, "--all") == {"db", "slow"}
+
+
+def test_up_shows_only_the_attached_service_and_returns_when_it_exits(run: Run) -> None:
+    output = run("up --attach=tests tests")
+    assert "from-tests" in output
+    assert "from-server" not in output
+
+
+def test_the_logs_of_dependencies_remain_after_run(run: Run) -> None:
+    run("run --rm tests")
+    assert "from-server" in run("logs db")
