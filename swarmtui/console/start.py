@@ -111,10 +111,13 @@ def _run(
     )
     if rest_of_up is not None:
         app.dispatcher.up_arguments = rest_of_up.selection_arguments
+        app.offers_stop = True
     app.share = share
     run_on_terminal(app)
+    if rest_of_up is not None:
+        rest_of_up.should_stop = app.should_stop
     code = app.return_code or finish()
-    if code == 0:
+    if code == 0 and not app.should_stop:
         sys.stdout.write(
             f"{manifest.name} keeps running; reconnect with: swarmtui console; stop it with: swarmtui down\n"
         )

@@ -18,12 +18,20 @@ Steps = Callable[[Context, float, Callable[[], None]], Awaitable[None]]
 class RestOfUp:
     """The remaining steps of `up`. Their output is buffered in `buffer` and printed after the console has closed."""
 
-    def __init__(self, context: Context, selection_arguments: tuple[str, ...], steps: Steps) -> None:
+    def __init__(
+        self,
+        context: Context,
+        selection_arguments: tuple[str, ...],
+        steps: Steps,
+        stop: Callable[[Context], Awaitable[None]],
+    ) -> None:
         self.selection_arguments = selection_arguments  # arguments that make another `up` select the same services
         self.buffer = Recorder()
         self.error: Exception | None = None
+        self.should_stop = False  # whether the user chose in the console to stop the project
         self._context = attrs.evolve(context, out=self.buffer, confirm=None)
         self._steps = steps
+        self._stop = stop
         self._is_applied = False
 
     def _mark_applied(self) -> None:
@@ -38,11 +46,13 @@ class RestOfUp:
                 self.error = error
 
     async def finish(self, context: Context, arguments: Arguments) -> None:
-        """Print the buffered output once the console has closed, and finish the steps if the user quit early."""
+        """Print the buffered output once the console has closed. Then stop the project, or finish the steps."""
         for item in self.buffer.items:
             if not isinstance(item, ProjectProgress):
                 context.out.show(item)
-        if self.error is not None:
+        if self.should_stop:
+            await self._stop(context)
+        elif self.error is not None:
             raise self.error
-        if not self._is_applied:
+        elif not self._is_applied:
             await self._steps(context, HEALTH_TIMEOUT_S, self._mark_applied)

@@ -95,7 +95,13 @@ async def _up_with_console(context: Context, deployment: Deployment, plan: UpPla
                 attrs.evolve(context, found=cluster), deployment, plan.apply, health_timeout_s, on_applied
             )
 
-    return OpenConsole(directory, rest_of_up=RestOfUp(context, deployment.options.selection_arguments, start_and_apply))
+    async def stop(context: Context) -> None:
+        from swarmtui.commands.up.foreground import stop_project
+
+        await stop_project(context, context.out, deployment)
+
+    rest_of_up = RestOfUp(context, deployment.options.selection_arguments, start_and_apply, stop)
+    return OpenConsole(directory, rest_of_up=rest_of_up)
 
 
 async def up_detached(context: Context, deployment: Deployment, plan: UpPlan) -> None:

@@ -66,7 +66,7 @@ async def stay_in_foreground(context: Context, deployment: Deployment, start: St
 
     Raises SomeFailed with that service's exit code unless it is 0. A run that is cut short never counts as a success.
     """
-    directory, name = deployment.project.directory, deployment.manifest.name
+    directory = deployment.project.directory
     options, stopping, applied = deployment.options, trio.Event(), trio.Event()
     code = 1 if options.awaits_exit else 0
     fail_safe = attrs.evolve(context, out=_FailSafeOutput(context.out, stopping.set))
@@ -126,13 +126,20 @@ async def stay_in_foreground(context: Context, deployment: Deployment, start: St
                         signals.start_soon(watch_signals, hangups)
                     await stopping.wait()
                     signals.cancel_scope.cancel()
-            await context.machine.ensure_host(directory)  # a host that is still starting would miss the shutdown
-            fail_safe.out.show(Note(f"stopping {name} …"))
-            context.interrupted = f"{name} is still stopping"
-            await shut_down(fail_safe, directory, name, with_progress=True, keep_run=True)
+            await stop_project(context, fail_safe.out, deployment)
             nursery.cancel_scope.cancel()
     if code:
         raise SomeFailed(code)
+
+
+async def stop_project(context: Context, out: Output, deployment: Deployment) -> None:
+    """Stop the cluster and keep its containers, as Ctrl-C does in Docker Compose."""
+    directory = deployment.project.directory
+    name = deployment.manifest.name
+    await context.machine.ensure_host(directory)  # a host that is still starting would miss the shutdown
+    out.show(Note(f"stopping {name} …"))
+    context.interrupted = f"{name} is still stopping"
+    await shut_down(attrs.evolve(context, out=out), directory, name, with_progress=True, keep_run=True)
 
 
 async def _run_until_stopping(stopping: trio.Event, step: Step, context: Context) -> object:
