@@ -16,7 +16,7 @@ import trio
 from swarmtui.client import Cluster, NoCluster
 from swarmtui.commands.framework.command import Arguments, Command, Context, DockerTarget, Place
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.framework.output import Item, Output, Progress, Recorder
+from swarmtui.commands.framework.output import Item, Note, Output, Progress, Recorder
 from swarmtui.commands.framework.request_log import RequestLog
 from swarmtui.commands.machine.machine import ThisMachine
 from swarmtui.commands.registry import REGISTRY
@@ -42,7 +42,8 @@ class WithoutProgress(Terminal):
     """A terminal that drops progress items, since the console already shows the tasks starting."""
 
     def show(self, item: Item) -> None:
-        if not isinstance(item, Progress):
+        is_progress = isinstance(item, Progress) or (isinstance(item, Note) and item.is_progress)
+        if not is_progress:
             super().show(item)
 
 

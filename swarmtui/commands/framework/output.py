@@ -85,6 +85,7 @@ class Note:
     """A warning or remark for standard error, such as `stale: …`."""
 
     text: str
+    is_progress: bool = attrs.field(default=False, eq=False)  # whether it is outdated once the command has ended
 
 
 @attrs.frozen

@@ -46,8 +46,8 @@ def _timeout_s(arguments: Arguments) -> float:
     return 0.0 if arguments.get(DETACH) else arguments.value(ROLE_TIMEOUT)
 
 
-def note_printer(context: Context) -> Callable[[str], None]:
-    return lambda text: context.out.show(Note(text))
+def progress_printer(context: Context) -> Callable[[str], None]:
+    return lambda text: context.out.show(Note(text, is_progress=True))
 
 
 async def run_promote(context: Context, arguments: Arguments) -> None:
@@ -56,7 +56,7 @@ async def run_promote(context: Context, arguments: Arguments) -> None:
     async def promote(word: str) -> None:
         target = resolve_node(word, view)
         changed = await context.cluster.nodes.promote(
-            target.id, timeout_s=_timeout_s(arguments), say=note_printer(context)
+            target.id, timeout_s=_timeout_s(arguments), say=progress_printer(context)
         )
         context.out.show(Line(promoted_text(target.name, changed)))
 
@@ -69,7 +69,7 @@ async def run_demote(context: Context, arguments: Arguments) -> None:
     async def demote(word: str) -> None:
         target = resolve_node(word, view)
         changed = await context.cluster.nodes.demote(
-            target.id, timeout_s=_timeout_s(arguments), say=note_printer(context)
+            target.id, timeout_s=_timeout_s(arguments), say=progress_printer(context)
         )
         context.out.show(Line(demoted_text(target.name, changed)))
 
@@ -81,7 +81,7 @@ async def run_rm(context: Context, arguments: Arguments) -> None:
 
     async def remove(word: str) -> None:
         id, name = _resolve_for_removal(context, word, view)
-        await context.cluster.nodes.remove(id, force=arguments.get_flag("force"), say=note_printer(context))
+        await context.cluster.nodes.remove(id, force=arguments.get_flag("force"), say=progress_printer(context))
         context.out.show(Line(name))
 
     await for_each(context, arguments.repeated(NODES), remove)
@@ -108,7 +108,7 @@ async def run_join(context: Context, arguments: Arguments) -> None:
         labels=dict(arguments.repeated(LABEL)),
         address=arguments.get_text("address"),
         timeout_s=_timeout_s(arguments),
-        say=note_printer(context),
+        say=progress_printer(context),
     )
     context.out.show(Line(f"{node.name} joined the swarm as a {role}."))
 
@@ -126,7 +126,7 @@ async def run_leave(context: Context, arguments: Arguments) -> None:
                     f"{node.name} is a manager; demote it first with: swarmtui node demote {node.name}, or demote and "
                     f"remove it with: swarmtui swarm leave --force {node.name}"
                 )
-            await context.cluster.nodes.demote(node.id, say=note_printer(context))
+            await context.cluster.nodes.demote(node.id, say=progress_printer(context))
         await _try_graceful_stop(context, node.name)
         await context.cluster.nodes.remove(node.id, force=True)
         context.out.show(Line(f"{node.name} left the swarm."))

@@ -34,7 +34,7 @@ from swarmtui.commands.query.pretty import pretty_node
 from swarmtui.commands.query.target_effects import drain_effect
 from swarmtui.commands.query.targets import find_node, resolve_node
 from swarmtui.commands.query.views import Tables, fetch, fetch_for_listing, fetch_view
-from swarmtui.commands.verbs.members import DETACH, note_printer
+from swarmtui.commands.verbs.members import DETACH, progress_printer
 from swarmtui.commands.verbs.rebalance import TABLES, TIMEOUT, wait_for_drain
 from swarmtui.objects.records import Node
 from swarmtui.objects.specs import NodeSpec, with_availability
@@ -96,7 +96,7 @@ async def run_update(context: Context, arguments: Arguments) -> None:
     node = find_node(word, tables.nodes)
     if (role := arguments.get(ROLE)) is not None:
         change = context.cluster.nodes.promote if role is NodeRole.MANAGER else context.cluster.nodes.demote
-        await change(node.id, say=note_printer(context))
+        await change(node.id, say=progress_printer(context))
         node = await context.cluster.nodes.inspect(node.id)
     losses = await drain_warnings(context, node.id) if arguments.get(AVAILABILITY) is Availability.DRAIN else []
     await change_node(context, node, lambda spec: _updated_spec(spec, arguments))

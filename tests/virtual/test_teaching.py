@@ -1,0 +1,53 @@
+"""What the demo and the commands for experiments tell their user."""
+
+import pytest
+
+from swarmtui.client.cluster import connect_to
+from swarmtui.interpreter.captured_run import run_captured
+from tests.virtual.world import World, simulated
+
+pytestmark = pytest.mark.slow
+
+FILE = "[cluster]\nmanagers = 1\n[raft]\n"
+
+
+@simulated
+async def test_a_cluster_still_comes_up_after_its_file_has_got_the_settings_of_the_demo(world: World):
+    world.write("cluster.toml", FILE)
+    await world.must("up -d")
+    world.write("cluster.toml", FILE + "hurry = false\nkeep_entries = 10")
+    for before in ("status", "down"):
+        await world.must(before)
+        result = await world.run("up -d")
+        assert result.code == 0
+        assert "raft.hurry, raft.keep_entries differ from the cluster's" in result.error
+    world.write("cluster.toml", FILE + "election_timeout = '2s'")
+    assert "raft differs" in await world.must_fail("up -d")
+
+
+@simulated
+async def test_a_snapshot_says_when_it_leaves_the_log_complete(world: World):
+    world.write("cluster.toml", FILE + "keep_entries = 20")
+    await world.must("up -d")
+    assert "keeps its last 20 entries" in (await world.run("raft snapshot")).error
+    await world.must("fill 20")
+    assert not (await world.run("raft snapshot")).error
+
+
+@simulated
+async def test_an_offer_says_that_the_leader_has_stepped_down(world: World):
+    await world.must("up -d --managers 3")
+    await world.lead("n1")
+    await world.must("partition n1")
+    assert "not the leader" not in await world.must("offer n1 colour red")
+    await world.until(lambda: not world.nodes["n1"].leader_term, 5, "n1 to step down")
+    assert "n1 is not the leader" in await world.must("offer n1 colour red")
+
+
+@simulated
+async def test_a_finished_promotion_does_not_say_in_the_console_that_it_waits(world: World):
+    await world.must("up -d --managers 1 --workers 1")
+    await world.must("link n1 n2 delay=200ms")
+    async with connect_to(world.cluster_directory) as cluster:
+        answer = await run_captured(cluster, ("node", "promote", "n2"))
+    assert (answer.exit_code, answer.error) == (0, "")
