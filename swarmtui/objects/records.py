@@ -216,6 +216,14 @@ class Service(_Object):
         return self.run_state in (RunState.STOPPED, RunState.LEFT_OUT)
 
     @property
+    def held(self) -> bool:
+        return self.run_state is RunState.HELD
+
+    @property
+    def left_out(self) -> bool:
+        return self.run_state is RunState.LEFT_OUT
+
+    @property
     def wants_none(self) -> bool:
         """Whether the service is stopped or scaled to 0."""
         return self.stopped or replicas_of(self.mode) == 0

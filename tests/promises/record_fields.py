@@ -14,10 +14,12 @@ from swarmtui.objects import records, specs, states
 from swarmtui.storage.backup import Saved
 
 IMPORTED_LATE = {"Saved": Saved}  # result types that the client imports only for type checkers
+FORMER_FIELDS = ("stopped", "held", "left_out")  # of a Service; now properties
 
 
 def record_fields(methods: Iterable[Any]) -> Iterator[str]:
     """Yield names such as `Service.spec` for the documented modules, the methods' results and all that they contain."""
+    yield from (f"Service.{name}" for name in FORMER_FIELDS if hasattr(records.Service, name))
     pending = [_result_type(method) for method in methods]
     for module in (records, specs, states):
         pending += [kind for _, kind in inspect.getmembers(module, inspect.isclass)]
