@@ -10,6 +10,7 @@ from swarmtui.objects.notations import check_name
 from swarmtui.objects.specs import Mount
 from swarmtui.objects.states import MountType
 from swarmtui.parsing.located import Located
+from swarmtui.parsing.suggestions import MISSPELT, did_you_mean
 from swarmtui.parsing.tables import InvalidClusterFile, Problems, Table, describe_value, is_false
 from swarmtui.project.compose.engine_values import texts
 from swarmtui.project.compose.mount_options import OPTION_KEYS, to_long_options, with_mount_options
@@ -42,11 +43,14 @@ def read_mounts(table: Table) -> tuple[Mount, ...]:
 
 
 def check_declared_volumes(root: Located, problems: Problems) -> None:
-    """Record each unknown key of a top-level volume. A misspelt `external` would give the service an empty volume."""
+    """Warn of a top-level volume's unknown keys, but refuse a misspelt one, which could lead to an empty volume."""
+    known = (*VOLUME_KEYS, "labels")
     for name, volume in (root.get("volumes") or root.with_value({})).table().items():
         if volume.value is not None:
+            keys = map(str.lower, volume.table())
+            harmless = [key for key in keys if not did_you_mean(key, known, cutoff=MISSPELT)]
             with problems.collecting():
-                Table(volume.plain(), f"volumes.{name}", (*VOLUME_KEYS, "labels"), problems)
+                Table(volume.plain(), f"volumes.{name}", known, problems, skipped=harmless)
 
 
 def protected_volumes(root: Located) -> frozenset[str]:
