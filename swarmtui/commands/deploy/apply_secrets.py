@@ -6,6 +6,7 @@ are updated. A service whose spec and secret both changed therefore gets one rol
 
 from __future__ import annotations
 
+import os
 from collections.abc import AsyncIterator, Iterable, Iterator, Mapping, Sequence
 from contextlib import asynccontextmanager, contextmanager, suppress
 from pathlib import Path
@@ -18,8 +19,7 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.query.views import fetch
 from swarmtui.datadir.markers.shell_variables import record_withheld_names
-from swarmtui.datadir.markers.value_files import ValueFile, record_value_files
-from swarmtui.objects.compose_containers import is_compose_container
+from swarmtui.datadir.markers.value_files import ValueFile, read_value_files, record_value_files
 from swarmtui.objects.file_labels import FILE_LABEL, is_from, outside_file_of
 from swarmtui.objects.jobs import has_finished
 from swarmtui.objects.project_paths import relative_if_inside
@@ -143,9 +143,7 @@ def _services_to_leave(applied: Sequence[ServiceSpec], services: Iterable[Servic
 
 
 def remember_files(directory: Path, spec: ServiceSpec, sources: Iterable[ValueSource]) -> None:
-    """Record the files that a Compose container's values came from. Its references must be bound."""
-    if not is_compose_container(spec.task_template):
-        return
+    """Record the files that a service's values came from. Its references must be bound."""
     project = directory.parent
     files = {
         (one.kind, one.name): ValueFile(relative_if_inside(one.file, project), one.labels)
@@ -157,13 +155,25 @@ def remember_files(directory: Path, spec: ServiceSpec, sources: Iterable[ValueSo
         record_value_files(directory, spec.name, by_id)
 
 
+def recorded_sources(directory: Path, service: Service) -> dict[tuple[str, str], ValueSource]:
+    """Return the files of the service's values. A value that was set by hand has the file of the one that `up` gave."""
+    files = read_value_files(directory, service.name)
+    applied = {(kind, one.name): one.id for kind, one in service_references(service.file_spec)}
+    return {
+        (kind, one.name): ValueSource(
+            kind, one.key or one.name, one.name, file=str(directory.parent / file.path), labels=file.labels
+        )
+        for kind, one in service_references(service.spec)
+        if (file := files.get(one.id) or files.get(applied.get((kind, one.name), "")))
+    }
+
+
 async def has_changed_values(context: Context, services: Iterable[ServiceSpec], sources: Sequence[ValueSource]) -> bool:
     """Whether `store_values` would store a new value for these services. It keeps those that it cannot read."""
     for source in _own_sources(services, sources):
         with suppress(CommandFailed), read_value(source) as value:
-            if await _is_shared(context, source, value):
-                continue
-            if not await value_store(context, source.kind).is_staged(source.name, value, labels=source.labels):
+            labels = await _labels_to_store(context, source, value)
+            if not await value_store(context, source.kind).is_staged(source.name, value, labels=labels):
                 return True
     return False
 
@@ -183,18 +193,25 @@ async def has_older_values(context: Context, services: Iterable[Service]) -> boo
 async def stage_source(context: Context, source: ValueSource) -> Secret | Config | None:
     """Store the source's value, and return it if it is new. Raises CommandFailed."""
     with read_value(source) as value:
-        if await _is_shared(context, source, value):
-            return None
-        return await value_store(context, source.kind).stage(source.name, value, labels=source.labels)
+        labels = await _labels_to_store(context, source, value)
+        return await value_store(context, source.kind).stage(source.name, value, labels=labels)
 
 
-async def _is_shared(context: Context, source: ValueSource, value: bytearray) -> bool:
+async def _labels_to_store(context: Context, source: ValueSource, value: bytearray) -> Mapping[str, str]:
+    """Return the labels of the value's owner. Raises CommandFailed if it is another, with another file and value."""
     tables = await fetch(context, source.kind, "service", consistent=True)
     found = newest_by_name(tables.values).get((source.kind, source.name.lower()))
     if found is None or _may_change(stack_of(source.labels), found, tables.services):
-        return False
-    await require_same_value(context, found, value)
-    return True
+        return source.labels
+    owners = [service for service in tables.services if stack_of(service.spec.labels) == stack_of(found.labels)]
+    if not any(_reads_same_file(context.cluster.directory, service, source) for service in owners):
+        await require_same_value(context, found, value)
+    return found.labels
+
+
+def _reads_same_file(directory: Path, service: Service, source: ValueSource) -> bool:
+    own = recorded_sources(directory, service).get((source.kind, source.name))
+    return own is not None and os.path.isfile(source.file) and Path(own.file).resolve() == Path(source.file).resolve()
 
 
 def _may_change(stack: str, found: Secret | Config, services: Iterable[Service]) -> bool:

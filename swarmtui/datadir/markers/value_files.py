@@ -1,4 +1,4 @@
-"""Records the files that a container's secrets and configs were read from, so that a restart reads the same ones.
+"""Records the files that a service's secrets and configs were read from, for a restart and for other stacks.
 
 The project cannot tell: a path may depend on the variables and files of the command that applied it. Each service has
 `value-files/SERVICE.json`, keyed by the value's ID, so that a rollback also returns to the previous file.
