@@ -76,6 +76,16 @@ def test_a_process_of_a_test_is_refused_and_other_callers_are_served(cluster: Re
     assert Path("reached").exists()
 
 
+def test_run_on_a_temporary_cluster_gets_that_clusters_ports(cluster: RealCluster, port: int) -> None:
+    script = "  script: {command: 'true', environment: [WEB=127.0.0.1:$WEB_PORT], healthcheck: {output: inherited}}"
+    Path("compose.yaml").write_text(WEB + PROCESS + script)
+    warns = pytest.warns(UserWarning, match="script exited with code 0 before")
+    with warns, swarmtui.start() as test:
+        run = ("--cluster", str(test.directory), "run")
+        assert cluster.run(*run, "script", "printenv", "WEB").stdout.strip() == test.services.address("web")
+        assert "is a temporary cluster" in cluster.run(*run, "seed", expect=1).stderr
+
+
 # On SIGUSR1, it connects to the old port and waits for the end of the connection.
 CALLER = """
 import signal, socket

@@ -17,7 +17,7 @@ def refuse_project_files(cluster: Manifest | None) -> None:
     if cluster is not None and cluster.is_temporary:
         raise CommandFailed(
             f"{cluster.name} is a temporary cluster, and the project's files have the ports, volumes and networks of "
-            "the development cluster; use `exec` in one of its services, "
+            "the development cluster; use `run` or `exec` with one of its services, "
             "or pass the services and profiles to swarmtui.start"
         )
 

@@ -11,7 +11,6 @@ from swarmtui.agent.task.volumes import uses_volumes
 from swarmtui.commands.deploy.data_rules import record_data_rules
 from swarmtui.commands.deploy.file_choice import refuse_unused_compose_file
 from swarmtui.commands.deploy.project import LoadedProject
-from swarmtui.commands.deploy.temporary_rules import refuse_project_files
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import TryLater
 from swarmtui.commands.framework.output import Note
@@ -32,7 +31,6 @@ async def prepared_for_run(
     context: Context, options: UpOptions, name: str, project: LoadedProject, *, no_deps: bool
 ) -> AsyncIterator[LoadedProject]:
     """Provide what the service `name` needs for the duration of the block. Raises CommandFailed for a refusal."""
-    refuse_project_files(project.existing)
     refuse_unused_compose_file(context, project)
     quiet = attrs.evolve(context, out=StderrOutput(context.out))
     service = project.services.get(name) if project.paths else None

@@ -13,6 +13,7 @@ import attrs
 from msgspec.structs import replace
 
 from swarmtui.commands.deploy.apply_secrets import read_task_files
+from swarmtui.commands.deploy.temporary_rules import refuse_project_files
 from swarmtui.commands.framework.command import (
     Arguments,
     Command,
@@ -56,8 +57,18 @@ async def run_run(context: Context, arguments: Arguments) -> None:
     name = arguments.get_text("service")
     options = UpOptions.from_arguments(arguments)
     project = _load_with_service(context, options, name)
+    if project.existing is not None and project.existing.is_temporary:
+        await _run_one_off(context, arguments, await _without_file_services(context, project, name))
+        return
     async with prepared_for_run(context, options, name, project, no_deps=arguments.get_flag("no_deps")) as prepared:
         await _run_one_off(context, arguments, prepared)
+
+
+async def _without_file_services(context: Context, project: LoadedProject, name: str) -> LoadedProject:
+    """Let only the stored services count, because they have a temporary cluster's own ports, volumes and networks."""
+    if name not in await _running_services(context, project.directory):
+        refuse_project_files(project.existing)
+    return attrs.evolve(project, file=project.file and attrs.evolve(project.file, services={}))
 
 
 async def _run_one_off(context: Context, arguments: Arguments, project: LoadedProject) -> None:
