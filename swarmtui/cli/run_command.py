@@ -22,7 +22,7 @@ from swarmtui.client.discovery import CLUSTER_VARIABLE
 from swarmtui.commands.framework.command import Arguments, Command, Context, DockerTarget, Needs, Place, Risk
 from swarmtui.commands.machine.machine import ThisMachine
 from swarmtui.commands.registry import REGISTRY
-from swarmtui.commands.selection.project import ProjectNotStarted, select
+from swarmtui.commands.selection.project import ProjectNotStarted, select, selecting_options
 from swarmtui.commands.selection.scopes import Scope, command_scope
 from swarmtui.interpreter.execution import (
     internal_error_text,
@@ -149,6 +149,8 @@ async def execute(
 
         await run_on_docker(command, context, arguments)
         return
+    if isinstance(context.out, Terminal):
+        context.out.selection = selecting_options(context)
     if command.needs is Needs.NOTHING:
         await command.run(context, arguments)
         return

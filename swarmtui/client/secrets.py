@@ -186,7 +186,7 @@ def read_secrets_key(cluster: Connections) -> SecretsKey:
         raise Refused("key", f"cannot read {error.filename}: {error.strerror}") from None
     if key is None:
         raise Refused(
-            "key", f"{cluster.directory} has no key for secrets; create one with: swarmtui down && swarmtui up"
+            "key", f"{cluster.directory} has no key for secrets; a restart creates one: swarmtui down && swarmtui up"
         )
     return key
 

@@ -23,22 +23,22 @@ def remove_cluster_directory(directory: Path, record: ClusterRecord | None, volu
         spared |= {directory / VOLUMES_DIRECTORY, directory / kept_volumes.DIRECTORY_NAME}
         for volume in (directory / VOLUMES_DIRECTORY).iterdir():
             if volume.name not in volumes:
-                _remove(volume)
+                remove_tree(volume)
     # The data goes before the record is written, because it may have filled the disk.
     for path in (directory / VOLUMES_DIRECTORY, Layout(directory).nodes):
         if path not in spared and os.path.lexists(path):
-            _remove(path)
+            remove_tree(path)
     if record is not None:
         write_remainder(directory, record)
     # The files that identify the cluster go last, so that an interrupted command can be repeated.
     last = (Layout(directory).manifest, directory / REMAINDER_NAME)
     for path in sorted(set(directory.iterdir()) - spared, key=lambda path: path in last):
-        _remove(path)
+        remove_tree(path)
     if record is None:
         directory.rmdir()
 
 
-def _remove(path: Path) -> None:
+def remove_tree(path: Path) -> None:
     if path.is_dir() and not path.is_symlink():
         shutil.rmtree(path)
     else:

@@ -10,12 +10,13 @@ import codecs
 import json
 import shutil
 import sys
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import IO, Any
 
 import attrs
 from msgspec.structs import replace
 
+from swarmtui.commands.framework.advice import with_selection
 from swarmtui.commands.framework.command import DUMB_TERMINALS
 from swarmtui.commands.framework.errors import OutputLost
 from swarmtui.commands.framework.output import (
@@ -57,6 +58,7 @@ class Terminal:
     redraws: bool = False  # standard error supports cursor movement
     colours: bool = False  # use colours in progress lines
     shades: bool = False  # use colours for the prefixes of task output
+    selection: Sequence[str] = ()  # the options that advised commands need to reach the same cluster
     _live: LiveProgress = attrs.field(init=False)
     _plain: PlainProgress = attrs.field(init=False)
 
@@ -95,9 +97,9 @@ class Terminal:
             case Line():
                 self._write_value({item.field: item.text}, item.text)
             case Note():
-                self._write_error(one_line(item.text))
+                self._write_error(one_line(with_selection(item.text, self.selection)))
             case Failure():
-                self._write_error(f"{PROGRAM}: {one_line(item.text)}")
+                self._write_error(f"{PROGRAM}: {one_line(with_selection(item.text, self.selection))}")
         self.out.flush()
         if not isinstance(item, Document):  # task output can come in floods, so leave the redraw to the next update
             self._live.redraw()
@@ -106,7 +108,7 @@ class Terminal:
         """Print an error message. Lines after the first are indented."""
         self._live.close()
         if text:
-            lines = [one_line(line) for line in text.split("\n") if line.strip()]
+            lines = [one_line(with_selection(line, self.selection)) for line in text.split("\n") if line.strip()]
             self._write_error(f"{PROGRAM}: " + "\n  ".join(lines))
 
     def report(self, error: BaseException) -> int:

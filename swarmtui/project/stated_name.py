@@ -25,6 +25,7 @@ _MAY_HAVE_NAME = re.compile(r"\bname\W*[:=]", re.IGNORECASE)
 class StatedName(Struct, frozen=True):
     name: str  # empty if a file's `name` is an unset variable
     source: str  # for messages
+    literal_in: str = ""  # the file that has it, unless a variable is part of it
 
     @property
     def is_from_file(self) -> bool:
@@ -46,10 +47,22 @@ def read_stated_name(files: Sequence[FileText], environment: Mapping[str, str], 
         return StatedName(environment[NAME_VARIABLE], NAME_VARIABLE)
     for file in reversed(files):
         if _MAY_HAVE_NAME.search(file.text) and (is_yaml(file.name) or not is_compose):
-            for written in _written_names(file):
-                with suppress(InvalidInterpolation):  # reported when the whole project is read
-                    return StatedName(interpolate(written, environment, set()), f"the name in {file.name}")
+            with suppress(InvalidClusterFile, InvalidInterpolation):  # reported when the whole project is read
+                for written in _written_names(file):
+                    name = interpolate(written, environment, set())
+                    return StatedName(name, f"the name in {file.name}", literal_in="" if "$" in written else file.name)
     return None
+
+
+def may_hide_name(files: Sequence[FileText], environment: Mapping[str, str]) -> bool:
+    """Whether a syntax error or an unset variable leaves it unknown which project the files name."""
+    try:
+        for file in files:
+            for written in _written_names(file):
+                interpolate(written, environment, set())
+    except (InvalidClusterFile, InvalidInterpolation):
+        return True
+    return False
 
 
 def compose_name(text: str) -> str:
@@ -58,13 +71,11 @@ def compose_name(text: str) -> str:
 
 
 def _written_names(file: FileText) -> Iterator[str]:
-    """Yield the name of each of the file's documents, the last first."""
-    names: list[object] = []
-    with suppress(InvalidClusterFile):  # reported when the whole project is read
-        if is_yaml(file.name):
-            names = [name.value for one in read_yaml(file.text, Source(file.name)) if (name := one.get("name"))]
-        else:
-            from swarmtui.parsing.toml import read_located_toml
+    """Yield the name of each of the file's documents, the last first. Raises InvalidClusterFile."""
+    if is_yaml(file.name):
+        names = [name.value for one in read_yaml(file.text, Source(file.name)) if (name := one.get("name"))]
+    else:
+        from swarmtui.parsing.toml import read_located_toml
 
-            names = [read_located_toml(file.text, Source(file.name)).lookup("cluster.name").value]
+        names = [read_located_toml(file.text, Source(file.name)).lookup("cluster.name").value]
     yield from (name for name in reversed(names) if isinstance(name, str))

@@ -76,7 +76,10 @@ def test_the_replacement_waits_for_a_paused_node_and_says_why(processes: RealClu
     old, other = node_of(processes, "db")
     processes.run("pause", old)
     reason = wait_for_reason(processes, "db", old)
-    assert reason == f"waits for the old db.1 on {old}, which still uses volume data; to end it: swarmtui kill {old}"
+    assert (
+        reason
+        == f"waits for the old db.1 on {old}, which still uses volume data; to end that node: swarmtui kill {old}"
+    )
     assert f"db {reason}" in processes.run("status").stdout
     assert reason in processes.run("ps").stdout
     assert reason.removeprefix("waits ") in processes.run("up", "-d", "--wait-timeout", "5", expect=None).stderr
@@ -103,7 +106,7 @@ def test_stop_warns_of_a_task_that_a_partitioned_node_keeps(processes: RealClust
     wait_for("the other worker", lambda: all(node["status"] == "ready" for node in processes.status()["nodes"]))
     processes.run("partition", old)
     wait_for_reason(processes, "db", old)
-    warning = f"warning: db.1 may still run on {old}, which is down; to end it: swarmtui kill {old}\n"
+    warning = f"warning: db.1 may still run on {old}, which is down; to end that node: swarmtui kill {old}\n"
     assert processes.run("stop", "db").stderr == warning
     processes.run("kill", old)
     assert processes.run("stop", "db").stderr == ""

@@ -100,7 +100,7 @@ def test_the_story_says_why_a_replacement_waits_for_a_volume(observed):
     observed.cluster.apply_command("pause", "n3")
     observed.cluster.step(7)
     picture = observed.picture()
-    reason = "waits for the old db.1 on n3, which still uses volume data; to end it: swarmtui kill n3"
+    reason = "waits for the old db.1 on n3, which still uses volume data; to end that node: swarmtui kill n3"
     task = attrs.evolve(picture.tasks[0], service="db", error=reason, waits_for_volume=True)
     view = View(attrs.evolve(picture, tasks=(task,)), observed.model.log, (), observed.model.output, observed.now)
     rows = Story().rows(view, 100, 2)

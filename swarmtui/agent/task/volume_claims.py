@@ -81,7 +81,7 @@ class Conflict(Struct, frozen=True):
         node = self.holder.node_name
         return (
             f"waits for the old {self.holder.task_name} on {node}, which still uses volume {self.volume.name}; "
-            f"to end it: swarmtui kill {node}"
+            f"to end that node: swarmtui kill {node}"
         )
 
 

@@ -23,7 +23,6 @@ from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.datadir.markers.recreate import record_container_token
 from swarmtui.health.convergence import compute_convergence
 from swarmtui.objects.operations import Transaction
-from swarmtui.objects.records import Service
 from swarmtui.objects.renewal import NO_RENEWAL, Renewal
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.project.cluster_file import ClusterFile
@@ -104,10 +103,8 @@ async def apply_services(
         changes = plan_changes(
             wanted,
             tables.services,
-            others=others,
             ended=ended,
             reset=reset,
-            stack=stack,
             renewal=renewal,
             recreations=recreations,
             no_deps=no_deps,
@@ -125,22 +122,9 @@ async def apply_services(
         context.out.show(Note(text))
     for name in sorted(kept.intersection(wanted) - {change.file.name for change in changes.write}):
         context.out.show(Note(f"{name} has already completed; to run it again: swarmtui start {name}"))
-    for service in tables.services:
-        if service.name in changes.orphans:
-            name, state = service.name, _describe_orphan(service, tables)
-            context.out.show(
-                Note(f"{name} is no longer in the file and {state}; remove it with: swarmtui service rm {name}")
-            )
     for text in refused:
         context.out.show(Failure(text))
     return len(refused)
-
-
-def _describe_orphan(service: Service, tables: Tables) -> str:
-    if service.stopped:
-        return "is stopped"
-    tasks = ended_service_tasks(tables).get(service.name)
-    return "has ended" if tasks and all(task.status.state.is_terminal for task in tasks) else "keeps running"
 
 
 async def _write_changes(context: Context, changes: Sequence[Change]) -> dict[str, str]:

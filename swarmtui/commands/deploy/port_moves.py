@@ -56,7 +56,7 @@ async def refuse_port_of_orphan(context: Context, wanted: Mapping[str, ServiceSp
             if present and port not in present and await is_open(port) and await is_open(present[0]):
                 raise CommandFailed(
                     f"{takers[port]} would get PORT {port}, on which {orphan.name} listens although it has left the "
-                    "file; run: swarmtui up --remove-orphans"
+                    f"file; stop it first: swarmtui stop {orphan.name}"
                 )
 
 

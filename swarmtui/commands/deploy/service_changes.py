@@ -117,11 +117,10 @@ class Change:
 
 
 class Changes(Struct, frozen=True):
-    """The differences between a file and the cluster. `orphans` are the services that were deleted from the file."""
+    """The differences between a file and the cluster."""
 
     write: tuple[Change, ...] = ()
     refused: tuple[str, ...] = ()
-    orphans: tuple[str, ...] = ()
 
 
 def with_digest_label(spec: ServiceSpec) -> ServiceSpec:
@@ -222,20 +221,17 @@ def plan_changes(
     wanted: Mapping[str, ServiceSpec],
     services: Iterable[Service],
     *,
-    others: Collection[str] = (),
     ended: Mapping[str, Sequence[Task]] = {},
     reset: Collection[str] = (),
-    stack: str = "",
     renewal: Renewal = NO_RENEWAL,
     recreations: Mapping[str, Recreation] = {},
     no_deps: bool = False,
 ) -> Changes:
     """Compute the writes that make the cluster match the file.
 
-    `others` are services in the file that were not selected. Services in `ended` have exited for good and are started
-    again, as Compose's `up` does. Services in `reset` lose their manual changes. With `no_deps`, the services wait only
-    for each other. `recreations` are ordered with the other writes, so that a migration that runs again waits for the
-    new database.
+    Services in `ended` have exited for good and are started again, as Compose's `up` does. Services in `reset` lose
+    their manual changes. With `no_deps`, the services wait only for each other. `recreations` are ordered with the
+    other writes, so that a migration that runs again waits for the new database.
     """
     existing = {service.name: service for service in services}
     create: list[Change] = []
@@ -255,7 +251,8 @@ def plan_changes(
             refused.append(f"{name}: a service with that name already exists and belongs to {stack_text}")
         elif type(service.spec.mode) is not type(file.mode):
             refused.append(
-                f"{name}: cannot change the mode of a service; remove it first with: swarmtui service rm {name}"
+                f"{name}: cannot change the mode of a service; "
+                f"remove it first, which leaves it only its named volumes: swarmtui service rm {name}"
             )
         elif change := plan_change(
             service,
@@ -269,8 +266,7 @@ def plan_changes(
                 refused.append(f"{name}: the file conflicts with a change made by hand: {why}")
                 continue
             (new if service.run_state is RunState.LEFT_OUT else update).append(attrs.evolve(change, renewal=renewal))
-    orphans = [service.name for service in find_orphans(existing.values(), wanted, others, stack)]
-    return Changes((*create, *update), tuple(refused), tuple(orphans))
+    return Changes((*create, *update), tuple(refused))
 
 
 def find_orphans(

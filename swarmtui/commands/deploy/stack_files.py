@@ -18,6 +18,7 @@ from swarmtui.commands.deploy.cluster_files import Choice, ProjectTexts, read_pr
 from swarmtui.commands.deploy.data_rules import find_changed_volume_names, record_data_rules
 from swarmtui.commands.deploy.network_check import find_network_problem, with_cluster_networks
 from swarmtui.commands.deploy.orphan_writers import prevent_second_writers
+from swarmtui.commands.deploy.orphans import report_orphans
 from swarmtui.commands.deploy.port_choice import refuse_port_conflicts
 from swarmtui.commands.deploy.project import project_choice
 from swarmtui.commands.deploy.service_changes import find_orphans
@@ -73,6 +74,7 @@ async def deploy(context: Context, arguments: Arguments) -> None:
     reset = tuple(file.services) if stack else ()
     if await apply_file(context, file, reset, stack):
         raise SomeFailed(1)
+    await report_orphans(context, file, (), stack)
     await report_stopped_services(context, file.services)
     if not arguments.get_flag("detach"):
         await _wait_for_deploy(context, file, began, quiet=arguments.get_flag("quiet"))

@@ -64,7 +64,7 @@ async def refuse_volume_prune(context: Context, request: Request) -> Forward:
     """Refuse, because an older engine deletes named volumes where the docker command announces only anonymous ones."""
     raise ApiError(
         "volume prune is not supported by swarmtui, because it would delete other projects' volumes too; "
-        "use swarmtui down --volumes, or plain docker",
+        "name the volumes to delete with: docker volume rm NAME",
         HTTPStatus.NOT_IMPLEMENTED,
     )
 

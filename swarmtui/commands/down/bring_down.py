@@ -7,10 +7,11 @@ from pathlib import Path
 
 import attrs
 
-from swarmtui.commands.down.deletion import delete_data
+from swarmtui.commands.down.deletion import delete_data, delete_volumes
 from swarmtui.commands.down.facts import Found, find_target, read_down_facts
 from swarmtui.commands.down.plan import DownFacts, DownOptions, Step, Target, plan_down
 from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.docker_text import counted
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.framework.refusal import Refusal
 from swarmtui.commands.machine.deleted_cluster import remove_leftovers
@@ -32,6 +33,8 @@ async def bring_down(context: Context, options: DownOptions) -> None:
         plan = plan_down(facts, options)
         if isinstance(plan, Refusal):
             raise plan.error
+        for note in facts.identity.notes if facts.identity is not None else ():
+            context.out.show(Note(note))
         for step in plan:
             await _carry_out(context, step, found, facts, options)
 
@@ -58,6 +61,10 @@ async def _carry_out(context: Context, step: Step, found: Found, facts: DownFact
             await remove_images(context, found.directory, options)
         case Step.DELETE_DATA:
             await _delete(context, found, facts)
+        case Step.DELETE_VOLUMES:
+            deleted = await delete_volumes(context, found.directory, found.record, facts.rules)
+            volumes = f"{counted(len(deleted), 'volume')} that only this file uses"
+            context.out.show(Line(f"deleted {volumes}; {facts.name} keeps its other data"))
         case Step.REMEMBER:
             remember_cluster(found.directory, context.machine.manifest(found.directory))
             if facts.compose_advice:

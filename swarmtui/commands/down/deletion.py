@@ -1,9 +1,9 @@
-"""The one function that deletes a cluster's data. `plan.why_kept` decides which volumes it keeps."""
+"""Deletes a cluster's data. `plan.why_kept` decides which volumes are kept."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from contextlib import nullcontext
+from collections.abc import Collection, Iterator, Mapping
+from contextlib import contextmanager, nullcontext
 from pathlib import Path
 
 import attrs
@@ -16,8 +16,10 @@ from swarmtui.commands.images.pins import remove_pin_tags
 from swarmtui.datadir.cluster_records import ClusterRecord, forget_record, is_remainder, read_remainder, save_record
 from swarmtui.datadir.host_lock import LOCK_NAME
 from swarmtui.datadir.output_directory import remove_output, remove_output_left_by
+from swarmtui.datadir.removal import remove_tree
 from swarmtui.datadir.volume_lock import try_lock
 from swarmtui.engine.labels import Owner
+from swarmtui.objects.templates import VOLUMES_DIRECTORY
 
 
 async def delete_data(
@@ -28,18 +30,11 @@ async def delete_data(
     The volumes go first, so that the command can be repeated if it is interrupted.
     """
     has_directory = target in (Target.CLUSTER, Target.COPY) or (target is Target.DELETED and _owns(directory, record))
-    with try_lock(directory / LOCK_NAME, alone=True) if has_directory else nullcontext(True) as has_no_host:
-        if not has_no_host:
-            problem = f"the cluster in {directory.parent} is still in use, so its data was not deleted"
-            raise CommandFailed(f"{problem}; try again in a moment")
+    with _without_host(directory) if has_directory else nullcontext():
         # Look again, because a task may have created a volume while the cluster was stopping.
         volumes = await find_volumes(context, record, directory if has_directory else None, rules)
         kept = {volume: why for volume in volumes if (why := why_kept(volume, rules))}
-        for address in sorted({volume.engine for volume in volumes if volume not in kept} - {""}):
-            async with engine_of_volumes(address, record) as engine:
-                for volume in volumes:
-                    if volume.engine == address and volume not in kept:
-                        await engine.remove_volume(volume.name)
+        await _remove_from_engines(record, [volume for volume in volumes if volume not in kept])
         # The record of a deleted cluster may be older than its first tag.
         tagged = record.image_engines if target is Target.CLUSTER else {*record.engines, *record.image_engines}
         await remove_pin_tags(context, tagged, record.manifest)
@@ -56,6 +51,43 @@ async def delete_data(
             if left is not None:
                 save_record(left)
         return kept
+
+
+async def delete_volumes(context: Context, directory: Path, record: ClusterRecord, rules: Rules) -> list[Volume]:
+    """Delete and return the volumes that the rules allow, but keep the stopped cluster. Raises CommandFailed."""
+    with _without_host(directory):
+        volumes = await find_volumes(context, record, directory, rules)
+        deleted = [volume for volume in volumes if why_kept(volume, rules) is None]
+        await remove_volumes(directory, record, deleted)
+    return deleted
+
+
+async def remove_volumes(directory: Path, record: ClusterRecord, volumes: Collection[Volume]) -> None:
+    """Remove volumes that no task uses. Raises CommandFailed."""
+    await _remove_from_engines(record, volumes)
+    for path in (directory / VOLUMES_DIRECTORY / volume.name for volume in volumes if not volume.engine):
+        try:
+            remove_tree(path)
+        except OSError as error:
+            raise CommandFailed(f"cannot delete {path}: {error.strerror}") from None
+
+
+async def _remove_from_engines(record: ClusterRecord, volumes: Collection[Volume]) -> None:
+    for address in sorted({volume.engine for volume in volumes} - {""}):
+        async with engine_of_volumes(address, record) as engine:
+            for volume in volumes:
+                if volume.engine == address:
+                    await engine.remove_volume(volume.name)
+
+
+@contextmanager
+def _without_host(directory: Path) -> Iterator[None]:
+    """Keep a host from starting. Raises CommandFailed if one runs."""
+    with try_lock(directory / LOCK_NAME, alone=True) as has_no_host:
+        if not has_no_host:
+            problem = f"the cluster in {directory.parent} is still in use, so its data was not deleted"
+            raise CommandFailed(f"{problem}; try again in a moment")
+        yield
 
 
 def _owns(directory: Path, record: ClusterRecord) -> bool:

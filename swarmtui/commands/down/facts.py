@@ -10,10 +10,11 @@ from msgspec import Struct
 
 from swarmtui.client.discovery import CopiedCluster, UntrustedCluster, holds_cluster, uncertain_origin_message
 from swarmtui.client.errors import NoCluster
-from swarmtui.commands.down.plan import DownFacts, DownOptions, Target
+from swarmtui.commands.down.plan import DownFacts, DownOptions, Rules, Target
 from swarmtui.commands.down.volumes import find_unmounted, find_volumes
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.output import Note
 from swarmtui.commands.machine.deleted_cluster import wait_until_ended
 from swarmtui.commands.selection.former_cluster import find_former_cluster
 from swarmtui.commands.selection.identity import read_identity, stated_name
@@ -23,6 +24,7 @@ from swarmtui.commands.selection.scopes import SCOPES, Scope
 from swarmtui.datadir.cluster_records import ClusterRecord, abandoned_clusters, describe_cluster
 from swarmtui.datadir.directory_identity import Origin, judge_origin, read_origin_facts
 from swarmtui.datadir.user_state import registered_directory
+from swarmtui.objects.records import Service
 from swarmtui.project.file_text import is_yaml
 from swarmtui.project.stated_name import compose_name
 
@@ -85,7 +87,10 @@ async def read_down_facts(context: Context, found: Found, options: DownOptions) 
         identity = read_identity(context, found.directory, manifest, found.selection)
         # A copy has the original's name until its first `up`, and that name leads to no data.
         facts = attrs.evolve(
-            facts, identity=attrs.evolve(identity, other_name=None) if found.target is Target.COPY else identity
+            facts,
+            identity=attrs.evolve(identity, other_name=None, new_name=None)
+            if found.target is Target.COPY
+            else identity,
         )
     if not options.volumes:
         return attrs.evolve(facts, compose_advice=_compose_advice(context, found))
@@ -97,9 +102,23 @@ async def read_down_facts(context: Context, found: Found, options: DownOptions) 
         )
     selection = found.selection or select_files_of(context, found.directory)
     rules, problem = read_rules(context, selection, manifest)
+    if facts.keeps_cluster:
+        rules = await _only_of_second_file(context, found, selection, rules)
     volumes = await find_volumes(context, found.record, found.directory, rules)
     rules = attrs.evolve(rules, unmounted=await find_unmounted(found.record, volumes, rules))
     return attrs.evolve(facts, rules=rules, volumes=volumes, file_problem=problem)
+
+
+async def _only_of_second_file(context: Context, found: Found, selection: Selection, rules: Rules) -> Rules:
+    from swarmtui.commands.down.second_file import without_other_files
+    from swarmtui.commands.down.unsaved_state import read_records
+
+    records = await read_records(context, found.directory) if holds_cluster(found.directory) else ()
+    if records is None:
+        context.out.show(Note("cannot read the cluster's state, so it is unknown which volumes its services use"))
+        return Rules()
+    stored = [record for record in records if isinstance(record, Service)]
+    return without_other_files(context, selection, found.record.manifest, rules, stored)
 
 
 def _origin_problem(context: Context, found: Found) -> str:

@@ -3,7 +3,7 @@
 With --volumes, `why_kept` decides for each volume. In a Compose project, a volume is deleted only if this cluster
 created it in the command's engine and the command's files and profiles use it, which is never more than Compose
 deletes. For a `cluster.toml` or a Procfile, every volume that the cluster created is deleted, unless a file has
-protected it.
+protected it. With a second file, the cluster stays, and only the volumes of that file alone are deleted.
 """
 
 from __future__ import annotations
@@ -102,7 +102,11 @@ class DownFacts:
     is_busy: bool = False  # a `run` is using the volumes, or another `down -v` is deleting them
     rules: Rules = Rules()
     volumes: tuple[Volume, ...] = ()
-    file_problem: str = ""  # why the Compose files cannot be read, unless -p or --cluster was given
+    file_problem: str = ""  # why it is unknown which project the Compose files name
+
+    @property
+    def keeps_cluster(self) -> bool:
+        return self.identity is not None and self.identity.names_second_file
 
 
 class Step(enum.Enum):
@@ -112,6 +116,7 @@ class Step(enum.Enum):
     REMOVE_LEFTOVERS = enum.auto()  # removes the containers and networks of a deleted cluster
     REMOVE_IMAGES = enum.auto()
     DELETE_DATA = enum.auto()  # deletes the volumes that are not kept, then the cluster's state and output
+    DELETE_VOLUMES = enum.auto()  # deletes only those volumes
     REMEMBER = enum.auto()  # records the cluster outside the project, to find its volumes after `git clean`
 
 
@@ -125,7 +130,8 @@ def plan_down(facts: DownFacts, options: DownOptions) -> tuple[Step, ...] | Refu
         Step.STOP: is_cluster,
         Step.REMOVE_LEFTOVERS: facts.target in (Target.DELETED, Target.ABANDONED),
         Step.REMOVE_IMAGES: is_cluster and bool(options.rmi),
-        Step.DELETE_DATA: options.volumes,
+        Step.DELETE_DATA: options.volumes and not facts.keeps_cluster,
+        Step.DELETE_VOLUMES: options.volumes and facts.keeps_cluster,
         Step.REMEMBER: is_cluster and not options.volumes and not facts.origin_problem,
     }
     return tuple(step for step, is_needed in steps.items() if is_needed)
@@ -149,5 +155,6 @@ def _refusal(facts: DownFacts, options: DownOptions) -> Refusal | None:
     for volume in facts.volumes:
         if volume.outside_user and why_kept(volume, facts.rules) is None:
             problem = f"volume {volume.name} is in use by container {volume.outside_user}, so nothing was deleted"
-            return Refusal(Reason.IN_USE, f"{problem}; remove it with: docker rm --force {volume.outside_user}")
+            advice = f"remove that container with: docker rm --force {volume.outside_user}"
+            return Refusal(Reason.IN_USE, f"{problem}; {advice}")
     return None

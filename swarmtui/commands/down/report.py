@@ -103,7 +103,7 @@ async def confirm_deletion(context: Context, found: Found, facts: DownFacts, *, 
         context.out.show(Note(f"volumes to be deleted: {', '.join(map(str, volumes))}"))
     if is_confirmed or context.confirm is None or not is_interactive():
         return
-    has_state = found.target in (Target.CLUSTER, Target.COPY)
+    has_state = found.target in (Target.CLUSTER, Target.COPY) and not facts.keeps_cluster
     if unsaved := await describe_unsaved_data(context, found.directory) if has_state else "":
         context.out.show(Note(unsaved))
     if (volumes or unsaved) and not context.confirm("Delete them?"):

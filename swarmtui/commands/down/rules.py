@@ -2,26 +2,33 @@
 
 from __future__ import annotations
 
+import re
+from collections.abc import Mapping
 from pathlib import Path
 
 import attrs
 from msgspec.structs import replace
 
 from swarmtui.agent.task.volumes import used_volumes
-from swarmtui.commands.deploy.project import read_cluster_project
+from swarmtui.commands.deploy.cluster_files import ProjectTexts, read_project_texts
+from swarmtui.commands.deploy.project import project_choice, read_cluster_project
 from swarmtui.commands.down.plan import Rules
 from swarmtui.commands.down.volumes import volume_directories
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.output import Note
 from swarmtui.commands.selection.identity import files_in_compose
 from swarmtui.commands.selection.project import Selection, explicit_selector
 from swarmtui.objects.manifest import Manifest
+from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.states import MountType
-from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.file_text import is_yaml
 from swarmtui.project.loader import is_cluster_file
+from swarmtui.project.stated_name import may_hide_name
 
 UNKNOWN_FILES = Rules(protected=None)
+_REQUIRED_VARIABLE = re.compile(r"\$\{(\w+):?\?")
+ANY_VALUE = "65431"  # valid as a text, a name, an image's tag and a port
 
 
 def read_rules(context: Context, selection: Selection, cluster: Manifest) -> tuple[Rules, str]:
@@ -31,24 +38,22 @@ def read_rules(context: Context, selection: Selection, cluster: Manifest) -> tup
     is_full_reset = _is_full_reset(selection, cluster)
     if not selection.files:
         return Rules(is_full_reset=True) if is_full_reset else UNKNOWN_FILES, ""
-
-    def read(paths: tuple[Path, ...]) -> ClusterFile:
-        return read_cluster_project(context, replace(selection, files=paths), cluster)
-
     try:
-        file = read(selection.files)
+        rules = attrs.evolve(read_file_rules(context, selection, cluster), is_full_reset=is_full_reset)
     except CommandFailed as error:
-        # The cluster must stay deletable, so -p and --cluster go on and keep whatever the files might protect.
-        goes_on = is_full_reset or explicit_selector(context) or context.place.project.name
-        return Rules(is_full_reset=is_full_reset, protected=None), "" if goes_on else str(error)
-    rules = _rules_of(file, selection.directory, is_full_reset=is_full_reset)
+        unknown = Rules(is_full_reset=is_full_reset, protected=None)
+        is_selected = is_full_reset or explicit_selector(context) or context.place.project.name
+        if not is_selected and _may_name_another_project(context, selection):
+            return unknown, str(error)
+        context.out.show(Note(str(error)))
+        return unknown, ""  # the cluster must stay deletable, so keep whatever the files might protect
     if selection.defaults in ((), selection.files):
         return rules, ""
     try:
-        usual = _rules_of(read(selection.defaults), selection.directory, is_full_reset=is_full_reset)
+        usual = read_file_rules(context, replace(selection, files=selection.defaults), cluster)
     except CommandFailed:  # these files are not the command's, so their errors are not either
         return rules, ""
-    rules = attrs.evolve(rules, protected=file.protected_volumes | (usual.protected or set()))
+    rules = attrs.evolve(rules, protected=(rules.protected or frozenset()) | (usual.protected or set()))
     if selection.is_named or explicit_selector(context) or not is_yaml(selection.files[0].name):
         return rules, ""
     # The command names no files. The cluster means those that it keeps, but Compose would read the default ones.
@@ -61,17 +66,51 @@ def read_rules(context: Context, selection: Selection, cluster: Manifest) -> tup
     ), ""
 
 
-def _rules_of(file: ClusterFile, directory: Path, *, is_full_reset: bool) -> Rules:
-    templates = [service.task_template for service in file.services.values()]
+def read_file_rules(context: Context, selection: Selection, cluster: Manifest) -> Rules:
+    """Return what these files use and protect, even without their required variables. Raises CommandFailed."""
+    try:
+        file = read_cluster_project(context, selection, cluster)
+    except CommandFailed as error:
+        if _may_name_another_project(context, selection):
+            raise
+        try:
+            file = read_cluster_project(_with_required_variables(context, selection), selection, cluster)
+        except CommandFailed:
+            raise error from None
+    return attrs.evolve(rules_of_services(file.services, selection.directory), protected=file.protected_volumes)
+
+
+def _with_required_variables(context: Context, selection: Selection) -> Context:
+    """Give a value to each unset `${VAR:?}`. A volume whose name depends on it then counts as unused, and is kept."""
+    texts = _read_texts(context, selection)
+    required = [name for file in texts.files for name in _REQUIRED_VARIABLE.findall(file.text)]
+    unset = [name for name in required if not texts.surroundings.environment.get(name)]
+    environment = {**context.place.environment, **dict.fromkeys(unset, ANY_VALUE)}
+    return attrs.evolve(context, place=attrs.evolve(context.place, environment=environment))
+
+
+def _may_name_another_project(context: Context, selection: Selection) -> bool:
+    try:
+        texts = _read_texts(context, selection)
+    except CommandFailed:  # a missing env file may have set the name
+        return True
+    return may_hide_name(texts.files, texts.surroundings.environment)
+
+
+def _read_texts(context: Context, selection: Selection) -> ProjectTexts:
+    place = context.place
+    return read_project_texts(selection.files, project_choice(context, selection), place.start, place.environment)
+
+
+def rules_of_services(services: Mapping[str, ServiceSpec], directory: Path) -> Rules:
+    templates = [service.task_template for service in services.values()]
     mounts = [mount for one in templates if one.is_container for mount in one.container_spec.mounts]
     volumes = [mount for mount in mounts if mount.type is MountType.VOLUME and mount.source]
     existing = [path.name for path in volume_directories(directory)]
     processes = (one.container_spec for one in templates if not one.is_container)
     return Rules(
-        is_full_reset=is_full_reset,
-        protected=file.protected_volumes,
-        services=frozenset(file.services),
-        containers=({name: one.task_template.container_spec for name, one in file.services.items()},),
+        services=frozenset(services),
+        containers=({name: one.task_template.container_spec for name, one in services.items()},),
         container_volumes=frozenset(mount.source for mount in volumes if not mount.external),
         process_volumes=frozenset(name for process in processes for name in used_volumes(process, existing)),
         mounted_by_name=frozenset(mount.source for mount in volumes if mount.external),

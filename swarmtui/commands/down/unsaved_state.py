@@ -27,7 +27,7 @@ TABLES = (KeyValue.TABLE, Secret.TABLE, Config.TABLE, Service.TABLE)
 
 async def describe_unsaved_data(context: Context, directory: Path) -> str:
     """Describe the data that would be lost, or return "" if the project's files can recreate all of it."""
-    records = await _read_records(context, directory)
+    records = await read_records(context, directory)
     if records is None:
         return "cannot read the cluster's state; any keys, secrets and services in it will be deleted"
     parts = describe_unsaved_records(records, _project_file(context, directory))
@@ -74,7 +74,7 @@ def _project_file(context: Context, directory: Path) -> ClusterFile | None:
     return project.file
 
 
-async def _read_records(context: Context, directory: Path) -> Sequence[object] | None:
+async def read_records(context: Context, directory: Path) -> Sequence[object] | None:
     """Fetch the records from the cluster, or from disk if it is stopped or a copy. Return None on failure."""
     machine = context.machine
     with trio.move_on_after(READ_LIMIT_S):

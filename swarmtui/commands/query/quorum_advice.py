@@ -78,7 +78,7 @@ class _VoterStates(Struct, frozen=True):
         why = "; ".join(f"{one.name}: {one.text}" for one in self.lost)
         lost = f"{_names_with_verb(one.name for one in self.lost)} permanently lost ({why})"
         if len(self.lost) == len(self.voters) and all(one.condition is not Condition.OLDER for one in self.lost):
-            return f"{lost}: restore a backup: {RESTORE}"
+            return f"{lost}: restore a backup in another directory, or here, which deletes the volumes: {RESTORE}"
         return f"{lost}: recover from a surviving manager: {FORCE_NEW_CLUSTER}"
 
 

@@ -2,8 +2,8 @@
 
 In Compose, another name or file in the same directory is another project, with volumes of its own. Here a directory
 holds one cluster, so such a command would reach this cluster's data. It is refused instead. A command that states no
-name means the directory's cluster, unless only a `run` has named that. --cluster selects a cluster whatever the files
-and variables say.
+name means the directory's cluster, unless only a `run` has named that. So does a literal `name` in the cluster's own
+files, for a command that deletes nothing. --cluster selects a cluster whatever the files and variables say.
 """
 
 from __future__ import annotations
@@ -11,6 +11,7 @@ from __future__ import annotations
 import enum
 import os
 import shlex
+from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
 
@@ -20,6 +21,7 @@ from msgspec.structs import replace
 from swarmtui.client.discovery import cluster_option
 from swarmtui.commands.framework.command import Arguments, Command, Context
 from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.output import Note
 from swarmtui.commands.framework.refusal import Reason, Refusal
 from swarmtui.commands.selection.files import COMPOSE_FILE
 from swarmtui.commands.selection.links import entered_project
@@ -39,8 +41,10 @@ from swarmtui.project.stated_name import NAME_VARIABLE, StatedName, read_stated_
 
 OTHER_FILES = "was created with another file"
 DIRECTORY_SOURCE = "the directory's name"
+_POWER_COMMANDS = ("stop", "kill", "pause")
 _STOPPING = (
-    *("stop", "kill", "pause", "service rm", "stack rm", "secret rm", "config rm", "node rm", "swarm leave"),
+    *_POWER_COMMANDS,
+    *("service rm", "stack rm", "secret rm", "config rm", "node rm", "swarm leave"),
     *("docker", "stack deploy"),  # with the arguments that give them the scope OWN_CLUSTER
 )
 
@@ -48,8 +52,8 @@ _STOPPING = (
 class Intent(enum.IntEnum):
     """What a command does to a cluster. Whatever refuses one of these also refuses the later ones."""
 
-    CHANGE = enum.auto()  # starts, runs or changes something
-    STOP = enum.auto()  # stops something, or removes what it names
+    CHANGE = enum.auto()  # starts, runs or changes something, or stops what it names
+    STOP = enum.auto()  # stops everything, or removes what it names
     DELETE = enum.auto()  # deletes what belongs to the project
 
 
@@ -60,48 +64,69 @@ class Identity:
     cluster: str  # the cluster's name
     base: Path  # the cluster's project directory
     other_name: StatedName | None = None
+    new_name: StatedName | None = None  # the cluster's own files now have this literal name
     included_file: Path | None = None  # the working directory has this file, which the cluster's project includes
     has_other_files: bool = False
-    is_left_by_run: bool = (
-        False  # a `run` named the cluster, and `down --volumes` has left only the volumes that it keeps
-    )
+    names_second_file: bool = False  # those other files are named, and share the cluster's directory
+    is_left_by_run: bool = False  # a `run` named the cluster, and `down --volumes` has left only the kept volumes
+
+    @property
+    def notes(self) -> tuple[str, ...]:
+        if self.new_name is None:
+            return ()
+        return (f"{self.new_name.source} is {self.new_name.name}, but the cluster keeps its name, {self.cluster}",)
 
 
 def identity_refusal(identity: Identity, intent: Intent) -> Refusal | None:
-    name, by_directory = identity.cluster, cluster_option(identity.base)
-    by_name = f"swarmtui -p {shlex.quote(name)} COMMAND"
-    if stated := identity.other_name:
-        problem = f"{stated.source} is {stated.name}, but this directory's cluster is named {name}"
-        advice = f"to use that cluster and its data: {by_name}"
-        if stated.source == DIRECTORY_SOURCE:
-            problem += " after the `run` that created it"
-            volumes = identity.base / DIRECTORY_NAME / VOLUMES_DIRECTORY
-            delete = (
-                ("rm", "-r", str(volumes)) if identity.is_left_by_run else ("swarmtui", "-p", name, "down", "--volumes")
-            )
-            advice += f"; to delete them: {shlex.join(delete)}"
-        return Refusal(Reason.OTHER_NAME, f"{problem}; {advice}; a second project needs its own directory")
+    if identity.other_name:
+        return _name_refusal(identity, identity.other_name, intent)
     if intent >= Intent.STOP and identity.included_file:
         problem = f"{identity.included_file} is only a part of the project in {identity.base}"
-        return Refusal(Reason.INCLUDED, f"{problem}; run the command there, or add {by_directory}")
-    if intent >= Intent.DELETE and identity.has_other_files:
-        problem = f"the cluster {name} {OTHER_FILES}, so nothing was deleted"
-        return Refusal(Reason.OTHER_FILES, f"{problem}; to delete from it, without -f: {by_name}")
+        return Refusal(Reason.INCLUDED, f"{problem}; to act on that whole project, add {cluster_option(identity.base)}")
+    if intent >= Intent.DELETE and identity.new_name:
+        return _name_refusal(identity, identity.new_name, intent)
+    if intent >= Intent.DELETE and identity.has_other_files and not identity.names_second_file:
+        return Refusal(Reason.OTHER_FILES, f"the cluster {identity.cluster} {OTHER_FILES}; {_not_deleted(identity)}")
     return None
+
+
+def _name_refusal(identity: Identity, stated: StatedName, intent: Intent) -> Refusal:
+    name = identity.cluster
+    problem = f"{stated.source} is {stated.name}, but this directory's cluster is named {name}"
+    advice = f"to use that cluster and its data: swarmtui -p {shlex.quote(name)} COMMAND"
+    if stated.source == DIRECTORY_SOURCE:
+        problem += " after the `run` that created it"
+        delete = ["swarmtui", "-p", name, "down", "--volumes"]
+        if identity.is_left_by_run:
+            delete = ["rm", "-r", str(identity.base / DIRECTORY_NAME / VOLUMES_DIRECTORY)]
+        advice += f"; to delete them: {shlex.join(delete)}"
+    elif intent is Intent.DELETE:
+        advice = _not_deleted(identity)
+    return Refusal(Reason.OTHER_NAME, f"{problem}; {advice}; a second project needs its own directory")
+
+
+def _not_deleted(identity: Identity) -> str:
+    """Say what -p would do without advising it, because the user may have meant only the data of a test."""
+    return f"nothing was deleted; with -p {identity.cluster}, this would delete the data of {identity.cluster} itself"
 
 
 def command_intent(command: Command, arguments: Arguments) -> Intent:
     """Return the intent of a command that does more than read. `up`, `run` and `down` have theirs in their plans."""
     if command.words == "rm":
         return Intent.DELETE
+    if command.words in _POWER_COMMANDS and arguments.get_texts("targets"):
+        return Intent.CHANGE
     may_stop = command.words in _STOPPING and command_scope(command, arguments) is Scope.OWN_CLUSTER
     return Intent.STOP if may_stop else Intent.CHANGE
 
 
 def refuse_other_project(context: Context, directory: Path, intent: Intent) -> None:
     """Raise CommandFailed if the command names another project than the one of this `.swarmtui/`."""
-    if refusal := identity_refusal(read_identity(context, directory, context.machine.manifest(directory)), intent):
+    identity = read_identity(context, directory, context.machine.manifest(directory))
+    if refusal := identity_refusal(identity, intent):
         raise refusal.error
+    for note in identity.notes:
+        context.out.show(Note(note))
 
 
 def read_identity(context: Context, directory: Path, cluster: Manifest, selection: Selection | None = None) -> Identity:
@@ -118,19 +143,34 @@ def read_identity(context: Context, directory: Path, cluster: Manifest, selectio
     kept = read_kept_files(directory, cluster)
     remainder = read_remainder(directory)
     is_left_by_run = remainder is not None and remainder.manifest.id == cluster.id and remainder.is_named_by_run
-    if stated is None and (kept.is_named_by_run or is_left_by_run) and not is_selected:
+    is_named_by_run = kept.is_named_by_run or is_left_by_run
+    if stated is None and is_named_by_run and not is_selected:
         stated = StatedName(entered_project(context, base).name, DIRECTORY_SOURCE)
     own = [os.path.realpath(base / name) for name in kept.names[:1]]
     has_own_file = any(os.path.realpath(path) in own for path in selection.files) and selection.base == base
+    if stated is not None and stated.is_name_of(cluster, base.name):
+        stated = None
+    is_renamed = stated is not None and not is_named_by_run and _is_in_own_file(stated, selection, base, kept.names)
     return Identity(
         cluster=cluster.name,
         base=base,
-        other_name=None if stated is None or stated.is_name_of(cluster, base.name) else stated,
+        other_name=None if is_renamed else stated,
+        new_name=stated if is_renamed else None,
+        names_second_file=selection.is_named
+        and selection.base == base
+        and not (has_own_file or selection.is_through_link),
         is_left_by_run=is_left_by_run,
         included_file=None if options.paths else Surroundings(context, options.env_files).file_below(directory),
         has_other_files=selection.is_through_link
         or (not has_own_file if selection.is_named else defaults_are_another_project(context, selection, cluster)),
     )
+
+
+def _is_in_own_file(stated: StatedName, selection: Selection, base: Path, kept_names: Sequence[str]) -> bool:
+    """Whether the command reads all the files that the cluster keeps, and one of these has the name as it is."""
+    kept = tuple(Path(os.path.normpath(base / name)) for name in kept_names)
+    is_kept = stated.literal_in in kept_names and base / stated.literal_in not in selection.piped
+    return is_kept and selection.files[: len(kept)] == kept
 
 
 def defaults_are_another_project(context: Context, selection: Selection, cluster: Manifest) -> bool:
@@ -159,7 +199,8 @@ def stated_name(context: Context, selection: Selection, cluster: Manifest | None
     options, shell, files = context.place.project, context.place.environment, []
     for path in selection.files:
         with suppress(OSError):
-            files.append(FileText(path.name, selection.piped.get(path) or decode_text(read_user_file(path))))
+            text = selection.piped.get(path) or decode_text(read_user_file(path))
+            files.append(FileText(os.path.relpath(path, selection.base), text))
     variables = {}
     for first in selection.files[:1]:
         with suppress(CommandFailed):  # a missing env file must not keep the cluster from stopping

@@ -15,7 +15,6 @@ Nothing is written, and no project is validated.
 from __future__ import annotations
 
 import os
-import shlex
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
@@ -102,6 +101,19 @@ def explicit_selector(context: Context) -> str | None:
     if not selector or (layout := Layout(context.place.start / selector)).directory.name == DIRECTORY_NAME:
         return selector
     return None if os.path.isfile(layout.manifest) and not os.path.isdir(layout.nodes) else selector
+
+
+def selecting_options(context: Context) -> list[str]:
+    """Return the options with which another command selects the same cluster and project."""
+    project = context.place.project
+    values: dict[str, Sequence[str | None]] = {
+        "--cluster": [explicit_selector(context)],
+        "--project-directory": [project.directory],
+        "-p": [project.name],
+        "-f": [name for name in project.files if not files.is_pipe(name)],
+        "--env-file": project.env_files,
+    }
+    return [word for flag, given in values.items() for value in given if value for word in (flag, value)]
 
 
 class _Selector:
@@ -264,7 +276,7 @@ class _Selector:
         if directory is None or not discovery.holds_cluster(directory):
             return ProjectNotStarted(f"{problem}; see: swarmtui ls")
         own = self._machine.manifest(directory).name
-        advice = f"to use that cluster and its data: swarmtui -p {shlex.quote(own)} COMMAND"
+        advice = "a second project needs its own directory"
         return NoCluster(f"{problem}, and this directory's cluster is named {own}; {advice}")
 
     def _matches_project_name(self, directory: Path) -> bool:

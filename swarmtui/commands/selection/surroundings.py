@@ -16,6 +16,7 @@ from swarmtui.commands.selection.links import entered_directory
 from swarmtui.commands.selection.variables import EnvFiles
 from swarmtui.datadir.layout import CLUSTER_FILE_NAME, DIRECTORY_NAME
 from swarmtui.datadir.markers.kept_files import read_kept_files
+from swarmtui.objects.manifest import Manifest
 from swarmtui.project.file_text import is_yaml
 
 
@@ -31,13 +32,15 @@ class Surroundings:
     def nearest_project(self) -> FoundFiles | None:
         return files.find_project_files(self.upward_directories(), self._env_files)
 
-    def cluster_files(self, directory: Path) -> tuple[FoundFiles | None, Mapping[Path, str]]:
+    def cluster_files(
+        self, directory: Path, cluster: Manifest | None = None
+    ) -> tuple[FoundFiles | None, Mapping[Path, str]]:
         """Return a cluster's project files, and the text of any that came from a pipe.
 
         If the recorded files no longer exist or were used only by `run`, return the directory's default files. For a
         cluster created without a file, only a cluster.toml counts, because other files may be meant for other tools.
         """
-        base, kept = directory.parent, read_kept_files(directory, self._context.machine.manifest(directory))
+        base, kept = directory.parent, read_kept_files(directory, cluster or self._context.machine.manifest(directory))
         paths = tuple(base / name for name in kept.names)
         piped = {base / PIPED_NAME: kept.piped_text} if kept.piped_text else {}
         piped |= {base / name: text for name, text in kept.pipe_texts.items()}

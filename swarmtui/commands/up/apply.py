@@ -10,7 +10,7 @@ import trio
 
 from swarmtui.commands.deploy.apply_file import apply_file
 from swarmtui.commands.deploy.orphan_writers import prevent_second_writers
-from swarmtui.commands.deploy.orphans import remove_orphans, stop_removed_services
+from swarmtui.commands.deploy.orphans import remove_orphans, report_orphans, stop_removed_services
 from swarmtui.commands.deploy.spec_change import change_spec
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
@@ -179,6 +179,7 @@ async def _write_services(context: Context, deployment: Deployment, file: Cluste
             recreations=recreations,
             no_deps=options.no_deps,
         )
+    await report_orphans(context, file, project.paths)
     for name, replicas in options.scale:  # also overrides a count that was set by hand
         await change_spec(context, name, partial(scaled_spec, replicas=replicas))
     return refused

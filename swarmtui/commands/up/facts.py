@@ -126,8 +126,9 @@ async def survey_data(context: Context, project: LoadedProject, state: State) ->
     manifest, file = _manifest_after_creation(context, project, state), project.file
     renamed = find_changed_volume_names(project.directory, file) if file is not None else []
     facts = DataFacts(name=manifest.name, state=state, identity=project.identity, missing=tuple(renamed))
+    notes = project.identity.notes if project.identity is not None else ()
     if file is None or not project.has_containers:
-        return DataSurvey(facts, project)
+        return DataSurvey(facts, project, notes)
     from swarmtui.commands.up import engine_facts  # loads an HTTP client
 
     services, is_running = file.services.values(), state is State.RUNNING
@@ -136,7 +137,7 @@ async def survey_data(context: Context, project: LoadedProject, state: State) ->
     uses = await engine_facts.read_uses(context, project, manifest, shared_volumes_of(file))
     existing = [] if is_running else await engine_facts.describe_existing_data(context, project, manifest, state)
     facts = attrs.evolve(facts, uses=tuple(uses), missing=tuple(filter(None, (network, *missing, *renamed))))
-    return DataSurvey(facts, project, (*warnings, *existing, *warning_texts(uses)))
+    return DataSurvey(facts, project, (*notes, *warnings, *existing, *warning_texts(uses)))
 
 
 def _manifest_after_creation(context: Context, project: LoadedProject, state: State) -> Manifest:
@@ -211,6 +212,6 @@ async def _find_port_problem(context: Context, services: Mapping[str, ServiceSpe
                 return (
                     f"port {port} of {name} is taken by the cluster in {other.parent}, and {needed_by[name]} "
                     "would connect to that cluster; publish another port, "
-                    f"or stop it with: swarmtui down --cluster {shlex.quote(str(other.parent))}"
+                    f"or stop that cluster with: swarmtui down --cluster {shlex.quote(str(other.parent))}"
                 )
     return ""

@@ -46,7 +46,7 @@ def changed_shell_note(project: LoadedProject, shell: Mapping[str, str]) -> str:
     problem = (
         f"processes keep the variables of the shell that started the cluster, which differ from this one's ({shown})"
     )
-    return f"{problem}; to apply them, first run: swarmtui down"
+    return f"{problem}; to apply them, first stop the cluster: swarmtui down"
 
 
 def changed_variables(inherited: Mapping[str, str], shell: Mapping[str, str], replaced: Collection[str]) -> set[str]:

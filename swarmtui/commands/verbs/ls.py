@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from swarmtui.commands.framework.command import Arguments, Command, Context, Needs, flag
 from swarmtui.commands.framework.output import Column, Listing, Note, Row
-from swarmtui.datadir.cluster_records import abandoned_clusters
+from swarmtui.datadir.cluster_records import abandoned_clusters, former_clusters
 
 CLUSTER_COLUMNS = (
     Column("NAME", "Name"),
@@ -31,10 +31,18 @@ async def run_ls(context: Context, arguments: Arguments) -> None:
         for found in clusters
     ]
     context.out.show(Listing(CLUSTER_COLUMNS, rows, quiet="ID"))
-    living = {one.id for one in clusters}
-    if names := sorted({one.manifest.name for one in abandoned_clusters() if one.manifest.id not in living}):
+    if names := _abandoned_names(context):
         gone = f"projects whose directory was deleted or moved have left output or volumes: {', '.join(names)}"
         context.out.show(Note(f"{gone}; to delete the output and list the volumes: swarmtui -p NAME down --volumes"))
+
+
+def _abandoned_names(context: Context) -> list[str]:
+    """Leave out the names that another cluster has by now, because -p would select that one, and delete its data."""
+    others = [context.machine.manifest(found.directory) for found in context.machine.clusters()]
+    abandoned = [record.manifest for record in abandoned_clusters()]
+    others += [record.manifest for record in former_clusters(context.place.start)]
+    taken = {name for other in others for name in (other.name, other.compose_project)}
+    return sorted({manifest.name for manifest in abandoned} - taken)
 
 
 COMMANDS: tuple[Command, ...] = (

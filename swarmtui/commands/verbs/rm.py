@@ -13,6 +13,7 @@ from swarmtui.commands.framework.output import Note
 from swarmtui.commands.options.compose import SERVICES
 from swarmtui.commands.query.targets import find_service
 from swarmtui.commands.query.views import fetch
+from swarmtui.commands.selection.identity import read_identity
 from swarmtui.commands.selection.project import select_files_of
 from swarmtui.objects.file_labels import is_from_project
 from swarmtui.objects.manifest import Manifest
@@ -54,9 +55,14 @@ def _without_unused_services(
     if not any(map(is_from_project, services)):
         return list(services)
     from swarmtui.commands.down.rules import read_rules  # loads the project's parsers
+    from swarmtui.commands.down.second_file import without_other_files
 
     selection = select_files_of(context, directory)
     rules, problem = read_rules(context, selection, cluster)
+    reason = "which these files and profiles do not use"
+    if read_identity(context, directory, cluster, selection).names_second_file:
+        reason = "which other files have"
+        rules = without_other_files(context, selection, cluster, rules, ())
     if rules.protected is None:
         advice = "nothing was removed; name the services to remove"
         raise CommandFailed(f"{problem or 'the project cannot be read'}\n{advice}")
@@ -64,7 +70,7 @@ def _without_unused_services(
         one.name for one in services if selection.files and is_from_project(one) and one.name not in rules.services
     ]
     if unused:
-        context.out.show(Note(f"keeping {', '.join(unused)}, which these files and profiles do not use"))
+        context.out.show(Note(f"keeping {', '.join(unused)}, {reason}"))
     return [one for one in services if one.name not in unused]
 
 

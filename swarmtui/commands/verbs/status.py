@@ -4,12 +4,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from swarmtui.commands.framework.advice import with_selection
 from swarmtui.commands.framework.command import Arguments, Command, Context
 from swarmtui.commands.framework.output import Document
 from swarmtui.commands.query.quorum_advice import quorum_advice
 from swarmtui.commands.query.status_text import format_status, status_json
 from swarmtui.commands.query.troubles import find_service_troubles
 from swarmtui.commands.query.views import Tables, tables_from_records
+from swarmtui.commands.selection.project import selecting_options
 from swarmtui.health.faults import faults_of_poll
 from swarmtui.objects.causes import cause_of
 from swarmtui.objects.dependencies import make_lookup, why_not_running
@@ -29,7 +31,7 @@ async def run_status(context: Context, arguments: Arguments) -> None:
     waiting = _describe_waiting_services(tables, context.wall()) if status.quorum.held else ()
     faults = faults_of_poll(host, tables.tasks, tables.nodes)
     text = format_status(status, advice, troubles, waiting, faults) + _upgrade_note(host)
-    context.out.show(Document(status_json(status, troubles), text))
+    context.out.show(Document(status_json(status, troubles), with_selection(text, selecting_options(context))))
 
 
 def _upgrade_note(host: HostReport | None) -> str:

@@ -54,7 +54,7 @@ async def warn_of_tasks_left(context: Context, service: Service) -> None:
     for task in left:
         if node := alive.get(task.node_id):
             runs = f"{task.name_on(node)} may still run on {node}, which is down"
-            context.out.show(Note(f"warning: {runs}; to end it: swarmtui kill {node}"))
+            context.out.show(Note(f"warning: {runs}; to end that node: swarmtui kill {node}"))
 
 
 async def nodes_with_process(context: Context) -> dict[str, str]:

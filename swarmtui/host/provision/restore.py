@@ -123,7 +123,7 @@ def read_copy(directory: Path) -> Backup:
             secrets_key=key.encode() if key is not None else b"",
         )
         return Backup(directory, head, state)
-    advice = "to start from scratch: swarmtui down --volumes && swarmtui up"
+    advice = "to delete the copy's data and start from scratch: swarmtui down --volumes && swarmtui up"
     raise CreationFailed(f"cannot read any manager's data in the copy {directory}; {advice}")
 
 

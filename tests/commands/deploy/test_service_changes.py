@@ -6,6 +6,7 @@ import attrs
 
 from swarmtui.commands.deploy.service_changes import (
     COUNT_LABEL,
+    find_orphans,
     plan_changes,
     with_digest_label,
 )
@@ -56,7 +57,7 @@ def test_up_restarts_a_service_that_has_exited_for_good() -> None:
 
 def test_unselected_services_are_not_orphans() -> None:
     existing = [Service(id=name, spec=with_digest_label(ServiceSpec(name))) for name in ("web", "tools", "old")]
-    assert plan_changes({"web": ServiceSpec("web")}, existing, others=("tools",)).orphans == ("old",)
+    assert [one.name for one in find_orphans(existing, {"web": ServiceSpec("web")}, ("tools",))] == ["old"]
 
 
 def test_a_service_without_file_spec_gets_one_and_keeps_its_spec() -> None:

@@ -90,7 +90,8 @@ def test_a_command_changes_a_cluster_only_under_its_name(shell, shop, release, w
             assert outcome.used == shop, (line, outcome)
             continue
         assert outcome.code in (1, 4), (line, outcome)
-        assert "swarmtui -p shop COMMAND" in outcome.error
+        assert "cluster is named shop" in outcome.error
+        assert line != "down -v" or "swarmtui -p" not in outcome.error, "that would delete the wrong data"
         assert contents(shop.parent) == before
         if way != "option":
             assert shell(shop, f"{options} -p shop {line}", **variables).used == shop
@@ -124,7 +125,7 @@ def test_a_command_without_a_name_follows_a_renamed_directory(shell, shop, line)
     assert shell(store, line).used == store
 
 
-@pytest.mark.parametrize("line", ["down", "down -v", "stop", "kill db", "rm -sf", "service rm db", "secret rm key"])
+@pytest.mark.parametrize("line", ["down", "down -v", "stop", "kill", "rm -sf", "service rm db", "secret rm key"])
 def test_an_included_directory_stops_and_deletes_nothing(shell, shop, line):
     write(shop / "compose.yaml", "include: [mail/compose.yaml]")
     below = project(shop / "mail", "mail") / "templates"
@@ -200,7 +201,7 @@ def test_a_plain_down_deletes_nothing_if_compose_would_mean_another_project(shel
     base = project(project(tmp_path / "shop", "db", more=default_name), "db", "prod.yaml", more="name: prod")
     make_cluster(base, "prod.yaml")
     with_manifest(base, name="prod", compose_project="prod")
-    assert "without -f: swarmtui -p prod COMMAND" in shell(base, "down -v").error
+    assert "with -p prod, this would delete" in shell(base, "down -v").error
     assert [shell(base, line).used for line in ("down", "-p prod down -v", "-f prod.yaml down -v")] == [base] * 3
 
 

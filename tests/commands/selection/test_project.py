@@ -262,7 +262,7 @@ def test_a_file_is_read_from_standard_input(shell, shop):
     assert shell(shop, "-f - run piped true", PIPED).used == shop
     assert shell(shop.parent, "-f - --project-directory shop ps", PIPED).used == shop
     assert "standard input is empty" in shell(shop, "-f - up -d").error
-    assert "nothing was deleted" in shell(shop, "-f - down -v", PIPED).error
+    assert shell(shop, "-f - down -v", PIPED).used == shop
 
 
 @pytest.mark.parametrize(

@@ -785,7 +785,7 @@ async def test_up_gives_no_server_the_port_of_a_deleted_procfile_line_that_still
     (tmp_path / "Procfile").write_text("bb: serve\n")
     empty.silent_ports = silent
     if is_refused:
-        with pytest.raises(CommandFailed, match=r"bb would get PORT 5000, on which aa .* swarmtui up --remove-orphans"):
+        with pytest.raises(CommandFailed, match=r"bb would get PORT 5000, on which aa .* swarmtui stop aa"):
             await run_command("up -d")
         assert slot_ports(empty.cluster.store.by_name(Service, "bb").spec) == [5100]
     else:

@@ -1,0 +1,60 @@
+"""Narrows what a command deletes if it names another file than the cluster's own, as in `-f test.yaml down -v`.
+
+The services of both files share one cluster. Only what belongs to the named file alone may be deleted.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+import attrs
+from msgspec.structs import replace
+
+from swarmtui.commands.down.plan import Rules
+from swarmtui.commands.down.rules import ANY_VALUE, UNKNOWN_FILES, read_file_rules, rules_of_services
+from swarmtui.commands.framework.command import Context, ProjectOptions
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.output import Note
+from swarmtui.commands.selection.files import COMPOSE_FILE
+from swarmtui.commands.selection.identity import files_in_compose
+from swarmtui.commands.selection.project import Selection
+from swarmtui.commands.selection.surroundings import Surroundings
+from swarmtui.objects.manifest import Manifest
+from swarmtui.objects.records import Service
+from swarmtui.project.normalize.services import ALL_PROFILES
+
+
+def without_other_files(
+    context: Context, selection: Selection, cluster: Manifest, rules: Rules, stored: Iterable[Service]
+) -> Rules:
+    """Drop the services and volumes of the cluster's own files, of the default ones and of other `stored` services."""
+    selection = files_in_compose(context, selection, cluster)
+    strangers = {service.name: service.spec for service in stored if service.name not in rules.services}
+    try:
+        others = [rules_of_services(strangers, selection.directory), *_read_other_files(context, selection, cluster)]
+    except CommandFailed as error:
+        context.out.show(Note(f"cannot tell what the project's other files use: {error}"))
+        return UNKNOWN_FILES
+    for other in others:
+        rules = attrs.evolve(
+            rules,
+            is_full_reset=False,
+            services=rules.services - other.services,
+            container_volumes=rules.container_volumes - other.container_volumes - (other.protected or set()),
+            process_volumes=rules.process_volumes - other.process_volumes - (other.protected or set()),
+        )
+    return rules
+
+
+def _read_other_files(context: Context, selection: Selection, cluster: Manifest) -> list[Rules]:
+    """Read what a command without options would, with every profile. Raises CommandFailed."""
+    shell = {name: value for name, value in context.place.environment.items() if name != COMPOSE_FILE}
+    place = attrs.evolve(context.place, environment=shell, project=ProjectOptions(profiles=(ALL_PROFILES,)))
+    plain = attrs.evolve(context, place=place)
+    surroundings = Surroundings(plain, ())
+    kept, piped = surroundings.cluster_files(selection.directory, cluster)
+    lists = {kept.paths if kept else (), surroundings.default_paths(selection.base)} - {(), selection.files}
+    found = [read_file_rules(plain, replace(selection, files=paths, piped=piped), cluster) for paths in lists]
+    if any(ANY_VALUE in key for rules in found for key in rules.container_volumes | rules.process_volumes):
+        raise CommandFailed("a volume's name depends on a variable that is not set")
+    return found
