@@ -23,6 +23,7 @@ from swarmtui.commands.framework.follow_ups import (
 )
 from swarmtui.commands.framework.output import Line
 from swarmtui.commands.options.share import share_address
+from swarmtui.commands.selection.project import selecting_options
 from swarmtui.interpreter.exit_codes import DONE
 from swarmtui.interpreter.terminal import Terminal
 from swarmtui.util.exception_groups import primary_error
@@ -81,7 +82,7 @@ def _open_console(
     def finish_command() -> int:
         return DONE if rest is None else run(replace(command, run=rest.finish), context, Arguments({}))
 
-    return open_console(console.directory, console.watch, rest, finish_command, share)
+    return open_console(console.directory, console.watch, rest, finish_command, share, selecting_options(context))
 
 
 def _record_or_replay(request: MakeRecording | OpenReplay, terminal: Terminal, share: Share | None) -> int:

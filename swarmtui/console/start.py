@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import gc
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -33,15 +33,17 @@ def open_console(
     rest_of_up: RestOfUp | None = None,
     finish: Callable[[], int] = lambda: 0,
     share: Share | None = None,
+    selection: Sequence[str] = (),
 ) -> int:
     """Run the console on the cluster in `directory` (its `.swarmtui/`) and return the exit code.
 
     With `watch` it connects as a read-only observer. `rest_of_up` is the remaining work of `up`, which runs in the
-    background. `finish` is called once the terminal is restored, and provides the exit code.
+    background. `finish` is called once the terminal is restored, and provides the exit code. `selection` has the
+    options with which the user selected the cluster.
     """
     gc.disable()
     try:
-        return _run(directory, watch, rest_of_up, finish, share)
+        return _run(directory, watch, rest_of_up, finish, share, selection)
     finally:
         gc.enable()
 
@@ -76,10 +78,16 @@ def finish_startup_gc() -> None:
 
 
 def _run(
-    directory: Path, watch: bool, rest_of_up: RestOfUp | None, finish: Callable[[], int], share: Share | None
+    directory: Path,
+    watch: bool,
+    rest_of_up: RestOfUp | None,
+    finish: Callable[[], int],
+    share: Share | None,
+    selection: Sequence[str],
 ) -> int:
     from swarmtui.client.discovery import read_manifest
     from swarmtui.client.errors import NoCluster
+    from swarmtui.commands.framework.advice import with_selection
     from swarmtui.console.app import ConsoleApp
     from swarmtui.console.backend import LazyBackend
     from swarmtui.console.terminal.running import run_on_terminal
@@ -118,7 +126,6 @@ def _run(
         rest_of_up.should_stop = app.should_stop
     code = app.return_code or finish()
     if code == 0 and not app.should_stop:
-        sys.stdout.write(
-            f"{manifest.name} keeps running; reconnect with: swarmtui console; stop it with: swarmtui down\n"
-        )
+        advice = with_selection("reconnect with: swarmtui console; stop it with: swarmtui down", selection)
+        sys.stdout.write(f"{manifest.name} keeps running; {advice}\n")
     return code

@@ -14,7 +14,7 @@ COMMANDS: Mapping[str, str] = {
     "wait": "use: swarmtui up --exit-code-from SERVICE",
 }
 
-_ORPHANS = "use: swarmtui up -d --remove-orphans"
+_ORPHANS = "omit it; remove a service that has left the file with: swarmtui service rm SERVICE"
 _REPLICA = "name the replica, as in web.2"
 
 EVERY_COMMAND: Mapping[str, str] = {"--dry-run": "check the project with: swarmtui config"}
@@ -66,7 +66,7 @@ OPTIONS: Mapping[str, Mapping[str, str]] = {
     },
     "version": {"-f": "use --format"},
     "watch": {
-        "--prune": "use docker image prune",
+        "--prune": "use docker image prune, which removes the unused images of all projects",
         "--quiet": "redirect the build output with 2> FILE",
     },
 }

@@ -124,6 +124,10 @@ def test_a_rebuild_leaves_the_images_that_a_restart_and_a_rollback_need(
     (other / "Dockerfile").write_text(f"FROM {IMAGE}\nENV WORD=other\n")
     built.run("-f", str(other), "build")
     assert f"was built in {other}" in built.run("service", "update", "--force", "web", expect=1).stderr
+    assert "another checkout has built" in built.run("up", "-d", "--no-build", expect=1).stderr
+    built.run("build")
+    built.run("up", "-d", "--no-build")
+    built.run("service", "update", "-d", "--force", "web")
 
 
 @pytest.mark.parametrize("flags", [("--volumes",), ("--rmi", "local")], ids=["volumes", "rmi"])

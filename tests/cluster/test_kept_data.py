@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import json
+import re
+import shlex
 import shutil
 import warnings
 from collections.abc import Iterator
@@ -30,6 +32,12 @@ def files(project: RealCluster, service: str, *directories: str) -> list[str]:
     return project.run(
         "exec", service, "sh", "-c", f"for one in {' '.join(directories)}; do ls $one; done"
     ).stdout.split()
+
+
+def follow(project: RealCluster, engine: OwnEngine, said: str) -> None:
+    """Run the last command that the message advises."""
+    program, *words = shlex.split(re.findall(r": ((?:docker|swarmtui) [^;\n]+)", said)[-1])
+    {"docker": engine.docker, "swarmtui": project.run}[program](*words)
 
 
 def cluster_id(project: RealCluster) -> str:
@@ -188,12 +196,28 @@ def test_a_refused_down_changes_nothing(project: RealCluster, engine: OwnEngine)
     project.run("up", "-d")
     tasks = project.running("db")
     engine.docker("create", "--name", "backup", "-v", "refused_data:/data", IMAGE, "true")
-    assert "refused_data is in use by container backup" in project.run("down", "-v", expect=1).stderr
-    engine.docker("rm", "backup")
+    said = project.run("down", "-v", expect=1).stderr
+    assert "refused_data is in use by container backup" in said
+    follow(project, engine, said)
     (project.directory / "compose.yaml").write_text("services: {")
     assert "the files say which volumes to keep" in project.run("down", "-v", expect=1).stderr
     assert project.running("db") == tasks
-    assert "docker volume rm refused_data" in project.run("-p", "refused", "down", "-v").stderr
+    before = set(volumes(engine))
+    follow(project, engine, project.run("-p", "refused", "down", "-v").stderr)
+    assert before - set(volumes(engine)) == {"refused_data"}
+
+
+def test_down_with_a_second_file_keeps_the_first_ones_volumes(project: RealCluster, engine: OwnEngine) -> None:
+    enter(project, "twofiles")
+    services = {"db": box(volumes=["scratch:/data", "/cache"]), "tests": box(volumes=["/cache"])}
+    compose(project, services, volumes={"scratch": {}})
+    (project.directory / "compose.yaml").rename(project.directory / "test.yaml")
+    compose(project, {"db": box(volumes=["data:/data", "/cache"])}, volumes={"data": {}})
+    project.run("up", "-d")
+    before = set(volumes(engine))
+    project.run("-f", "test.yaml", "up", "-d")
+    assert "deleted 2 volumes" in project.run("-f", "test.yaml", "down", "-v").stdout
+    assert set(volumes(engine)) == before
 
 
 def test_a_deleted_project_is_listed_until_its_output_is_deleted(project: RealCluster, engine: OwnEngine) -> None:
@@ -220,7 +244,9 @@ def second(project: RealCluster, tmp_path: Path) -> Iterator[RealCluster]:
     ended(second)
 
 
-def test_a_second_checkout_does_not_start_on_the_first_ones_data(project: RealCluster, second: RealCluster) -> None:
+def test_a_second_checkout_does_not_start_on_the_first_ones_data(
+    project: RealCluster, second: RealCluster, engine: OwnEngine
+) -> None:
     enter(project, "first")
     services = {"db": box(volumes=["../pgdata:/data"])}
     for one in (project, second):
@@ -234,9 +260,13 @@ def test_a_second_checkout_does_not_start_on_the_first_ones_data(project: RealCl
 
     project.run("stop", "db")
     second.run("up", "-d")
-    assert f"of the cluster in {second.directory}" in project.run("start", "db", expect=1).stderr
+    refusal = project.run("start", "db", expect=1).stderr
+    assert f"of the cluster in {second.directory}" in refusal
     compose(project, services, name="shop", **{"x-swarmtui": {"allow_volumes": ["../pgdata"]}})
     project.run("up", "-d", "db")
+    follow(project, engine, refusal.partition("; if both")[0])
+    assert second.run("status", expect=4)
+    assert project.running("db")
 
 
 def test_a_renamed_service_starts_beside_its_old_self_unless_it_has_a_database(project: RealCluster) -> None:

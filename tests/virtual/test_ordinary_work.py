@@ -2,40 +2,14 @@
 
 from __future__ import annotations
 
-import json
+from functools import partial
 
 import pytest
+import trio
 
+from tests.virtual.projects import compose, running, volumes, warnings_of
+from tests.virtual.tasks import Program, TaskProcess
 from tests.virtual.world import World, simulated
-
-IDLE = {"command": "sleep infinity"}
-
-
-def compose(world: World, file: str = "compose.yaml", top: dict | None = None, **services: str | dict) -> None:
-    """Write a Compose file. A service is given by its keys, or by the names of its volumes."""
-    tables = {"services": {}, "volumes": {}, **(top or {})}
-    for name, keys in services.items():
-        if isinstance(keys, str):
-            keys = {"volumes": [f"{volume}:/{volume}" for volume in keys.split()]}
-        tables["services"][name] = IDLE | keys
-        for mount in keys.get("volumes", ()):
-            tables["volumes"].setdefault(mount.partition(":")[0], {})
-    (world.project / file).parent.mkdir(exist_ok=True)
-    world.write(file, json.dumps(tables))
-
-
-def volumes(world: World) -> list[str]:
-    return sorted(path.name for path in world.cluster_directory.glob("volumes/*"))
-
-
-def running(world: World) -> list[str]:
-    return sorted(task.service for task in world.running())
-
-
-async def warnings_of(world: World, line: str, **options) -> str:
-    result = await world.run(line, **options)
-    assert result.code == 0, result.error
-    return result.error
 
 
 @pytest.mark.parametrize("is_stopped", [False, True])
@@ -158,3 +132,47 @@ async def test_an_unknown_key_of_a_volume_is_refused_only_if_it_resembles_a_vali
     for key in ("description", "note", "Owner", "size", "internal_id"):
         compose(world, top={"volumes": {"data": {key: "x"}}}, db="data")
         assert f"ignored volumes.data.{key.lower()}" in await warnings_of(world, "config")
+
+
+# The commands before, the refused command with a part of its error, and its nearest harmless neighbour.
+NEIGHBOURS = [
+    ("", "-p test up -d", "is named shop", "-p shop up -d"),
+    ("", "restart job.1", "is a job", "restart job"),
+    ("stop web", "restart web.1", "web.1", "restart web"),
+    ("service update -d --force --update-delay 30s web", "restart web.2", "is being updated", "restart web"),
+    ("service update -d --force --update-delay 30s web", "pause web", "about to get a new task", "pause db"),
+    ("kill db", "restart web", "it would stay down", "restart db web"),
+    ("kill db", "pause db.1", "db.1", "pause web.1"),
+    (
+        "service create -d --name box --replicas 0 box; stop box",
+        "service update -d --publish-add 0:80 box",
+        "cannot choose a free port",
+        "service update -d --publish-add 80 box",
+    ),
+    ("", "service create -d --name app ./app", "invalid image", "service create -d --name app -- sleep infinity"),
+    ("stop web", "--env-file missing rm -f", "nothing was removed", "--env-file missing rm -f web"),
+    ("", "--env-file missing down -v", "nothing was deleted", "--env-file missing down"),
+    ("raft snapshot save saved; down -v", "up -d --restore saved", "has left volumes", "up -d"),
+]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("before", "refused", "error", "neighbour"), NEIGHBOURS, ids=[row[1] for row in NEIGHBOURS])
+@simulated
+async def test_the_neighbour_of_a_refused_command_succeeds(world: World, before, refused, error, neighbour) -> None:
+    web = {"deploy": {"replicas": 2}, "depends_on": {"db": {"condition": "service_healthy"}}}
+    compose(world, top={"volumes": {"data": {"name": "fixed"}}}, db="data", web=web)
+    await world.must("up -d")
+    await world.must("service create -d --name job --mode replicated-job -- sleep infinity")
+    await world.until(lambda: world.running("job"), 5, "the job")
+    for line in filter(None, before.split(";")):
+        await world.must(line)
+    await trio.sleep(1)
+    result = await world.run(refused)
+    assert (result.code != 0, error in result.error) == (True, True), result
+    world.programs["sleep"] = partial(_end_jobs, world.programs["sleep"])
+    await world.must(neighbour)
+
+
+async def _end_jobs(program: Program, task: TaskProcess) -> int:
+    return 0 if task.service == "job" else await program(task)

@@ -342,6 +342,7 @@ def test_the_dot_env_that_names_the_files_sets_the_defaults_of_their_cluster(she
     error = shell(blog, "run web").error
     assert "COMPOSE_FILE in .env names" in error
     assert error.endswith(f"dev.yaml --env-file {blog}/docker/.env --env-file .env\n")
+    assert shell(blog, "-f docker/compose.yaml run web").used == blog / "docker"
 
 
 def test_the_project_directorys_dot_env_names_its_files(shell, blog):
