@@ -12,6 +12,8 @@ from swarmtui.console.layouts import EVENTS, OUTPUT, RAFT, SERVICES, TALL, TASKS
 NODES, WRITES, STORY = 0, 6, 7  # pane numbers; the list panes are 1 to 5
 
 WIDE = 116  # minimum width for panes side by side
+STORY_WIDTH_MIN, BRIEF_SERVICES_WIDTH = 64, 34  # for these two side by side on a narrower screen
+TASK_LIST_ROWS = 12
 SPACIOUS = 42  # minimum height for blank lines between the log's rows
 TABLE_EDGES = 3  # rows for the frame and the header
 LIST_ROWS_MIN = 8
@@ -47,6 +49,7 @@ class Needs:
     program_list_width: int
     notice: int
     is_retold: bool = False  # whether an election is being played again
+    task_rows: int = 0  # how many rows the cards can use for tasks, beyond the most of `nodes`
 
 
 def arrange(needs: Needs) -> Regions:
@@ -73,6 +76,11 @@ def stack_panes(area: Region, heights: Sequence[tuple[int, int]]) -> tuple[Regio
     return regions, area
 
 
+def rows_for_tasks(needs: Needs, nodes: int, spare: int) -> int:
+    """Return how many of the `spare` rows go to the tasks on the cards, if the strip has `nodes` rows so far."""
+    return max(0, min(needs.task_rows, spare)) if nodes == needs.nodes[-1] else 0
+
+
 def _rows_below_log(needs: Needs) -> int:
     """Return the rows that the nodes and a log without blank rows leave."""
     return needs.height - needs.nodes[-1] - needs.managers - TABLE_EDGES
@@ -88,27 +96,44 @@ def _arrange_narrow_raft(needs: Needs, area: Region) -> Regions:
     spare = area.height - nodes - pane
     if not is_figure:
         story = max(0, min(spare, STORY_ROWS if spare > 2 * STORY_ROWS else STORY_ROWS_MIN))
+        nodes += rows_for_tasks(needs, nodes, max(min(1, spare - story), spare - story - 2))
         return stack_panes(area, [(NODES, nodes), (STORY, story), (needs.active, area.height)])[0]
-    writes = 5 if spare >= 2 * STORY_ROWS + 1 else int(spare > STORY_ROWS)
-    if needs.height + 2 < TALL and nodes == needs.nodes[-1] and spare - writes > max(STORY_ROWS - 1, needs.notice):
-        nodes, spare = nodes + 1, spare - 1  # on a short screen, use a spare row as the margin below the header
+    story = STORY_ROWS + 2 if needs.height + 2 >= TALL else STORY_ROWS - 1
+    nodes += rows_for_tasks(needs, nodes, spare - max(story, needs.notice))
+    spare = area.height - nodes - pane
+    writes = 5 if spare >= 2 * STORY_ROWS + 1 else int(spare > max(story, needs.notice))
     if spare - writes >= 2 * STORY_ROWS + needs.managers:
         pane += needs.managers - 1
-    return stack_panes(area, [(NODES, nodes), (RAFT, pane), (WRITES, writes), (STORY, area.height)])[0]
+    regions = stack_panes(area, [(NODES, nodes), (RAFT, pane), (WRITES, writes), (STORY, area.height)])[0]
+    if needs.services and spare >= STORY_ROWS and area.width >= STORY_WIDTH_MIN + BRIEF_SERVICES_WIDTH:
+        regions[STORY], regions[SERVICES] = regions[STORY].split_vertical(area.width - BRIEF_SERVICES_WIDTH)
+    return regions
 
 
 def _arrange_wide_raft(needs: Needs, area: Region) -> Regions:
     """Stack the nodes, the log, the write graph, the story beside the services, and one more pane.
 
-    The graph is dropped if the user has selected Tasks, Output or Events.
+    The graph is dropped if the user has selected Tasks, Output or Events, and the log if Tasks needs its room.
     """
+    log = needs.managers + TABLE_EDGES
+    story = STORY_ROWS + 2
+    lower_rows = {TASKS: TASK_LIST_ROWS, OUTPUT: LIST_ROWS_MIN + 1, EVENTS: LIST_ROWS_MIN + 1}.get(
+        needs.active, STORY_ROWS
+    )
+    if needs.active == TASKS and _rows_below_log(needs) - needs.task_rows < story + lower_rows:
+        log = 0
+    nodes = needs.nodes[-1]
+    if not (needs.lists_entries and log):
+        nodes += rows_for_tasks(needs, nodes, area.height - nodes - log - story - lower_rows)
     blank_rows = needs.managers - 1
-    is_spacious = area.height >= SPACIOUS and _rows_below_log(needs) - blank_rows >= WIDE_LOWER_ROWS_MIN
-    log = needs.managers + TABLE_EDGES + blank_rows * is_spacious
-    if needs.lists_entries:
-        log = max(log, area.height - needs.nodes[-1] - 2 * STORY_ROWS - 2)
-    regions, area = stack_panes(area, [(NODES, needs.nodes[-1]), (RAFT, log)])
-    story = min(area.height // 2, max(STORY_ROWS + (7 if is_spacious else 2), (needs.services or 0) + TABLE_EDGES))
+    is_spacious = area.height >= SPACIOUS and area.height - nodes - log - blank_rows >= story + lower_rows + STORY_ROWS
+    if log and is_spacious:
+        log += blank_rows
+    if log and needs.lists_entries:
+        log = max(log, area.height - nodes - 2 * STORY_ROWS - 2)
+    regions, area = stack_panes(area, [(NODES, nodes), (RAFT, log)])
+    most = max(area.height // 2, min(story, area.height - lower_rows))
+    story = min(most, max(story + STORY_ROWS * is_spacious, (needs.services or 0) + TABLE_EDGES))
     writes = 0 if needs.active in (TASKS, OUTPUT, EVENTS) else 5
     if area.height - story - writes < STORY_ROWS:
         writes = int(bool(writes) and area.height - story > STORY_ROWS)
@@ -140,7 +165,8 @@ def _arrange_services(needs: Needs, area: Region) -> Regions:
 def _arrange_swarm(needs: Needs, area: Region) -> Regions:
     services = min(area.height // 5, max(1, needs.services or 0)) + TABLE_EDGES
     nodes = needs.nodes[-1] if area.height - needs.nodes[-1] - services - needs.notice > TABLE_EDGES + 1 else 1
+    nodes += rows_for_tasks(needs, nodes, area.height - nodes - services - STORY_ROWS_MIN - LIST_ROWS_MIN)
     regions, area = stack_panes(area, [(NODES, nodes), (STORY, needs.notice), (SERVICES, services)])
-    if needs.height + 2 >= TALL:
+    if needs.height + 2 >= TALL and area.height + needs.notice >= TASK_LIST_ROWS:
         return regions | stack_panes(area, [(TASKS, area.height // 2), (needs.lower, area.height)])[0]
     return regions | {TASKS if needs.active == TASKS else needs.lower: area}

@@ -234,7 +234,7 @@ class ClusterScreen(Screen[None]):
         offered = [number for number in self.panes if number not in regions and self._offers_panes and not self.is_full]
         tabs = tuple((at, self.panes[at].TITLE) for at in offered if at != RAFT or self.pane_layout is Layout.RAFT)
         framed = [number for number, region in regions.items() if region.height > NOTICE_ROWS_MAX + 1]
-        corner = max(framed, key=lambda number: (regions[number].bottom, regions[number].x), default=None)
+        corner = max(framed, key=lambda number: (regions[number].bottom, regions[number].width), default=None)
         for number, pane in self._placed.items():
             region = regions.get(number, Region())
             pane.display = number in regions
@@ -246,6 +246,8 @@ class ClusterScreen(Screen[None]):
         width, height = self._body.size if self._body.size else (screen.width, screen.height - 2)
         has_notice = self.pane_layout is not Layout.RAFT or picture.has_warnings
         is_retold = view.retelling is not None  # then the cards and the story must be in sight
+        self.nodes.screen_height = screen.height
+        node_heights, task_rows = self.nodes.heights(picture, width)
         return Needs(
             layout=Layout.RAFT if is_retold else self.pane_layout,
             width=width,
@@ -253,7 +255,8 @@ class ClusterScreen(Screen[None]):
             active=RAFT if is_retold else self.active,
             lower=self._lower,
             is_full=self.is_full and not is_retold,
-            nodes=self.nodes.height_range(picture, width, screen.height),
+            nodes=node_heights,
+            task_rows=task_rows,
             shows_nodes=len(picture.nodes) > 1 and self.status.shows_raft,
             is_at_nodes=self._wants_nodes,
             managers=len(picture.managers),
@@ -266,6 +269,9 @@ class ClusterScreen(Screen[None]):
 
     def show_pane(self, number: int, *, focus: bool = True) -> None:
         """Show a pane and, by default, focus it. Pane 0 is the node strip."""
+        # Coming back from a task's output keeps the place in the list.
+        opens_tasks = number == TASKS and not self.task_list.display and self.current_pane is not self.output_view
+        selected = self.target
         if number:
             self.active = number
         else:
@@ -276,6 +282,8 @@ class ClusterScreen(Screen[None]):
         self._placed[number].display = True  # even before the first view, so that it can take the focus
         if number and self._view is not None:
             self.panes[number].activate(self._view)
+            if opens_tasks:
+                self.task_list.open_at(selected, self._view.picture)
         if focus:  # focus immediately, because the next key may act on this pane's selection
             self.set_focus(self.panes[number] if number else self.nodes)
         self._schedule_repaint()
@@ -299,7 +307,7 @@ class ClusterScreen(Screen[None]):
         """The object that keys such as K act on: the selected row, or the source of the output."""
         current_pane = self.current_pane
         if current_pane is self.nodes:
-            return Target("node", self.nodes.chosen) if self.nodes.chosen else None
+            return self.nodes.target
         if current_pane is self.task_list and (task := self.task_list.chosen()) is not None:
             return Target("task", task.name, task.id)
         if current_pane is self.service_list and (service := self.service_list.chosen()) is not None:
@@ -348,7 +356,7 @@ class ClusterScreen(Screen[None]):
 
     def action_move_sideways(self, steps: int) -> None:
         if self.current_pane is self.nodes:
-            self.nodes.action_move(steps)
+            self.nodes.action_move_sideways(steps)
             return
         self.active_pane.action_move_sideways(steps)
         self.show_again()  # repaint, because the pane's frame shows the scroll offset

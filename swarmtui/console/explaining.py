@@ -35,7 +35,7 @@ def list_subjects(screen: ClusterScreen, view: View) -> list[Subject]:
     row = rows.get(current_pane, screen.target)
     chosen: list[Subject] = [] if row is None else [row]
     stepped: list[Subject] = [view.time.event] if view.time and view.time.is_past and view.time.event else []
-    if current_pane is not screen.nodes:
+    if current_pane is not screen.nodes or screen.nodes.chosen_task:
         return [*chosen, *stepped, None]
     if banner is not None and screen.nodes.chosen in " ".join(banner.parts).split():
         return [*stepped, None, *chosen]

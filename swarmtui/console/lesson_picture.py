@@ -16,6 +16,7 @@ from swarmtui.console.arrangement import (
     Needs,
     Regions,
     arrange,
+    rows_for_tasks,
     stack_panes,
 )
 from swarmtui.console.layouts import RAFT, Layout
@@ -34,6 +35,9 @@ def arrange_lesson(needs: Needs, *, shows_story: bool) -> Regions:
     nodes = nodes if nodes >= needs.nodes[0] else 1
     spare = needs.height - nodes - pane
     story = min(spare, STORY_ROWS) if shows_story and spare >= (STORY_ROWS_MIN if is_figure else STORY_ROWS) else 0
+    if needs.services:
+        nodes += rows_for_tasks(needs, nodes, spare - story)
+        spare = needs.height - nodes - pane
     spaced_log = log + needs.managers - 1
     if is_figure and story:
         heights = [(RAFT, spaced_log if spaced_log - log <= spare - story else log), (STORY, needs.height)]

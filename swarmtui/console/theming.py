@@ -50,7 +50,7 @@ VARIABLE_DEFAULTS: Mapping[str, str] = {
     **{
         f"service-{number}": colour
         for number, colour in enumerate(
-            ("#90c4d5", "#c7abd4", "#9bb5d9", "#d4afce", "#bec8d0", "#afa6dd", "#b4d3d7", "#c7c7cf")
+            ("#8aaeff", "#ff94d2", "#c6a2ff", "#45d8f5", "#d8dee6", "#f088f8", "#a6ece4", "#f3cdea")
         )
     },
 }

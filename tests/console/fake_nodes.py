@@ -283,6 +283,7 @@ class ScriptedNodes:
                 state, since, pid=5000 + self._serial, port=20_000 + self._serial if service == "web" else 0
             ),
             created_at=since,
+            spec_version=self._serial,
         )
         self.tasks[task.id] = task
         return task

@@ -45,7 +45,7 @@ def test_an_open_detail_page_is_refreshed(ui) -> None:
         app.screen.reload()
         assert app.screen.text != before
         assert f"log           1 to {cluster.leader.last}, committed {cluster.leader.last}" in app.screen.text
-        await pilot.press("escape", "down", "enter")
+        await pilot.press("escape", "right", "enter")
         await wait_for_dialog(app, pilot, TextPage)
         assert "reaches" not in app.screen.text  # a follower only contacts its leader
 
@@ -95,7 +95,7 @@ def test_a_long_filter_is_truncated_but_still_shown(ui) -> None:
 @pytest.mark.slow
 def test_the_filter_and_the_last_command_are_both_shown(ui) -> None:
     async def scene(app, cluster, pilot):
-        await pilot.press("5", "slash", *"web", "enter", "0", "down", "K")
+        await pilot.press("5", "slash", *"web", "enter", "0", "right", "K")
         await settle(app, pilot)
         assert "/web · " in shown(app)
         assert "$ swarmtui kill n2" in shown(app)
@@ -148,7 +148,7 @@ def test_a_command_is_echoed_for_as_long_as_it_runs(ui) -> None:
             return Answer(0)
 
         cluster.run = run  # as if the host were stopped
-        await pilot.press("down", "down", "down", "K")
+        await pilot.press("right", "right", "right", "K")
         await until(app, pilot, lambda: "$ swarmtui kill n4" in shown(app))
         cluster.step(30.0)
         app.paint()

@@ -83,6 +83,16 @@ def test_the_screen_has_dockers_facts_and_nothing_of_raft(console, fake_swarm, s
     console(scene, size=size)
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("size", [(80, 24), (160, 48)])
+def test_the_table_and_the_cards_show_where_a_task_went(console, fake_swarm, size):
+    async def scene(screen):
+        fake_swarm.kill_node("n4")
+        await screen.shows("shop_web.4 from n4 to n", "because n4 went down", "✗ shop_web.4")
+
+    console(scene, size=size)
+
+
 def test_a_task_is_lost_at_the_time_when_its_node_went_down():
     node = Node(id="id4", spec=NodeSpec("n4"), status=NodeStatus(NodeState.DOWN), updated_at=50.0)
     situation = SwarmSituation({}, [node], SimpleNamespace(managers=()), 60.0)
@@ -103,7 +113,7 @@ def test_errors_updates_and_logs_are_shown(console, fake_swarm):
             spec["TaskTemplate"]["ContainerSpec"] |= {"Image": "box:2", "Env": ["PASSWORD=swordfish"]}
             fake_swarm.update_service(service, spec)
             service["UpdateStatus"] |= {"State": "updating", "Message": "update in progress"}
-        await screen.shows("updating, 4 of 4 done")
+        await screen.shows("updating 4/4")
         await screen.press("enter")
         text = await screen.shows("Image: box:1 → box:2", "Env.PASSWORD: <hidden> → <hidden>")
         assert not re.search("hunter2|swordfish", text)
@@ -207,7 +217,7 @@ def test_with_write_each_key_asks_first(console, fake_swarm):
         await screen.press("n")
         await screen.shows("solo", "1/1")
         assert not writes(fake_swarm)
-        await screen.press("0", "down", "down", "M")
+        await screen.press("0", "right", "right", "M")
         await screen.shows("demote n3", "managers 3 -> 2")
         await screen.press("y")
         await screen.shows("2 of 2")

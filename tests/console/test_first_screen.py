@@ -12,7 +12,6 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from swarmtui.console.arrangement import NODES, Needs, arrange
-from swarmtui.console.drawing.node_card import wrap_words
 from swarmtui.console.layouts import EVENTS, OUTPUT, PANES, Layout
 from swarmtui.console.modals.text import TextPage
 from swarmtui.console.model.event_book import merge_repeats
@@ -20,19 +19,15 @@ from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.observations import MarkSeen, NodeLost, TaskUsage, UsageSeen
 from swarmtui.console.model.row_filter import RowFilter
 from swarmtui.console.panes.log_figure import log_figure
-from swarmtui.console.panes.node_cards import build_card, task_spans
+from swarmtui.console.panes.node_cards import build_card
 from swarmtui.console.view import View
 from swarmtui.objects.events import Event
 from swarmtui.objects.states import TaskState
 from swarmtui.wire.host_calls import FaultReport, Power
+from tests.console.cards import card_rows, task_line
 from tests.console.driver import lines_after, on_cluster, settle, shown, wait_for_dialog
 from tests.console.raft_rules import forbidden_statements, frame_of
 from tests.console.scenes import troubled
-from tests.console.test_drawing import text_of
-
-
-def card_rows(picture, name: str, width: int) -> list[str]:
-    return text_of(wrap_words(build_card(picture.node(name), picture, (width, 2), is_selected=False).tasks, width, 2))
 
 
 def test_80x24_shows_the_leader_the_tasks_the_log_and_the_first_key(ui) -> None:
@@ -41,18 +36,20 @@ def test_80x24_shows_the_leader_the_tasks_the_log_and_the_first_key(ui) -> None:
         assert "n1 leads term 7 · writes work · 5 of 5 managers up" in lines[0]
         assert lines[3].count("follower") == 4
         assert not lines[1].strip()
-        assert (lines[5].count("runs agent "), lines[6].count("runs web")) == (5, 5)
+        assert (lines[5].count("● web."), lines[7].count("● agent")) == (5, 5)
         assert sum("[7] [7] [7]" in line for line in lines) == 5
         assert "press K to kill the leader" in shown(app)
         assert [ink for _, ink in app.main_screen.key_bar._lines[0]].count("key") == 8
         await pilot.press("K")
         lines = await lines_after(app, cluster, pilot)
         assert "Try it" not in shown(app)
-        assert "╳ last gap 96 ms" in shown(app)
         assert "◐ DEGRADED" in lines[0]
         assert "won 4 votes" in shown(app)
-        assert lines[8].count("voted") == 3
+        assert lines[9].count("voted") == 3
         assert lines[-1].split()[:5] == ["H", "heal", "all", "R", "start"]
+        await pilot.resize_terminal(160, 48)
+        await settle(app, pilot)
+        assert "╳ last gap 96 ms" in shown(app)
 
     ui(scene)
 
@@ -138,7 +135,7 @@ def test_one_manager_shows_no_raft_until_asked_and_a_crash_once() -> None:
 def test_more_than_seven_managers_get_a_table() -> None:
     async def scene(app, cluster, pilot):
         await lines_after(app, cluster, pilot)
-        assert re.search(r"▸◆ n1 +LEADER +7 +ready +active +agent, web", shown(app))
+        assert re.search(r"▸◆ n1 +LEADER +7 +ready +active +● web.1 ● agent", shown(app))
 
     on_cluster(scene, 9, 0, (120, 36))
 
@@ -204,54 +201,49 @@ def test_cards_label_unknown_and_lost_tasks(observed) -> None:
     for name in ("n3", "n4", "n1"):
         cluster.apply_command("kill", name)
     picture = observed.picture()
-    words = {node.name: " ".join(text for text, _ in task_spans(node, picture)) for node in picture.nodes}
-    assert words["n2"].startswith("unknown: agent, web")
-    assert words["n1"].startswith("lost agent, web")
-    assert words["n5"].startswith("agent, web")
+    words = {node.name: task_line(picture, node.name) for node in picture.nodes}
+    assert re.fullmatch(r"\? web.2 .*unknown \? agent unknown", words["n2"])
+    assert re.fullmatch("✗ web.1 .*lost ✗ agent lost", words["n1"])
+    assert words["n5"].endswith("● web.5 ● agent")
 
 
 def test_tasks_on_a_silent_node_are_unknown(observed) -> None:
     observed.cluster.silent.add("n2")
     observed.cluster.step(10.0)
     picture = observed.picture()
-    assert [word for word, _ in task_spans(picture.node("n2"), picture, with_runs_heading=True)] == [
-        "unknown:",
-        "agent,",
-        "web",
-    ]
+    assert task_line(picture, "n2") == "? web.2 unknown ? agent unknown"
 
 
 def test_a_starting_task_is_not_shown_as_running(observed) -> None:
     observed.cluster.place("flaky", 2, "n2", observed.now, TaskState.READY)
     observed.cluster.emit_records()
     picture = observed.picture()
-    words = [word for word, _ in task_spans(picture.node("n2"), picture, with_runs_heading=True)]
-    assert words == ["runs", "agent,", "web", "starts", "flaky"]
-    assert card_rows(picture, "n2", 12) == ["agent, web", "starts flaky"]
-    assert card_rows(picture, "n2", 10) == ["agent, web", "starts fl…"]
+    assert task_line(picture, "n2") == "◐ flaky.2 starting ● web.2 ● agent"
+    assert card_rows(picture, "n2", 18, 3) == ["◐ flaky.2 starting", "● web.2", "● agent"]
+    assert card_rows(picture, "n2", 10) == ["◐ flaky.2", "● web.2 ●"]
 
 
 def test_a_task_on_a_cut_off_node_still_runs_while_its_process_is_measured(observed) -> None:
     observed.cluster.apply_command("partition", "n2")
     observed.cluster.count_down("n2")
     tasks = observed.picture().node("n2").tasks
-    assert card_rows(observed.picture(), "n2", 10) == ["unknown:", "agent, web"]
+    assert card_rows(observed.picture(), "n2", 22) == ["? web.2 unknown, to n5", "? agent unknown"]
     observed.cluster.emit(UsageSeen(tuple(TaskUsage(task.id, 0.0, 1) for task in tasks)))
-    assert card_rows(observed.picture(), "n2", 10) == ["still runs", "agent, web"]
-    assert card_rows(observed.picture(), "n2", 16) == ["still runs agent", "still runs web"]
+    assert card_rows(observed.picture(), "n2", 11, 5) == ["● web.2", "still runs", "to n5", "● agent", "still runs"]
+    assert card_rows(observed.picture(), "n2", 24) == ["● web.2 still runs to n5", "● agent still runs"]
 
 
 def test_a_dead_node_names_its_lost_tasks_after_they_are_replaced(observed) -> None:
     observed.cluster.apply_command("kill", "n2")
     observed.cluster.step(5.0)
     assert observed.picture().service("web").running == 5
-    assert card_rows(observed.picture(), "n2", 11) == ["lost agent", "lost web"]
+    assert card_rows(observed.picture(), "n2", 19) == ["✗ web.2 lost, to n5", "✗ agent lost"]
 
 
-def test_a_narrow_card_with_three_tasks_keeps_its_verb(observed) -> None:
+def test_a_narrow_card_with_three_tasks_shows_all_of_them(observed) -> None:
     observed.cluster.place("flaky", 2, "n2", observed.now)
     observed.cluster.emit_records()
-    assert card_rows(observed.picture(), "n2", 10) == ["runs agent", "flaky, web"]
+    assert card_rows(observed.picture(), "n2", 10) == ["● flaky.2", "● web.2 ●"]
 
 
 def test_a_global_service_names_every_dead_node(observed) -> None:
@@ -265,12 +257,9 @@ def test_a_pre_vote_has_one_name_on_every_card_and_being_cut_off_is_a_note(obser
     observed.cluster.apply_command("partition", "n2")
     picture = observed.picture()
     node = attrs.evolve(picture.node("n2"), condition=NodeCondition.PRE_CANDIDATE)
-    card = build_card(node, picture, (10, 2), is_selected=False)
+    card = build_card(node, picture)
     assert (card.role, card.note) == ("△ pre-vote", ("cut off", "bad"))
-    roles = [
-        build_card(attrs.evolve(node, cut_off=False), picture, (room, 2), is_selected=False).role for room in (16, 11)
-    ]
-    assert roles == ["△ pre-vote", "△ pre-vote"]
+    assert build_card(attrs.evolve(node, cut_off=False), picture).role == "△ pre-vote"
 
 
 def test_the_keys_always_offer_explain_and_no_drain_of_a_dead_node(ui) -> None:

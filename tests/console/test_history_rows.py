@@ -168,7 +168,7 @@ def test_the_votes_that_a_leader_won_do_not_change_with_the_voters(observed, vot
     for name in ("n3", "n5"):  # a demoted manager reports no vote
         observed.cluster.emit(MarkSeen(name, attrs.evolve(observed.model.nodes[name].mark, vote="")))
     picture = attrs.evolve(observed.picture(), voters=voters_now)
-    assert build_card(picture.node("n1"), picture, (20, 1), is_selected=False).votes == (True, True, True, True, False)
+    assert build_card(picture.node("n1"), picture).votes == (True, True, True, True, False)
 
 
 @pytest.mark.parametrize(

@@ -55,7 +55,7 @@ def test_a_click_in_the_key_bar_presses_the_key(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.click(offset=(position_of(app, ": command")[0] - 2, 23))  # between the keys
         await pilot.click(offset=position_of(app, "pause", beside="quit"))
-        await press(app, pilot, "down")
+        await press(app, pilot, "right")
         assert cluster.ran == [("pause", "n1")]
         assert app.main_screen.nodes.chosen == "n2"
         await pilot.click(offset=position_of(app, "?", beside="quit"))

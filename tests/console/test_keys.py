@@ -34,7 +34,7 @@ def test_no_key_has_two_meanings() -> None:
 )
 def test_change_keys_run_and_echo_their_command(ui, key, words) -> None:
     async def scene(app, cluster, pilot):
-        await pilot.press("down", "down", "down", key)
+        await pilot.press("right", "right", "right", key)
         await settle(app, pilot)
         assert cluster.ran == [words]
         assert f"swarmtui {' '.join(words)}" in shown(app)
@@ -45,7 +45,7 @@ def test_change_keys_run_and_echo_their_command(ui, key, words) -> None:
 @pytest.mark.slow
 def test_change_keys_toggle_with_the_nodes_state(ui) -> None:
     async def scene(app, cluster, pilot):
-        await pilot.press("down", "down", "down", "P")
+        await pilot.press("right", "right", "right", "P")
         await settle(app, pilot)
         assert "PAUSED" in shown(app)
         await pilot.press("P")
@@ -76,7 +76,7 @@ def test_undo_and_heal_run_only_if_there_is_a_fault(ui) -> None:
         await pilot.press("u", "H")
         await settle(app, pilot)
         assert cluster.ran == []
-        await pilot.press("down", "K")
+        await pilot.press("right", "K")
         await settle(app, pilot)
         await pilot.press("u")
         await settle(app, pilot)
@@ -184,7 +184,7 @@ def test_a_task_is_the_target_while_its_pane_has_the_focus(ui) -> None:
         await pilot.press("3", "end", "K")
         await settle(app, pilot)
         assert cluster.ran == [("kill", "web.5")]
-        await pilot.press("0", "down", "K")
+        await pilot.press("0", "right", "K")
         await settle(app, pilot)
         assert cluster.ran[-1] == ("kill", "n2")
 
@@ -193,7 +193,7 @@ def test_a_task_is_the_target_while_its_pane_has_the_focus(ui) -> None:
 
 def test_output_of_a_node_is_merged_and_marked(ui) -> None:
     async def scene(app, cluster, pilot):
-        await pilot.press("down", "l")
+        await pilot.press("right", "l")
         await settle(app, pilot)
         assert [node for node, _ in cluster.followed] == ["n2", "n2"]
         assert "web.2@n2" in shown(app)
@@ -510,17 +510,20 @@ def test_keys_typed_fast_after_declining_a_confirmation_are_text(ui, leave: str)
 
 def test_a_key_right_after_a_pane_switch_acts_on_the_new_pane(ui) -> None:
     async def scene(app, cluster, pilot):
+        cluster.place("web", 6, "n2", cluster.now)
+        cluster.emit_records()
+        await settle(app, pilot)
         for key in ("3", "K"):
             app.post_message(events.Key(key, key))
         await settle(app, pilot)
-        assert cluster.ran == [("kill", "agent.n1")]
+        assert cluster.ran == [("kill", "web.6")]
 
     ui(scene)
 
 
 def test_a_key_right_after_an_arrow_acts_on_the_new_row(ui) -> None:
     async def scene(app, cluster, pilot):
-        for key in ("down", "down", "K"):
+        for key in ("right", "right", "K"):
             app.post_message(events.Key(key, None))
         await settle(app, pilot)
         assert cluster.ran == [("kill", "n3")]
@@ -534,7 +537,7 @@ def test_a_key_right_after_an_arrow_acts_on_the_new_row(ui) -> None:
 
 def test_a_click_chooses_a_task_also_after_another_was_chosen(ui) -> None:
     async def scene(app, cluster, pilot):
-        await pilot.press("3", "down", "down", "down")
+        await pilot.press("3", "home", "down", "down", "down")
         await settle(app, pilot)
         pane = app.main_screen.task_list
         await pilot.click(pane, offset=(5, pane._head + 1))
@@ -546,7 +549,7 @@ def test_a_click_chooses_a_task_also_after_another_was_chosen(ui) -> None:
 
 def test_a_key_right_after_tab_acts_on_the_new_pane(ui) -> None:
     async def scene(app, cluster, pilot):
-        await pilot.press("3", "0")
+        await pilot.press("3", "home", "0")
         for key in ("tab", "K"):
             app.post_message(events.Key(key, None))
         await settle(app, pilot)

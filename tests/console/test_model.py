@@ -230,7 +230,8 @@ def test_an_update_that_was_paused_says_so(observed) -> None:
     observed.cluster.services = (paused,)
     observed.cluster.emit_records(reset=True)
     picture = observed.picture()
-    assert (str(picture.headline), picture.service("web").text) == ("web UPDATE PAUSED", message)
+    assert str(picture.headline) == "web UPDATE PAUSED"
+    assert picture.service("web").text == "update paused at 5/5: due to failure of task web.1"
 
 
 def test_a_service_whose_tasks_completed_is_complete(observed) -> None:

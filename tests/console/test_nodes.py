@@ -42,5 +42,6 @@ def test_the_table_shows_killed_nodes_as_down_when_no_leader_can_record_it(obser
     observed.cluster.emit_host_report()
     picture = observed.picture()
     assert {node.record.status.state.value for node in picture.managers} == {"ready"}
-    _, *rows = ("".join(text for text, _ in line) for line in node_table(picture.managers, picture, 100, ""))
+    lines = node_table(picture.managers, picture, 100, "", lambda node, place: ())
+    _, *rows = ("".join(text for text, _ in line) for line in lines)
     assert [row.split()[4] for row in rows] == ["ready", "ready", "down", "down", "down"]

@@ -31,7 +31,7 @@ def test_history_keys_step_through_a_past_election(ui) -> None:
         assert "term 8 with" not in str(list(app.view().events))
         assert "KILLED" not in await enter(app, pilot, "@", "-1s")
 
-        await pilot.press("down", "K")
+        await pilot.press("right", "K")
         assert isinstance(app.screen, Confirm)
         assert "PAST" in await press(app, pilot, "escape")
         assert not cluster.ran

@@ -84,7 +84,7 @@ def test_change_keys_do_nothing_without_a_selection(ui) -> None:
 
 def test_kills_with_arrows_between_them_hit_different_nodes(ui) -> None:
     async def scene(app, cluster, pilot):
-        await pilot.press("down", "K", "down", "down", "K")
+        await pilot.press("right", "K", "right", "right", "K")
         await settle(app, pilot)
         assert cluster.ran == [("kill", "n2"), ("kill", "n4")]
 
@@ -148,7 +148,7 @@ def test_esc_leaves_the_target_as_it_is(ui) -> None:
 @pytest.mark.slow
 def test_a_held_view_asks_before_it_kills_what_it_shows(ui) -> None:
     async def scene(app, cluster, pilot):
-        await pilot.press("down", "down", "down", "space")
+        await pilot.press("right", "right", "right", "space")
         cluster.apply_command("pause", "n4")
         await pilot.press("K")
         await wait_for_dialog(app, pilot, Confirm)
@@ -176,7 +176,7 @@ def test_a_confirmation_is_repeated_if_the_risk_has_changed(ui) -> None:
             id: task for id, task in cluster.tasks.items() if task.service_name != "ticker" or "n3" in task.node_id
         }
         cluster.emit_records(reset=True)
-        await pilot.press("down", "down", "K")
+        await pilot.press("right", "right", "K")
         await wait_for_dialog(app, pilot, Confirm)
         assert not any("Quorum" in line for line in app.screen.question.lines)
         cluster.apply_command("kill", "n4")

@@ -9,10 +9,10 @@ import pytest
 
 from swarmtui.console.modals.partition import Partition
 from swarmtui.console.modals.text import TextPage
-from swarmtui.console.panes.node_cards import task_spans
 from swarmtui.host.faults import FaultTable
 from swarmtui.objects.traffic import Delay, End, EndKind, TrafficRule
 from swarmtui.wire.host_calls import Bypass
+from tests.console.cards import task_line
 from tests.console.driver import lines_after, on_cluster, settle, shown, wait_for_dialog
 
 WEB, TICKER, WEB_2 = End(EndKind.SERVICE, "web"), End(EndKind.SERVICE, "ticker"), End(EndKind.SERVICE, "web", "2")
@@ -85,7 +85,7 @@ def test_cards_services_and_tasks_show_the_fault(ui) -> None:
         await pilot.press("3", "end")
         await lines_after(app, cluster, pilot)
         picture = app.state.live_picture()
-        assert [word for word, _ in task_spans(picture.node("n2"), picture)] == ["agent", "+100ms", "web"]
+        assert task_line(picture, "n2") == "● web.2 +100ms ● agent"
         assert re.search(r"web .* 1 of 5 \+100ms", shown(app))
         assert re.search(r"web\.2 .* \+100ms", shown(app))
         assert "~ link web.2 flaky delay=100ms" in shown(app)

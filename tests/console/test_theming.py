@@ -102,6 +102,13 @@ def test_red_yellow_and_green_mean_states_and_nothing_else(name: str) -> None:
         assert saturation < 0.2 or 170 <= hue <= 330, (name, key, value)
 
 
+@pytest.mark.parametrize("name", sorted(set(SHIPPED) - {"mono"}))
+def test_the_first_services_have_clearly_different_colours(name: str) -> None:
+    theme = next(theme for theme in load_themes().themes if theme.name == name)
+    colours = [rgb_to_lab(Color.parse(theme.variables[f"service-{number}"])) for number in range(5)]
+    assert min(math.dist(*pair) for pair in itertools.combinations(colours, 2)) >= 15
+
+
 @pytest.mark.parametrize(
     ("text", "reason"),
     [

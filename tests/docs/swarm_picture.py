@@ -18,7 +18,8 @@ from tests.docker_swarm.real_swarm import RealSwarm, real_swarm
 from tests.docs.pictures import IMAGES
 from tests.docs.screen_image import screenshot
 
-BEFORE_S, AFTER_S = 20, 35  # Docker needs about 20 s to notice a dead node and replace its tasks
+BEFORE_S = 20
+PATIENCE_S = 90  # Docker needs about 20 s to notice a dead node and replace its tasks
 SERVICES = {
     "shop_api": ("--replicas=4",),
     "shop_db": ("--constraint=node.hostname==n1",),
@@ -33,7 +34,10 @@ async def draw(real: RealSwarm, swarm: DockerSwarm) -> None:
         await asyncio.sleep(BEFORE_S)
         await asyncio.to_thread(real.nodes[2].kill)
         await pilot.press("down")
-        await asyncio.sleep(AFTER_S)
+        async with asyncio.timeout(PATIENCE_S):
+            while not any(move.settled_at for move in app.state.live_picture().moves):
+                await pilot.pause(0.5)
+        await pilot.pause(2)
         screenshot(app).save(IMAGES / "docker-swarm.png", optimize=True)
 
 

@@ -126,7 +126,9 @@ class DeveloperKeys:
         current_pane = self._screen.current_pane
         if isinstance(current_pane, StreamPane):
             self.toggle_follow()
-        elif current_pane is self._screen.task_list:
+        elif current_pane is self._screen.task_list or (
+            current_pane is self._screen.nodes and current_pane.chosen_task
+        ):
             self.open_shell()
         else:
             self.prompt_for_replicas()

@@ -18,7 +18,8 @@ CARD_ROWS = 4  # the height without task rows
 PADDED_WIDTH_MIN = 14
 ROOMY_TEXT_WIDTH = 20
 GAUGE_CELLS_MAX = 10
-NEW_ROW: Span = ("\n", "")  # a marker that makes `wrap_words` start a new row, if one is left
+TITLE_EDGES = 6  # the corners, the spaces around the name, and the mark of the selection
+ARROW_HEAD_INSET, ARROW_TAIL_INSET = 3, 5  # cells from the right edge to where a move arrives and leaves
 
 
 class Standing(enum.Enum):
@@ -37,7 +38,8 @@ class Card:
 
     `timer` is the remaining fraction of the election timeout. `votes` has one item per voter, true for a vote received.
     `follows` names the node to draw a link to: the leader, or the candidate that this node voted for. `link_label` is
-    written on that link, reduced to its first word if space is short.
+    written on that link, reduced to its first word if space is short. `body` has the remaining rows.
+    `arrow_ink` is set if the arrow of a move ends at this card.
     """
 
     name: str
@@ -47,7 +49,9 @@ class Card:
     timer: float | None = None
     votes: tuple[bool, ...] = ()
     note: Span | None = None
-    tasks: tuple[Span, ...] = ()
+    tasks: tuple[Span, ...] = ()  # words that are wrapped, if there is no `body`
+    body: tuple[Line, ...] = ()
+    arrow_ink: str = ""
     follows: str = ""
     link_label: str = ""
     is_selected: bool = False
@@ -60,14 +64,18 @@ def node_card(card: Card, width: int, task_rows: int = 0) -> list[Line]:
     margin = " " * ((width - FRAME_CELLS - room) // 2)
     role = card.role if len(card.role) <= room else card.role.split(" ", 1)[-1]
     rows: list[Line] = [((margin + fit_to_width(role, room) + margin, role_ink),)]
-    rows += [((margin, ""), *row) for row in (_election_row(card, room), *wrap_words(card.tasks, room, task_rows))]
-    name = shorten(card.name, width - 6)
+    rows.append(((margin, ""), *_election_row(card, room)))
+    for row in card.body or wrap_words(card.tasks, room, task_rows):
+        edge = margin, row[0][1] if len(row) == 1 else ""  # a task's background reaches the border
+        rows.append((edge, *row, edge))
+    name = shorten(card.name, width - TITLE_EDGES)
     title = (f" ▸ {name} ", "title-focus") if card.is_selected else (f" {name} ", "strong" if ink == "frame" else ink)
     term = f" term {card.term} " if len(str(card.term)) + 11 <= width else f" t{card.term} "
     term_span = term, "quiet" if card.standing is Standing.DEAD else term_ink(card.term)
     height = CARD_ROWS + task_rows
+    head = [("▼", card.arrow_ink)] if card.arrow_ink else []
     return framed(
-        rows, width, height, [title], footer_detail=[term_span] if card.term else [], strokes=strokes, ink=ink
+        rows, width, height, [title], head, footer_detail=[term_span] if card.term else [], strokes=strokes, ink=ink
     )
 
 
@@ -104,12 +112,9 @@ def wrap_words(words: Sequence[Span], width: int, rows: int) -> list[Line]:
         return line_width(lines[-1]) + len(lines[-1])
 
     for position, word in enumerate(words):
-        if word == NEW_ROW:
-            lines += [[]] * (len(lines) < rows)
-            continue
         if lines[-1] and used_width() + line_width([word]) > width:
             if len(lines) == rows:
-                left = sum(later != NEW_ROW for later in words[position:])
+                left = len(words) - position
                 while len(lines[-1]) > 1 and used_width() + len(f"+{left}") > width:
                     lines[-1].pop()
                     left += 1

@@ -15,6 +15,7 @@ from swarmtui.console.drawing.ink import CHANGED, LITERAL_INK, TERM_INKS
 from swarmtui.console.model.service_book import SERVICE_INKS
 
 CELL_STRENGTH, TINT_STRENGTH, DIM_STRENGTH, FADED_STRENGTH = 0.34, 0.16, 0.5, 0.8  # opacity of a Raft term's colour
+GLOBAL_TASK_STRENGTH = 0.7
 
 
 @attrs.frozen
@@ -29,6 +30,15 @@ class Ink:
     bold: bool = False
     strike: bool = False
     strength: float = 1.0
+
+
+def _styles_for_service(service: str) -> dict[str, Ink]:
+    return {
+        service: Ink(service),
+        f"{service}-fill": Ink("background", service, bold=True),
+        f"{service}-tint": Ink(service, service, bold=True, strength=TINT_STRENGTH),
+        f"{service}-faded": Ink(service, strength=GLOBAL_TASK_STRENGTH),
+    }
 
 
 def _styles_for_term(term: str) -> dict[str, Ink]:
@@ -71,7 +81,7 @@ INKS: Mapping[str, Ink] = {
     "quiet-fill": Ink("chip-ink", "chip"),
     "cursor": Ink(ground="cursor", bold=True),
     **{name: ink for number in range(TERM_INKS) for name, ink in _styles_for_term(f"term-{number}").items()},
-    **{f"service-{number}": Ink(f"service-{number}") for number in range(SERVICE_INKS)},
+    **{name: ink for number in range(SERVICE_INKS) for name, ink in _styles_for_service(f"service-{number}").items()},
 }
 
 

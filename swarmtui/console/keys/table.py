@@ -184,7 +184,7 @@ MOVE_KEYS = (  # (Textual key names, action)
     ("shift+tab", "previous_pane"),
 )
 MOVES = (
-    ("↑ ↓  j k", "move"),
+    ("↑ ↓  j k", "move; on the cards, select a task"),
     ("← →", "select a node, or scroll long rows sideways"),
     ("pgup pgdn", "scroll by page; from the list of services, their output"),
     ("home end", "go to the top, or to the bottom and follow new rows"),

@@ -9,6 +9,7 @@ from functools import cached_property
 from itertools import chain
 
 import attrs
+from msgspec.structs import replace
 
 from swarmtui.console.model.record_book import RecordBook
 from swarmtui.console.model.services import (
@@ -19,6 +20,7 @@ from swarmtui.console.model.services import (
     service_row,
     task_rows,
 )
+from swarmtui.console.model.update_progress import task_generations, update_progress, without_outcome
 from swarmtui.health.faults import ActiveFault, list_faults
 from swarmtui.health.headline import Replicas
 from swarmtui.health.troubles import (
@@ -63,7 +65,10 @@ class _Entry:
     @cached_property
     def task_rows(self) -> tuple[TaskRow, ...]:
         inks = {self.service.id: self.ink} if self.service else {}
-        return task_rows(self.tasks, inks, self.context.names, self.context.outages, self.paths, self.waits)
+        generations = task_generations(self.service, self.tasks, self.context.nodes) if self.service else {}
+        return task_rows(
+            self.tasks, inks, self.context.names, self.context.outages, self.paths, self.waits, generations
+        )
 
     @cached_property
     def paused_tasks(self) -> tuple[Task, ...]:
@@ -80,17 +85,15 @@ class _Entry:
 
     @cached_property
     def _base_row(self) -> ServiceRow:
-        (service, own, convergence), nodes, outages = self._standing, self.context.nodes, self.context.outages
+        (service, own, _), nodes, outages = self._standing, self.context.nodes, self.context.outages
         halted = {node.id for node in nodes if node.name in outages.died or node.name in outages.paused}
         running, wanted = count_replicas(service, own, down_nodes(nodes), halted)
         completed = 0 if service.is_job else completed_slot_count(own)
         replicas = Replicas(service.name, running, wanted, completed, service.is_job)
-        row = service_row(service, replicas, list(self.task_rows), self.ink)
+        update = update_progress(service, (task.generation for task in self.task_rows if task.is_running), wanted)
+        row = service_row(service, replicas, list(self.task_rows), self.ink, update)
         if self.context.is_swarm:
             row = attrs.evolve(row, address="")  # a swarm's ports are not on this machine
-            if row.state is ServiceState.UPDATING:  # add the progress, which Docker's message lacks
-                word, colon, message = row.text.removesuffix(": update in progress").partition(":")
-                row = attrs.evolve(row, text=f"{word}, {convergence.running} of {wanted} done{colon}{message}")
         return job_row(row, service, run_progress(service, own)) if service.is_job else row
 
     @cached_property
@@ -143,7 +146,7 @@ class ServiceTable:
         """The tasks of each node: those that may still be running, and those that died with the node."""
         found = defaultdict(list)
         for task in self.tasks:
-            if not task.past or task.is_unknown or task.is_lost:
+            if not task.past or task.is_stopping or task.is_lost:
                 found[task.node].append(task)
         return {node: tuple(tasks) for node, tasks in found.items()}
 
@@ -182,9 +185,12 @@ def _add_trouble_to_row(
         if service.is_job and trouble.kind is Kind.FAILED:
             run = run_progress(service, tasks)
             text = f"{run.error} ({describe_job(service, run)})"
-        return attrs.evolve(
-            row, state=ServiceState.IN_TROUBLE, text=_with_brief_errors(text, service, tasks), trouble=trouble
-        )
+        text = _with_brief_errors(text, service, tasks)
+        update = row.update
+        if update is not None and trouble.kind is Kind.PAUSED:  # the trouble adds the error that Docker's message lacks
+            update = replace(update, cause=without_outcome(text, update.state))
+            text = update.text
+        return attrs.evolve(row, state=ServiceState.IN_TROUBLE, text=text, trouble=trouble, update=update)
     if row.wanted and (loop := find_crash_loop(service, tasks, now)):  # the tasks keep exiting with code 0
         return attrs.evolve(row, state=ServiceState.RESTARTING, text=loop.text(now))
     return row

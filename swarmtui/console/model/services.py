@@ -12,17 +12,17 @@ from collections.abc import Collection, Iterable, Mapping
 
 import attrs
 
+from swarmtui.console.model.update_progress import Generation, UpdateProgress
 from swarmtui.health.headline import Replicas
 from swarmtui.health.troubles import Trouble
 from swarmtui.objects.addresses import LOOPBACK, first_address, published_address, slot_port, slot_ports
 from swarmtui.objects.causes import brief_error
 from swarmtui.objects.dependencies import waits_for_volume
-from swarmtui.objects.health import is_paused
+from swarmtui.objects.health import is_paused, is_unhealthy
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.run_state import RunState
 from swarmtui.objects.stacks import prefix_of, stack_of
 from swarmtui.objects.states import TaskState
-from swarmtui.objects.updates import brief_update_message, current_update
 from swarmtui.objects.versions import version_label
 
 HISTORY_SHOWN_MAX = 3  # past attempts shown per slot
@@ -77,6 +77,7 @@ class ServiceRow:
     stack: str = ""
     is_port_assigned: bool = False  # whether `ports` are only a Procfile's `PORT`, which the program may not use
     reads_input: bool = False
+    update: UpdateProgress | None = None
 
     @property
     def short_name(self) -> str:
@@ -126,6 +127,10 @@ class TaskRow:
     brief_error: str = ""
     is_paused_alone: bool = False  # paused by a command that named the task or its service, and not its node
     started_at: float = 0.0  # 0 once it has ended, because its record then keeps only the time of the end
+    is_global: bool = False
+    is_unhealthy: bool = False
+    generation: Generation = Generation.NONE
+    constraints: str = ""  # its placement constraints, while it has no node
 
     @property
     def address(self) -> str:
@@ -157,6 +162,11 @@ class TaskRow:
     def is_alive(self) -> bool:
         """Whether it is a current task with a process, even if that is not healthy yet."""
         return self.state in (TaskState.STARTING, TaskState.RUNNING) and not self.past and not self.is_lost
+
+    @property
+    def is_waiting(self) -> bool:
+        """Whether it waits for the scheduler to assign it to a node."""
+        return self.state <= TaskState.PENDING and not self.past
 
     @property
     def is_stopping(self) -> bool:
@@ -216,10 +226,11 @@ def task_rows(
     outages: Outages,
     paths: Mapping[str, str],
     waits: Mapping[str, str] = {},
+    generations: Mapping[str, Generation] = {},
 ) -> tuple[TaskRow, ...]:
     """Return rows for all current tasks and each slot's last few attempts, sorted by service, slot and newest first.
 
-    `inks` is keyed by service ID, and `paths` and `waits` by task ID.
+    `inks` is keyed by service ID, and `paths`, `waits` and `generations` by task ID.
     """
     slots: dict[tuple[str, int, str], list[Task]] = defaultdict(list)
     for task in tasks:
@@ -270,6 +281,10 @@ def task_rows(
                     is_paused_alone=override is Override.PAUSED and is_paused(task),
                     waits=waits.get(task.id, ""),
                     waits_for_volume=waits_for_volume(task),
+                    is_global=not task.slot,
+                    is_unhealthy=is_unhealthy(task),
+                    generation=generations.get(task.id, Generation.NONE),
+                    constraints="" if node else ", ".join(task.spec.placement.constraints),
                 )
             )
     return tuple(rows)
@@ -279,9 +294,11 @@ def _is_past(task: Task) -> bool:
     return task.status.state.is_terminal or task.desired_state > TaskState.RUNNING
 
 
-def service_row(service: Service, replicas: Replicas, tasks: list[TaskRow], ink: int) -> ServiceRow:
+def service_row(
+    service: Service, replicas: Replicas, tasks: list[TaskRow], ink: int, update: UpdateProgress | None = None
+) -> ServiceRow:
     """Build a service's row from its own `tasks`, without checking for trouble."""
-    state, text = _state_and_text(service, replicas, tasks)
+    state, text = _state_and_text(service, replicas, tasks, update)
     spec = service.spec
     ports = [port.published_port for port in spec.endpoint_spec.ports] or slot_ports(spec)
     return ServiceRow(
@@ -293,6 +310,7 @@ def service_row(service: Service, replicas: Replicas, tasks: list[TaskRow], ink:
         wanted=replicas.wanted,
         state=state,
         text=text,
+        update=update,
         image=spec.task_template.container_spec.image,
         ports=" ".join(f":{port}" for port in ports),
         completed=replicas.completed,
@@ -309,7 +327,9 @@ def service_row(service: Service, replicas: Replicas, tasks: list[TaskRow], ink:
     )
 
 
-def _state_and_text(service: Service, replicas: Replicas, tasks: list[TaskRow]) -> tuple[ServiceState, str]:
+def _state_and_text(
+    service: Service, replicas: Replicas, tasks: list[TaskRow], update: UpdateProgress | None
+) -> tuple[ServiceState, str]:
     running, wanted = replicas.running, replicas.wanted - replicas.completed
     wanted_tasks = [task for task in tasks if not task.past]
     if service.stopped and not running:
@@ -318,10 +338,8 @@ def _state_and_text(service: Service, replicas: Replicas, tasks: list[TaskRow]) 
         return ServiceState.STOPPED, how
     if any(task.is_paused_alone for task in tasks):
         return ServiceState.PAUSED, "paused"
-    update = current_update(service)
-    if update is not None and not service.wants_none:
-        word = "rolling back" if update.state.is_rollback else "updating"
-        return ServiceState.UPDATING, f"{word}: {brief_update_message(update)}" if update.message else word
+    if update is not None:
+        return ServiceState.UPDATING, update.text
     if running < wanted:
         return _why_below_desired(tasks, wanted_tasks)
     if leaving := [task for task in tasks if task.is_stopping]:

@@ -7,6 +7,7 @@ from msgspec.structs import replace
 from swarmtui.console.drawing.ink import Span, shorten
 from swarmtui.console.model.faults import fault_glyph
 from swarmtui.console.model.picture import Connection, Picture
+from swarmtui.console.model.services import ServiceRow
 from swarmtui.health.headline import Cause
 from swarmtui.health.quorum import QuorumHealth
 
@@ -28,6 +29,19 @@ CAUSE_LOOKS = {
 SERVICE_NAME_MAX = 16  # in characters
 
 
+def updating_service(picture: Picture) -> ServiceRow | None:
+    """Return the service whose update the badge shows, if nothing else is wrong.
+
+    The headline would count its running tasks, as in `web 8/9`, which reads as the update's progress.
+    """
+    updating = next((service for service in picture.services if service.update), None)
+    if updating is None or picture.quorum.health is not QuorumHealth.HEALTHY:
+        return None
+    if any(service.is_below_desired and not service.update for service in picture.services):
+        return None
+    return updating if picture.headline.cause in (Cause.QUORUM, Cause.MISSING_TASKS, Cause.FAULT) else None
+
+
 def health_badge(picture: Picture, *, any_node_responds: bool = True) -> Span:
     """Return the health badge. If no node responds now, the health is unknown, even in a view of the past."""
     if picture.connection is Connection.DOWN:
@@ -36,6 +50,8 @@ def health_badge(picture: Picture, *, any_node_responds: bool = True) -> Span:
         return " ✗ NO LEADER " if picture.swarm.is_leaderless else " ? NO CONNECTION ", "bad-fill"
     if not any_node_responds:
         return f" ? {QuorumHealth.UNKNOWN.value} ", "quiet-fill"
+    if (service := updating_service(picture)) is not None and service.update is not None:
+        return f" ◐ {shorten(service.name, SERVICE_NAME_MAX)} {service.update.summary.upper()} ", "warn-fill"
     headline = picture.headline
     if headline.cause is Cause.QUORUM:
         glyph, ink = HEALTH_LOOKS[picture.quorum.health]

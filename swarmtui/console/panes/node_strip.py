@@ -1,4 +1,4 @@
-"""Shows the nodes as cards, as a table or on one line, and keeps the selected node."""
+"""Shows the nodes as cards, as a table or on one line, and keeps the selected node or task."""
 
 from __future__ import annotations
 
@@ -10,29 +10,31 @@ from textual.message import Message
 
 from swarmtui.console.drawing.cluster import cluster_rows, place_cards
 from swarmtui.console.drawing.ink import Line, Pen, Span, line_width, one_line
-from swarmtui.console.drawing.node_card import CARD_ROWS, CARD_WIDTH_MIN, text_width, wrap_words
+from swarmtui.console.drawing.move_arrows import arrow_rows
+from swarmtui.console.drawing.node_card import CARD_ROWS, Card, text_width
+from swarmtui.console.drawing.task_boxes import Piece, Row, boxes_on_card, boxes_on_line, line_of, task_at
+from swarmtui.console.keys.commands import Target
 from swarmtui.console.layouts import TALL
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.console.model.picture import NodeRow, Picture
 from swarmtui.console.panes.broken_nodes import broken_counts, broken_first, broken_state, is_broken
+from swarmtui.console.panes.card_layout import TASK_ROWS_MIN, divide_rows, nodes_with_cards, wanted_rows
 from swarmtui.console.panes.framed_pane import FramedPane
-from swarmtui.console.panes.node_cards import availability_spans, build_card, side_caption, task_spans
+from swarmtui.console.panes.node_cards import availability_spans, build_card, side_caption
 from swarmtui.console.panes.node_table import node_table
+from swarmtui.console.panes.node_tasks import NodeTasks
+from swarmtui.console.panes.task_notes import legend_row, move_arrows, task_notes, waiting_tasks
 from swarmtui.console.view import View
 
-CARDS_MAX = 7  # with more managers, a table is shown
-WORKER_CARD_WIDTH_MIN = 16
-TASK_ROWS = 2
+NO_NODE = ""  # stands for the node of the tasks that wait for one
+INLINE_TASKS_WIDTH_MIN = 3
 TABLE_EDGES = 3  # the frame and the header
 TABLE_ROWS_MIN = 3
 USUAL = (NodeCondition.FOLLOWER, NodeCondition.REACHABLE, NodeCondition.WORKER)
 
 
 class NodeStrip(FramedPane, can_focus=True):
-    """Shows the nodes as cards or a table, or on a single line if the pane is one row high.
-
-    Rows that the cards do not need become margins, so that the panes below stay in place when a task moves.
-    """
+    """Shows the nodes as cards or a table, or on a single line if the pane is one row high."""
 
     class Chosen(Message):
         """The selection has changed."""
@@ -40,6 +42,8 @@ class NodeStrip(FramedPane, can_focus=True):
     def __init__(self, *, id: str | None = None) -> None:
         super().__init__(id=id)
         self.chosen = ""
+        self.chosen_task = ""  # the ID of the selected task, or "" if the node itself is selected
+        self.screen_height = TALL
         self.top = 0  # the position of the table's first visible node
         self._selects_leader = True  # whether to select the leader once one is known
         self._shows_chosen = True  # whether the table scrolls to the selection, rather than staying on broken nodes
@@ -47,16 +51,22 @@ class NodeStrip(FramedPane, can_focus=True):
         self._names: tuple[str, ...] = ()  # in display order
         self._places: dict[str, Region] = {}
         self._cursor_line: int | None = None
+        self._is_table = False
+        self._task_rows: list[tuple[int, int, Row]] = []  # each with its x and y
+        self._with_tasks: set[str] = set()  # the nodes whose tasks are drawn
+        self._built: tuple[object, NodeTasks] | None = None
 
-    def height_range(self, picture: Picture, width: int, screen_height: int) -> range:
-        sides = _nodes_with_cards(picture, width)
+    def heights(self, picture: Picture, width: int) -> tuple[range, int]:
+        """Return the heights that suit the nodes, and how many more rows their tasks can use."""
+        sides = nodes_with_cards(picture, width, self.screen_height)
         if not sides:
-            most = max(TABLE_ROWS_MIN, screen_height // (4 if picture.can.shows_raft else 5))
+            most = max(TABLE_ROWS_MIN, self.screen_height // (4 if picture.can.shows_raft else 5))
             rows = TABLE_EDGES + max(1, min(len(picture.nodes), most))
-            return range(min(rows, TABLE_EDGES + TABLE_ROWS_MIN), rows + 1)
+            return range(min(rows, TABLE_EDGES + TABLE_ROWS_MIN), rows + 1), 0
         least = CARD_ROWS + 1 + (sum(map(len, sides)) < len(picture.nodes))
-        tasks = TASK_ROWS if picture.services or not picture.has_records else 1
-        return range(least, least + tasks + (screen_height >= TALL) + 1)
+        wanted = wanted_rows(picture, self.screen_height)
+        usual = min(TASK_ROWS_MIN, wanted.tasks) + (self.screen_height >= TALL)
+        return range(least, least + usual + 1), sum(wanted) - usual
 
     def show(self, view: View) -> None:
         self._names = tuple(node.name for node in view.picture.nodes)
@@ -75,7 +85,11 @@ class NodeStrip(FramedPane, can_focus=True):
 
     @property
     def _highlighted_name(self) -> str:
-        return self.chosen if self.is_current_pane else ""
+        return self.chosen if self.is_current_pane and not self.chosen_task else ""
+
+    @property
+    def _highlighted_task(self) -> str:
+        return self.chosen_task if self.is_current_pane else ""
 
     def _is_highlighted(self, node: NodeRow) -> bool:
         """Whether the node is selected or, while an election is played again, acts in the step shown."""
@@ -85,37 +99,79 @@ class NodeStrip(FramedPane, can_focus=True):
     def draw(self, view: View, width: int, height: int) -> list[Line]:
         picture = view.picture
         self._places, self._cursor_line = {}, None
+        self._task_rows, self._with_tasks = [], set()
+        sides = nodes_with_cards(picture, width, self.screen_height)
+        self._is_table = height > 1 and not sides
         if height == 1:
-            nodes = self._order_nodes(picture, is_crowded=_line_hides_trouble(picture.nodes, picture, width))
+            nodes = self._order_nodes(picture, is_crowded=_line_hides_trouble(picture.nodes, width))
             return [self._draw_line("nodes", nodes, picture, width, 0, with_tasks=False)]
-        sides = _nodes_with_cards(picture, width)
         return self._draw_cards(sides, picture, width, height) if sides else self._draw_table(picture, width, height)
+
+    def _tasks(self, picture: Picture) -> NodeTasks:
+        """Return the tasks' boxes. They are reused, because most frames change only timers and the log."""
+        conditions = [node.condition for node in picture.nodes]
+        changing = picture.tasks, picture.moves, picture.traffic_marks, picture.usage.keys()
+        inputs = int(picture.now), self._highlighted_task, conditions, changing
+        if self._built is None or self._built[0] != inputs:
+            self._built = inputs, NodeTasks(picture, self._highlighted_task)
+        return self._built[1]
+
+    def _place_row(self, row: Row, x: int, y: int) -> Line:
+        """Remember where a row with tasks is drawn, for clicks, and return its spans."""
+        self._task_rows.append((x, y, row))
+        return line_of(row)
+
+    def _notes(self, picture: Picture, width: int, height: int) -> list[Row]:
+        if height:
+            self._with_tasks.add(NO_NODE)
+        return task_notes(picture, self._tasks(picture).arrivals, self._highlighted_task, width, height)
+
+    def _draw_note(self, note: Row, width: int, x: int, y: int) -> Line:
+        return Pen(width).write_spans(self._place_row(note, x, y)).line()
 
     def _draw_cards(self, sides: Sequence[Sequence[NodeRow]], picture: Picture, width: int, height: int) -> list[Line]:
         names = [node.name for side in sides for node in side]
         workers = [node for node in picture.nodes if node.name not in names]
-        if _line_hides_trouble(workers, picture, width):
+        if _line_hides_trouble(workers, width):
             workers = broken_first(workers)
         self._names = (*names, *(node.name for node in workers))
+        rows = divide_rows(height - CARD_ROWS - 1 - bool(workers), wanted_rows(picture, self.screen_height))
         card_width, columns = place_cards(list(map(len, sides)), width)
-        spare = max(0, height - CARD_ROWS - 1 - bool(workers))
-        room = text_width(card_width), min(spare, TASK_ROWS)
-        cards = [
-            [build_card(node, picture, room, is_selected=self._is_highlighted(node)) for node in side] for side in sides
-        ]
-        wrapped = (wrap_words(card.tasks, *room) for side in cards for card in side if card.tasks)
-        task_rows = min(spare, max(map(len, wrapped), default=0))
-        top = int(spare > task_rows)
-        self._places = {
-            name: Region(x, top, card_width, CARD_ROWS + task_rows) for name, x in zip(names, columns, strict=True)
-        }
-        captions = [side_caption(side, picture, card_width * len(side)) for side in sides]
-        lines = [*[()] * top, *cluster_rows(cards, width, task_rows, captions)]
-        return (
-            [*lines, self._draw_line("workers", workers, picture, width, len(lines), with_tasks=True)]
-            if workers
-            else lines
-        )
+        for name, x in zip(names, columns, strict=True):
+            self._places[name] = Region(x, rows.above, card_width, CARD_ROWS + rows.tasks)
+
+        notes = self._notes(picture, width, rows.above + rows.below)
+        lines = [self._draw_note(note, width, 0, y) for y, note in enumerate(notes[rows.below :])]
+        arrows = move_arrows(self._tasks(picture).arrivals, self._places, rows.above - len(lines))
+        lines += [()] * (rows.above - len(lines) - len(arrows))
+        lines += arrow_rows(tuple(arrows.values()), width)
+
+        heads = {target: arrow.ink for (_, target), arrow in arrows.items()}
+        cards = [[self._card(node, picture, heads.get(node.name, "")) for node in side] for side in sides]
+        captions = [side_caption(side, picture, card_width * len(side)) for side in sides if picture.can.shows_raft]
+        lines += cluster_rows(cards, width, rows.tasks, captions)
+        if workers:
+            lines.append(self._draw_line("workers", workers, picture, width, len(lines), with_tasks=True))
+        if rows.below and picture.has_records:
+            lines.append(self._draw_note(notes[0] if notes else legend_row(width), width, 0, len(lines)))
+        return lines
+
+    def _card(self, node: NodeRow, picture: Picture, arrow_ink: str) -> Card:
+        place = self._places[node.name]
+        width = text_width(place.width)
+        rows: list[Row] = [(Piece(*span),) for span in availability_spans(node)]
+        if (height := place.height - CARD_ROWS - len(rows)) > 0:
+            self._with_tasks.add(node.name)
+            rows += boxes_on_card(self._tasks(picture).boxes(node), width, height)
+        x = place.x + (place.width - width) // 2
+        body = tuple([self._place_row(row, x, y) for y, row in enumerate(rows, place.y + CARD_ROWS - 1)])
+        return build_card(node, picture, body, is_selected=self._is_highlighted(node), arrow_ink=arrow_ink)
+
+    def _draw_inline_tasks(self, node: NodeRow, picture: Picture, place: Region) -> Line:
+        if place.width < INLINE_TASKS_WIDTH_MIN:
+            return ()
+        self._with_tasks.add(node.name)
+        return self._place_row(boxes_on_line(self._tasks(picture).boxes(node), place.width), place.x, place.y)
 
     def _order_nodes(self, picture: Picture, *, is_crowded: bool) -> Sequence[NodeRow]:
         """Return the nodes in display order. They keep their places as long as all of them fit."""
@@ -136,19 +192,25 @@ class NodeStrip(FramedPane, can_focus=True):
         detail = [(f" {self.top + 1}–{self.top + rows} of {count} ", "quiet")] if count > rows else []
         if count > rows and (summary := ", ".join(broken_counts(nodes).values())):
             detail.insert(0, (f" {summary};", "bad"))
-        return self.draw_framed(
-            node_table(shown, picture, width - 3, self._highlighted_name), (width, height), "Nodes", 0, detail
-        )
+
+        def draw_tasks(node: NodeRow, place: Region) -> Line:
+            return self._draw_inline_tasks(node, picture, place.translate((1, 1)))
+
+        lines = node_table(shown, picture, width - 3, self._highlighted_name, draw_tasks)
+        footer: Line = ()
+        for note in self._notes(picture, width - 5, 1):
+            footer = *self._draw_note(note, width - 5, 2, height - 1), (" ", "")
+        return self.draw_framed(lines, (width, height), "Nodes", 0, detail, footer)
 
     def _draw_line(
         self, title: str, nodes: Sequence[NodeRow], picture: Picture, width: int, y: int, *, with_tasks: bool
     ) -> Line:
         """Draw the nodes on one line, starting at the selected node if it would otherwise not fit."""
         pen = Pen(width).write(f" {title} ", "quiet")
-        room = pen.room // len(nodes) if with_tasks else 0
-        entries = [_node_spans(node, picture, room, is_selected=self._is_highlighted(node)) for node in nodes]
-        if _line_hides_trouble(nodes, picture, width):
+        entries = [_node_spans(node, is_selected=self._is_highlighted(node)) for node in nodes]
+        if _line_hides_trouble(nodes, width):
             entries = _grouped_entries(nodes, entries)
+        room = (pen.room - sum(map(line_width, entries))) // max(1, len(nodes)) - 1 if with_tasks else 0
         at = next((at for at, node in enumerate(nodes) if node.name == self.chosen), 0)
         first = at if self._shows_chosen and sum(map(line_width, entries[: at + 1])) > pen.room - len(" +99") else 0
         for position in range(first, len(nodes)):
@@ -157,27 +219,65 @@ class NodeStrip(FramedPane, can_focus=True):
                 return pen.write(f" +{left}", "quiet").line()
             self._places[nodes[position].name] = Region(pen.column, y, length, 1)
             pen.write_spans(entries[position])
+            if tasks := self._draw_inline_tasks(nodes[position], picture, Region(pen.column + 1, y, room, 1)):
+                pen.skip().write_spans(tasks)
         return pen.line()
 
     def cursor_line(self) -> int | None:
         return self._cursor_line
 
-    def choose(self, name: str) -> None:
-        """Select a node, and stop selecting the leader automatically."""
+    @property
+    def target(self) -> Target | None:
+        """The selected node or task. If the task is gone, there is none, or a second K would kill its node."""
+        if not self.chosen_task:
+            return Target("node", self.chosen) if self.chosen else None
+        is_drawn = any(piece.task_id == self.chosen_task for _, _, row in self._task_rows for piece in row)
+        task = self.view.picture.task(self.chosen_task) if self.view is not None and is_drawn else None
+        return None if task is None else Target("task", task.name, task.id)
+
+    def choose(self, name: str, task_id: str = "") -> None:
+        """Select a node or one of its tasks, and stop selecting the leader automatically."""
         self._selects_leader, self._shows_chosen = False, True
-        if name in self._names and name != self.chosen:
-            self.chosen = name
+        if (task_id or name in self._names) and (name, task_id) != (self.chosen, self.chosen_task):
+            self.chosen, self.chosen_task = name, task_id
             self.redraw()
             self.post_message(self.Chosen())
 
     def action_move(self, rows: int) -> None:
-        if self._names:
-            at = self._names.index(self.chosen) if self.chosen in self._names else -1 if rows > 0 else 1
-            self.choose(self._names[min(len(self._names) - 1, max(0, at + rows))])
+        self._step(rows, through_tasks=not self._is_table)
+
+    def action_move_sideways(self, steps: int) -> None:
+        self._step(steps, through_tasks=self._is_table)
+
+    def _step(self, steps: int, *, through_tasks: bool) -> None:
+        stops = self._nodes_and_tasks() if through_tasks else [(name, "") for name in self._names]
+        at = next((at for at, (_, task_id) in enumerate(stops) if task_id and task_id == self.chosen_task), None)
+        if at is None and (self.chosen, "") in stops:
+            at = stops.index((self.chosen, ""))
+            if through_tasks and self.chosen_task:  # the task is gone, so a step back leads to its node
+                steps = max(0, steps)
+        if at is None:
+            at = -1 if steps > 0 else 1
+        if stops:
+            self.choose(*stops[min(len(stops) - 1, max(0, at + steps))])
+
+    def _nodes_and_tasks(self) -> list[tuple[str, str]]:
+        """Return the (node, task ID) of all that can be selected: each node and its tasks, then the waiting tasks."""
+        if self.view is None:
+            return []
+        picture = self.view.picture
+        stops = []
+        for name in self._names:
+            stops.append((name, ""))
+            if name in self._with_tasks and (node := picture.node(name)) is not None:
+                stops += [(name, box.id) for box in self._tasks(picture).boxes(node) if box.id]
+        if NO_NODE in self._with_tasks:
+            stops += [(NO_NODE, task.id) for task in waiting_tasks(picture)]
+        return stops
 
     def action_page(self, pages: int) -> None:
         """Select the first or last node, as all nodes form one page."""
-        self.action_move(pages * len(self._names))
+        self._step(pages * len(self._names), through_tasks=False)
 
     def action_home(self) -> None:
         self.action_page(-1)
@@ -186,21 +286,16 @@ class NodeStrip(FramedPane, can_focus=True):
         self.action_page(1)
 
     def on_click(self, event: events.Click) -> None:
+        for x, y, row in self._task_rows:
+            if y == event.y and self.view is not None and (task := self.view.picture.task(task_at(row, event.x - x))):
+                self.choose(task.node, task.id)
+                return
         self.choose(next((name for name, place in self._places.items() if place.contains(event.x, event.y)), ""))
 
 
-def _nodes_with_cards(picture: Picture, width: int) -> list[list[NodeRow]]:
-    """Return the nodes that get a card, grouped by partition side: all nodes, only the managers, or none."""
-    if picture.can.shows_raft and 0 < len(picture.managers) <= CARDS_MAX:
-        for nodes, least in ((picture.nodes, WORKER_CARD_WIDTH_MIN), (picture.managers, CARD_WIDTH_MIN)):
-            if place_cards([len(nodes)], width)[0] >= least:  # as if unpartitioned, to keep the layout stable
-                return [found for side in picture.sides if (found := [node for node in nodes if node.name in side])]
-    return []
-
-
-def _line_hides_trouble(nodes: Sequence[NodeRow], picture: Picture, width: int) -> bool:
+def _line_hides_trouble(nodes: Sequence[NodeRow], width: int) -> bool:
     """Whether some of the nodes are broken, and one line has no room for all of them."""
-    entries = (_node_spans(node, picture, 0, is_selected=False) for node in nodes)
+    entries = (_node_spans(node, is_selected=False) for node in nodes)
     return any(map(is_broken, nodes)) and sum(map(line_width, entries)) > width - len(" workers  ▸ ")
 
 
@@ -216,8 +311,8 @@ def _grouped_entries(nodes: Sequence[NodeRow], entries: Sequence[list[Span]]) ->
     return grouped
 
 
-def _node_spans(node: NodeRow, picture: Picture, room: int, *, is_selected: bool) -> list[Span]:
-    """Draw a node's name, its condition if that is unusual, and as many tasks as fit in `room`."""
+def _node_spans(node: NodeRow, *, is_selected: bool) -> list[Span]:
+    """Draw a node's name, and its condition if that is unusual."""
     look, name = LOOKS[node.condition], one_line(node.name)
     spans = [(" ", ""), (f" ▸ {name} ", "title-focus") if is_selected else (f" {name}", "strong")]
     if node.condition not in USUAL:
@@ -225,6 +320,4 @@ def _node_spans(node: NodeRow, picture: Picture, room: int, *, is_selected: bool
     if node.condition.is_responding and node.cut_off:
         spans.append((" ╳ cut off", "bad"))
     spans += [(f" {word}", ink) for word, ink in availability_spans(node)]
-    if node.tasks and (left := room - line_width(spans) - 2) >= CARD_WIDTH_MIN:
-        spans += [(" ", ""), *wrap_words(task_spans(node, picture, with_runs_heading=True), left, 1)[0], (" ", "")]
     return spans

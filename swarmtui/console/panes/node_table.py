@@ -1,27 +1,32 @@
-"""Draws nodes as a table, for a Docker swarm and for clusters with too many managers for cards."""
+"""Draws nodes as a table, where cards do not fit."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+
+from textual.geometry import Region
 
 from swarmtui.console.drawing.ink import Line, Pen, Span, line_width, merge_spans, one_line, term_ink
-from swarmtui.console.drawing.node_card import wrap_words
 from swarmtui.console.model.lanes import LaneCell, lane_cells
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.console.model.picture import NodeRow, Picture
-from swarmtui.console.panes.node_cards import task_spans
+from swarmtui.console.panes.node_cards import role_change
 from swarmtui.objects.states import Availability, NodeState
 
 ROOMY_WIDTH = 116
+ADDRESS_FROM_WIDTH = 150
 LANE_CELLS = 20
 STATE_INKS = {NodeState.READY: "", NodeState.DOWN: "down"}
 LANE_GLYPHS = {NodeCondition.LEADER: "━", NodeCondition.DOUBTED: "╍"}
 
 
-def node_table(nodes: Sequence[NodeRow], picture: Picture, width: int, selected: str) -> list[Line]:
+def node_table(
+    nodes: Sequence[NodeRow], picture: Picture, width: int, selected: str, draw_tasks: Callable[[NodeRow, Region], Line]
+) -> list[Line]:
+    """Draw the header and a row for each node. `draw_tasks` fills a region of the table with a node's tasks."""
     names = min(width // 4, max([len("node"), *(len(node.name) for node in picture.nodes)]))
     columns = {"role": 11, **({"term": 5} if picture.can.shows_raft else {}), "status": 7, "availability": 12}
-    if width >= ROOMY_WIDTH and not picture.can.is_local:
+    if width >= ADDRESS_FROM_WIDTH and not picture.can.is_local:
         columns |= {"address": 15, "engine": 14}
     lane = LANE_CELLS if width >= ROOMY_WIDTH else 0
     header = Pen(width).skip(3).write_padded("node", names + 1, "quiet")
@@ -36,7 +41,7 @@ def node_table(nodes: Sequence[NodeRow], picture: Picture, width: int, selected:
         for title, room in columns.items():
             text, ink = values.get(title, ("", ""))
             pen.write_padded(one_line(text), room, ink).skip()
-        words = wrap_words(task_spans(node, picture), tasks, 1)[0]
+        words = draw_tasks(node, Region(pen.column, len(lines), max(0, tasks), 1))
         pen.write_spans(words).skip(tasks + 1 - line_width(words))
         lines.append(pen.write_spans(merge_spans(map(_lane_cell, lane_cells(node.lane, picture.now, lane)))).line())
     return lines
@@ -55,8 +60,8 @@ def _column_values(node: NodeRow, picture: Picture) -> dict[str, Span]:
         state = NodeState.DOWN if is_unrecorded else record.status.state
         values["status"] = state.value, STATE_INKS.get(state, "unsure")
         values["engine"] = record.description.engine_version, "quiet"
-        if record.spec.role is not record.role and node.condition.is_responding:
-            values["role"] = "demoting" if node.is_manager else "promoting", "warn"
+        if change := role_change(node):
+            values["role"] = change, "warn"
         elif not node.is_manager and node.condition in (NodeCondition.DOWN, NodeCondition.UNKNOWN):
             values["role"] = "worker", "follower"  # the status column already says that the worker is down
     if len(picture.sides) > 2:

@@ -54,6 +54,8 @@ def uses_its_port(service: ServiceRow, picture: Picture) -> bool:
 
 
 def state_text(service: ServiceRow, picture: Picture) -> str:
+    if service.update is not None and (service.trouble is None or service.update.state.is_paused):
+        return service.update.fitting_summary(STATE_WIDTH)
     if service.trouble is not None:
         code = next((task.exit_code for task in picture.tasks_by_service[service.name]), None)
         return f"exit {code}" if code and not service.running else str(service.trouble.kind.value)

@@ -8,7 +8,7 @@ from swarmtui.console.drawing.bars import Clause, header_row
 from swarmtui.console.drawing.ink import Line, Pen, Span, line_width, one_line, shorten, term_ink
 from swarmtui.console.model.picture import Connection, Picture
 from swarmtui.console.model.services import ServiceState
-from swarmtui.console.panes.badge import health_badge
+from swarmtui.console.panes.badge import health_badge, updating_service
 from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.panes.time_bar import history_label
 from swarmtui.console.view import View
@@ -17,6 +17,7 @@ from swarmtui.health.quorum import QuorumHealth
 from swarmtui.health.troubles import Kind
 from swarmtui.util.durations import clock_text, format_age
 
+UPDATES_MAX = 2
 NAME_SHARE = 6  # the cluster's name takes at most a sixth of the line
 CONTEXT_SHARE = 4  # a Docker context's name may take a quarter, as it tells production from staging
 
@@ -36,8 +37,26 @@ class StatusLine(LineWidget):
         trouble = None if self.shows_raft else trouble_badge(view, width)
         pen.write(*trouble or health_badge(picture, any_node_responds=view.answers))
         clauses = _cluster_clauses(picture) if self.shows_raft else _service_clauses(picture)
+        if not trouble and picture.connection is Connection.LIVE and picture.quorum.health.takes_writes:
+            clauses = [*_update_clauses(picture, pen.room - line_width(corner)), *clauses]
         clauses = _with_faults(clauses, picture, pen.room - line_width(corner))
         return [header_row(pen.line(), clauses, corner, width)]
+
+
+def _update_clauses(picture: Picture, room: int) -> list[Clause]:
+    """Return what the badge leaves out about each update: its progress, and the cause of a pause or a rollback."""
+    clauses = []
+    for service in [service for service in picture.services if service.update][:UPDATES_MAX]:
+        update = service.update
+        assert update is not None
+        summary = f"{service.name} {update.summary}"
+        if service is updating_service(picture):
+            summary = ""
+        elif update.state.is_paused and picture.headline.subject == service.name:
+            summary = f"at {update.count}"
+        if text := one_line(": ".join(filter(None, (summary, update.cause)))):
+            clauses.append(_clause(shorten(text, max(1, room - len("   "))), summary or text, ink="warn"))
+    return clauses
 
 
 def _with_faults(clauses: list[Clause], picture: Picture, room: int) -> list[Clause]:
@@ -46,7 +65,7 @@ def _with_faults(clauses: list[Clause], picture: Picture, room: int) -> list[Cla
     if not faults or picture.connection is not Connection.LIVE:
         return clauses
     headline, texts = picture.headline, [one_line(fault.summary) for fault in faults]
-    if [text.lower() for text in texts] == [str(headline).lower()]:
+    if [text.lower() for text in texts] == [str(headline).lower()] and not updating_service(picture):
         return clauses  # the badge says it all
     newest_and_rest = [f"{texts[0]}, +{len(texts) - 1} more"] if len(texts) > 1 else []
     listed = _clause(", ".join(texts), *newest_and_rest, f"{len(texts)} fault{'s' * (len(texts) > 1)}", ink="warn")

@@ -1,29 +1,32 @@
-"""Draws the Tasks pane: each slot's current task, followed by its recent attempts."""
+"""Draws the Tasks pane: the current tasks, followed by the finished ones."""
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from operator import attrgetter
 from typing import ClassVar
 
 from swarmtui.console.drawing.ink import Line, Pen, Span, fit_name, one_line, service_ink
+from swarmtui.console.keys.commands import Target
 from swarmtui.console.model.picture import Picture
 from swarmtui.console.model.row_filter import row_filter
-from swarmtui.console.model.services import Override, TaskRow
+from swarmtui.console.model.services import TaskRow
+from swarmtui.console.model.update_progress import Generation
 from swarmtui.console.panes.columns import NOT_MEASURED, Column, fitting_columns, format_usage, sum_usage, write_columns
 from swarmtui.console.panes.list_pane import ListPane
+from swarmtui.console.panes.node_tasks import ENDED, FAILED, STARTING, task_look
 from swarmtui.console.panes.sorting import SortValues
 from swarmtui.console.view import View
 from swarmtui.objects.states import TaskState
 from swarmtui.util.durations import format_age
 
 WHY_WIDTH_MIN = 18
-ENDED_WELL = (TaskState.COMPLETE, TaskState.SHUTDOWN)
 
 
 class TaskList(ListPane):
-    """One row per task, with past attempts indented under their slot. `a` toggles the past attempts.
+    """One row per task, with the finished ones last. `a` toggles those.
 
-    If the rows do not fit, the oldest attempts that exited normally are hidden until `a` or a filter requests them.
+    If the rows do not fit, the oldest finished tasks are hidden until `a` or a filter requests them.
     """
 
     HAS_CURSOR: ClassVar[bool] = True
@@ -48,7 +51,7 @@ class TaskList(ListPane):
         picture = view.picture
         self._now, self._is_swarm = view.now, not picture.can.is_local
         chosen = self.chosen() if self.is_current_pane else None
-        kept = chosen.id if chosen is not None and chosen.state in ENDED_WELL else ""
+        kept = chosen.id if chosen is not None and _is_finished(chosen) else ""
         settings = (self.filter, self.sorting.order, self.with_past, self._shows_all, self.window, kept)
         if (inputs := (picture.tasks, picture.usage, settings)) != self._loaded:
             self._loaded = inputs
@@ -69,9 +72,11 @@ class TaskList(ListPane):
         self._left_out = len(spare)
         if spare:
             self.tasks = [task for task in self.tasks if task.id not in spare]
+        self.tasks.sort(key=attrgetter("past"))
         self.sorting.sort(self.tasks, lambda task: _sort_values(task, picture))
         self._longest = {
-            field: max(map(len, map(attrgetter(field), self.tasks)), default=0) for field in ("name", "node", "version")
+            field: max(map(len, map(attrgetter(field), self.tasks)), default=0)
+            for field in ("name", "node", "version", "generation")
         }
 
     def _tasks_to_hide(self) -> set[str]:
@@ -79,7 +84,9 @@ class TaskList(ListPane):
         if self._shows_all or self.filter or not self.window or too_many <= 0:
             return set()
         kept = self.chosen_id if self.is_current_pane else ""
-        ended = [task for task in self.tasks if task.state in ENDED_WELL and task.id != kept]
+        newest = {task.name: task for task in reversed(self.tasks)}
+        unreplaced = {task.id for task in newest.values() if task_look(task) is FAILED}  # these still need attention
+        ended = [task for task in self.tasks if _is_finished(task) and task.id != kept and task.id not in unreplaced]
         return {task.id for task in sorted(ended, key=lambda task: task.since)[:too_many]}
 
     def object_id(self, position: int) -> str:
@@ -125,17 +132,18 @@ class TaskList(ListPane):
         glyph, word, ink = task_appearance(task)
         quiet = "quiet" if task.past else ""
         pen = Pen(width).write(*self.cursor_marker(position))
-        is_under_its_slot = task.past and position > 0 and self.tasks[position - 1].name == task.name
-        name = f"└ {task.name}" if is_under_its_slot else task.name
-        pen.write(
-            fit_name(one_line(name), self._name_width(width)), quiet or service_ink(task.ink)
-        ).skip().write_padded(one_line(task.node) or "–", self._node_width(width), quiet).skip()
+        name_ink = quiet or service_ink(task.ink)
+        if task.generation is Generation.NEW and task.is_running:
+            name_ink += "-fill"
+        tag = f" {task.generation}" if task.generation else ""
+        pen.write(fit_name(one_line(task.name), self._name_width(width) - len(tag)) + tag, name_ink).skip()
+        pen.write_padded(one_line(task.node) or "–", self._node_width(width), quiet).skip()
         pen.write_padded(f"{glyph} {word}", 12, ink)
         pen.write_number(format_age(self._now - task.since) if task.since else "", 6, "quiet").skip()
         assert self.view is not None
         picture = self.view.picture
         service = picture.service(task.service)
-        is_outdated = service is not None and service.version != task.version and not task.past
+        is_outdated = service is not None and service.version != task.version and not (task.past or task.generation)
         values = {
             **format_usage([task], picture),
             "version": (one_line(task.version), "strong" if is_outdated else "quiet"),
@@ -148,14 +156,15 @@ class TaskList(ListPane):
         if task.state.is_terminal or not task.node:  # no usage to show, so the reason gets the space
             columns = [column for column in columns if column.title == "version"]
         write_columns(pen, columns, values)
-        reason = self._reason_text(task)
+        moves = (f"from {move.source}: {move.why}" for move in picture.moves if move.new_id == task.id)
+        reason = self._reason_text(task) or one_line(next(moves, ""))
         if marks := picture.traffic_summary([task]):
             pen.write(marks, "warn").write(" · " if reason else "", "quiet")
         why_ink = "warn" if task.error and not task.past else "quiet"
         return pen.write_padded(self.scrolled_text(reason), pen.room, why_ink).line()
 
     def _name_width(self, width: int) -> int:
-        longest = max(8, self._longest["name"] + len("└ "))
+        longest = max(8, self._longest["name"] + max(2, self._longest["generation"] + 1))
         return min(longest, max(12, width // 3))
 
     def _node_width(self, width: int) -> int:
@@ -167,6 +176,16 @@ class TaskList(ListPane):
             self.top = first
             self._choose(first)
 
+    def open_at(self, selected: Target | None, picture: Picture) -> None:
+        """Go to the service or task that is selected in another pane, or else to the latest change."""
+        if selected is not None and selected.kind == "service":
+            self.scroll_to_service(selected.name)
+            return
+        task = next((task for task in self.tasks if selected is not None and task.id == selected.id), None)
+        if task := task or _latest_change(self.tasks, picture):
+            self.scroll_to_service(task.service)
+            self._choose(self.tasks.index(task))
+
     def toggle_past_attempts(self) -> None:
         """Show all past attempts if some are hidden. Otherwise hide them all."""
         self._shows_all = bool(self._left_out)
@@ -174,31 +193,31 @@ class TaskList(ListPane):
         self.redraw()
 
 
-OVERRIDE_LOOKS = {
-    Override.LOST: ("✗", "lost", "down"),
-    Override.STOPPED: ("■", "stopped", "quiet"),
-    Override.PAUSED: ("‖", "paused", "paused"),
-    Override.UNKNOWN: ("?", "unknown", "unsure"),
-}
+def _is_finished(task: TaskRow) -> bool:
+    return task.past and not task.is_stopping
+
+
+def _latest_change(tasks: Sequence[TaskRow], picture: Picture) -> TaskRow | None:
+    """Return the current task that changed last. One that waits, has just moved or is being updated goes first."""
+    moved = {move.new_id for move in picture.moves}
+
+    def recency(task: TaskRow) -> tuple[bool, bool, float]:
+        return not task.past, task.id in moved or task.is_waiting or bool(task.generation), task.since
+
+    return max(tasks, key=recency, default=None)
 
 
 def task_appearance(task: TaskRow) -> tuple[str, str, str]:
-    if task.override is not Override.NONE:
-        return OVERRIDE_LOOKS[task.override]
-    state = task.state
-    if state is TaskState.RUNNING:
-        return ("◐", "stopping", "quiet") if task.past else ("●", "running", "good")
-    if state in (TaskState.FAILED, TaskState.REJECTED):
-        return "✗", state.word.lower(), "bad"
-    if state is TaskState.ORPHANED:
-        return "?", "orphaned", "quiet"
-    if state.is_terminal:
-        return "○", state.word.lower(), "quiet"
-    if task.past and not task.is_stopping:
-        return "○", "withdrawn", "quiet"  # shut down before it was assigned to a node
-    if state <= TaskState.PENDING and task.error:
-        return "◐", state.word.lower(), "bad"  # red, to match its stuck service
-    return "◐", state.word.lower(), "warn" if task.error else ""
+    """Return a task's glyph, word and ink. Unlike a card, the list names each of Docker's states."""
+    look = task_look(task)
+    word = task.state.word.lower()
+    if look is ENDED and not task.state.is_terminal:
+        return look.glyph, "withdrawn", look.ink  # shut down before it was assigned to a node
+    if task.state is TaskState.ORPHANED:
+        return "?", word, look.ink
+    if look is STARTING and task.error:
+        return look.glyph, word, "bad" if task.is_waiting else "warn"  # red, to match its stuck service
+    return look.glyph, word if look in (STARTING, FAILED, ENDED) else look.word, look.ink
 
 
 def _sort_values(task: TaskRow, picture: Picture) -> SortValues:

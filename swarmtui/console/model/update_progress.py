@@ -1,0 +1,98 @@
+"""Says how far a service's rolling update or rollback is, for the header, the cards and Services."""
+
+from __future__ import annotations
+
+import enum
+from collections.abc import Iterable
+
+from msgspec import Struct
+
+from swarmtui.objects.matching import matches_spec
+from swarmtui.objects.records import Node, Service, Task
+from swarmtui.objects.states import UpdateState
+from swarmtui.objects.updates import AFTER_FAILURE, brief_update_message, current_update, is_automatic_rollback
+
+WORDS = {  # in full, and for a narrow column
+    UpdateState.UPDATING: ("updating", "update"),
+    UpdateState.PAUSED: ("update paused at", "paused"),
+    UpdateState.ROLLBACK_STARTED: ("rolling back", "back"),
+    UpdateState.ROLLBACK_PAUSED: ("rollback paused at", "paused"),
+}
+
+
+class UpdateProgress(Struct, frozen=True):
+    """`done` of `total` slots run the wanted version. `cause` is the failure that led to a pause or a rollback."""
+
+    state: UpdateState
+    done: int
+    total: int
+    cause: str = ""
+
+    @property
+    def count(self) -> str:
+        return f"{self.done}/{self.total}"
+
+    @property
+    def summary(self) -> str:
+        return f"{WORDS[self.state][0]} {self.count}"
+
+    @property
+    def text(self) -> str:
+        return f"{self.summary}: {self.cause}" if self.cause else self.summary
+
+    def fitting_summary(self, width: int) -> str:
+        texts = (f"{word} {self.count}" for word in WORDS[self.state])
+        return next((text for text in texts if len(text) <= width), self.count)
+
+
+class Generation(enum.StrEnum):
+    """Which version a task has while its service is updated. A rollback replaces NEW tasks with OLD ones."""
+
+    NONE = ""
+    OLD = "old"
+    NEW = "new"
+
+
+def wanted_generation(state: UpdateState) -> Generation:
+    return Generation.OLD if state.is_rollback else Generation.NEW
+
+
+def task_generations(service: Service, tasks: Iterable[Task], nodes: Iterable[Node]) -> dict[str, Generation]:
+    """Return the generation of each task by its ID, or {} if there is no update."""
+    status = current_update(service)
+    if status is None:
+        return {}
+    nodes_by_id = {node.id: node for node in nodes}
+    goes_by_age = not status.state.is_rollback and _changes_only_hidden_values(service)
+    generations = {}
+    for task in tasks:
+        is_wanted = matches_spec(task, service, nodes_by_id.get(task.node_id))
+        if goes_by_age and task.spec_version <= status.since:
+            is_wanted = False
+        generations[task.id] = Generation.OLD if is_wanted == status.state.is_rollback else Generation.NEW
+    return generations
+
+
+def _changes_only_hidden_values(service: Service) -> bool:
+    """Whether both versions look alike, because a recording or a read-only console has no values of variables."""
+    template = service.spec.task_template
+    variables = template.container_spec.env
+    is_hidden = bool(variables) and not any("=" in variable for variable in variables)
+    return is_hidden and service.previous_spec is not None and service.previous_spec.task_template == template
+
+
+def update_progress(service: Service, running: Iterable[Generation], total: int) -> UpdateProgress | None:
+    """Return the progress of the running or paused update, if any, given the generations of the running tasks."""
+    status = current_update(service)
+    if status is None or service.wants_none:
+        return None
+    cause = ""
+    if status.state.is_paused or is_automatic_rollback(status):
+        cause = without_outcome(brief_update_message(status), status.state)
+    done = sum(generation is wanted_generation(status.state) for generation in running)
+    return UpdateProgress(status.state, min(done, total), total, cause)
+
+
+def without_outcome(message: str, state: UpdateState) -> str:
+    """Return a brief update message without its first words, which the summary says too."""
+    return message.removeprefix(AFTER_FAILURE[state]).lstrip(": ")

@@ -1,0 +1,62 @@
+"""Decides which nodes get a card, and divides the node strip's rows. Neither depends on where the tasks are now, so
+that nothing on the screen jumps when a task moves.
+"""
+
+from __future__ import annotations
+
+import math
+from typing import NamedTuple
+
+from swarmtui.console.drawing.cluster import place_cards
+from swarmtui.console.drawing.node_card import CARD_WIDTH_MIN, TITLE_EDGES
+from swarmtui.console.layouts import TALL
+from swarmtui.console.model.picture import NodeRow, Picture
+
+CARDS_MAX = 7  # with more managers, a table is shown
+WORKER_CARD_WIDTH_MIN = 13
+TASK_ROWS_MIN = 2
+ARRIVAL_ROWS = 3  # room for the tasks of another node, and for a tag that needs its own row
+TASK_ROWS_SHARE = 5  # the tasks take at most a fifth of the screen's height
+SCREEN_ROWS_PER_ARROW = 15
+ARROWS_MAX = 3
+
+
+class StripRows(NamedTuple):
+    """The rows for arrows `above` the cards, for `tasks` on them, and for a note `below` them."""
+
+    above: int
+    tasks: int
+    below: int
+
+
+def nodes_with_cards(picture: Picture, width: int, screen_height: int) -> list[list[NodeRow]]:
+    """Return the nodes that get a card, grouped by partition side: all nodes, only the managers, or none."""
+    if not 0 < len(picture.managers) <= CARDS_MAX:
+        return []
+    if not picture.can.shows_raft:  # host names can be long, and the table has room for them
+        least = max(WORKER_CARD_WIDTH_MIN, *(len(node.name) + TITLE_EDGES for node in picture.nodes))
+        fits = screen_height >= TALL and place_cards([len(picture.nodes)], width)[0] >= least
+        return [list(picture.nodes)] if fits else []
+    for nodes, least in ((picture.nodes, WORKER_CARD_WIDTH_MIN), (picture.managers, CARD_WIDTH_MIN)):
+        if place_cards([len(nodes)], width)[0] >= least:  # as if unpartitioned, to keep the layout stable
+            return [found for side in picture.sides if (found := [node for node in nodes if node.name in side])]
+    return []
+
+
+def wanted_rows(picture: Picture, screen_height: int) -> StripRows:
+    if picture.has_records and not picture.services:
+        return StripRows(1, 1, 0)
+    replicas = [service.wanted for service in picture.services if not service.mode.startswith("global")]
+    per_node = len(picture.services) - len(replicas) + math.ceil(sum(replicas) / len(picture.nodes))
+    tasks = min(max(TASK_ROWS_MIN, per_node) + ARRIVAL_ROWS, screen_height // TASK_ROWS_SHARE)
+    return StripRows(min(ARROWS_MAX, screen_height // SCREEN_ROWS_PER_ARROW), tasks, 1)
+
+
+def divide_rows(spare: int, wanted: StripRows) -> StripRows:
+    """Give out the rows that empty cards leave, each to the part that needs it most."""
+    order = ["tasks", "tasks", "above", "tasks", "below", "tasks", "above", "tasks", "above", *["tasks"] * wanted.tasks]
+    given = dict.fromkeys(StripRows._fields, 0)
+    for part in order:
+        if sum(given.values()) < spare and given[part] < getattr(wanted, part):
+            given[part] += 1
+    return StripRows(**given)

@@ -1,0 +1,173 @@
+"""Decides how each node's tasks look: their state, their version during an update, and where they moved."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import NamedTuple
+
+from swarmtui.console.drawing.ink import one_line, service_ink
+from swarmtui.console.drawing.task_boxes import Rank, TaskBox
+from swarmtui.console.model.node_condition import Look, NodeCondition
+from swarmtui.console.model.picture import NodeRow, Picture
+from swarmtui.console.model.services import Override, TaskRow
+from swarmtui.console.model.task_moves import MOVE_SHOWN_S, MoveReason, TaskMove
+from swarmtui.console.model.update_progress import Generation
+from swarmtui.objects.states import TaskState
+from swarmtui.util.natural_order import natural_sort_key
+
+RUNNING = Look("●", "running", "good")
+STARTING = Look("◐", "starting", "")
+UNHEALTHY = Look("!", "unhealthy", "bad")
+STOPPING = Look("▽", "stopping", "quiet")
+LOST = Look("✗", "lost", "down")
+FAILED = Look("✗", "failed", "bad")
+ENDED = Look("○", "ended", "quiet")
+STILL_RUNS = Look("●", "still runs", "warn")
+OVERRIDE_LOOKS = {
+    Override.LOST: LOST,
+    Override.STOPPED: Look("■", "stopped", "quiet"),
+    Override.PAUSED: Look("‖", "paused", "paused"),
+    Override.UNKNOWN: Look("?", "unknown", "unsure"),
+}
+OLD_GLYPH, ARRIVED_GLYPH, LEFT_GLYPH = "◎", "▼", "↑"
+
+
+class Arrival(NamedTuple):
+    """A recent move, and its new task."""
+
+    move: TaskMove
+    task: TaskRow
+
+
+def recent_arrivals(picture: Picture) -> list[Arrival]:
+    """Return the recent moves whose new task still has its slot, oldest first."""
+    if not picture.moves:
+        return []
+    current = {task.id: task for task in picture.tasks if not task.past}
+    return [Arrival(move, current[move.new_id]) for move in picture.moves if move.new_id in current]
+
+
+def task_look(task: TaskRow) -> Look:
+    if task.override is not Override.NONE:
+        return OVERRIDE_LOOKS[task.override]
+    if task.state in (TaskState.FAILED, TaskState.REJECTED):
+        return FAILED
+    if task.past:
+        return STOPPING if task.is_stopping else ENDED
+    if task.is_unhealthy:
+        return UNHEALTHY
+    return RUNNING if task.is_running else STARTING
+
+
+def with_selection(box: TaskBox, selected_id: str) -> TaskBox:
+    if not selected_id or box.id != selected_id:
+        return box
+    glyph = f"▸{box.glyph}" if box.state else "▸"
+    return box._replace(glyph=glyph, cell="▸", ink="title-focus", rank=Rank.SELECTED)
+
+
+class NodeTasks:
+    """The boxes of one picture. A node's boxes are built on first use, as a large cluster shows only a few nodes."""
+
+    def __init__(self, picture: Picture, selected_id: str = "") -> None:
+        self.arrivals = recent_arrivals(picture)
+        self._picture = picture
+        self._selected_id = selected_id
+        self._moves = {id: move for move, _ in self.arrivals for id in (move.old_id, move.new_id)}
+        self._boxes: dict[str, tuple[TaskBox, ...]] = {}
+
+    def boxes(self, node: NodeRow) -> tuple[TaskBox, ...]:
+        """Return the node's tasks and those that have just left it, by name, with the global ones last."""
+        if node.name not in self._boxes:
+            placed = (task for task in node.tasks if not task.is_waiting)
+            boxes = [_task_box(task, node, self._picture, self._moves) for task in placed]
+            present = {box.id for box in boxes}
+            for move, task in self.arrivals:
+                if move.source == node.name and move.old_id not in present:
+                    boxes.append(_departed_box(move, task))
+            boxes.sort(key=lambda box: (box.is_global, natural_sort_key(box.name)))
+            self._boxes[node.name] = tuple(with_selection(box, self._selected_id) for box in boxes)
+        return self._boxes[node.name]
+
+
+def _look_on_node(task: TaskRow, node: NodeRow, picture: Picture) -> Look:
+    if task.is_unknown and node.condition is NodeCondition.PAUSED:
+        return OVERRIDE_LOOKS[Override.PAUSED]
+    if task.is_unknown and node.condition.is_responding and task.id in picture.usage:  # its process was measured
+        return STILL_RUNS
+    if not task.is_lost and picture.can.is_local and node.condition in (NodeCondition.SILENT, NodeCondition.ASKING):
+        return OVERRIDE_LOOKS[Override.UNKNOWN]
+    return task_look(task)
+
+
+def _task_box(task: TaskRow, node: NodeRow, picture: Picture, moves: Mapping[str, TaskMove]) -> TaskBox:
+    look = _look_on_node(task, node, picture)
+    tags = _tags(task, look, picture)
+    glyph = OLD_GLYPH if look is RUNNING and task.generation is Generation.OLD else look.glyph
+    state = "" if look in (RUNNING, STILL_RUNS) else look.word
+    if look is RUNNING and task.restarts and picture.now - task.since < MOVE_SHOWN_S:
+        state = "restarted"
+    rank = Rank.GLOBAL if task.is_global else Rank.STEADY
+    if state or len(tags) > bool(task.generation):
+        rank = Rank.CHANGED
+    box = TaskBox(
+        id=task.id,
+        name=one_line(task.service if task.is_global else task.name),  # the rest of a global task's name is the node's
+        service=one_line(task.service),
+        glyph=glyph,
+        cell=glyph,
+        ink=_box_ink(task, look, has_arrived=task.id in moves and moves[task.id].new_id == task.id),
+        rank=rank,
+        tags=tags,
+        brief=tags[-1] if tags else "",
+        state=state,
+        is_global=task.is_global,
+    )
+    return _with_move(box, moves[task.id]) if task.id in moves else box
+
+
+def _tags(task: TaskRow, look: Look, picture: Picture) -> tuple[str, ...]:
+    tags = []
+    if task.generation:
+        tags.append(task.generation.value)
+    if look is STILL_RUNS:
+        tags.append(look.word)
+    mark = picture.traffic_marks.get(task.id)
+    if task.is_running and mark is not None and not mark.is_between_nodes:
+        tags.append(mark.word)
+    return tuple(tags)
+
+
+def _box_ink(task: TaskRow, look: Look, *, has_arrived: bool) -> str:
+    """Return a solid colour for what is new, a tint for what runs, and no background for anything else."""
+    ink = service_ink(task.ink)
+    if look is UNHEALTHY:
+        return "bad-fill"
+    if look is RUNNING and (task.generation is Generation.NEW or (has_arrived and not task.generation)):
+        return f"{ink}-fill"
+    if task.is_global:
+        return f"{ink}-faded" if look in (RUNNING, STARTING) else "quiet"
+    if look is RUNNING:
+        return f"{ink}-tint"
+    return ink if look in (STARTING, STOPPING) else look.ink
+
+
+def _departed_box(move: TaskMove, successor: TaskRow) -> TaskBox:
+    ink = service_ink(successor.ink)
+    if move.reason is MoveReason.UPDATED:
+        ink = "quiet"  # so that only the tasks that exist are counted as old or new
+    box = TaskBox("", one_line(move.name), one_line(move.service), LEFT_GLYPH, LEFT_GLYPH, ink, Rank.GLOBAL)
+    return _with_move(box, move)
+
+
+def _with_move(box: TaskBox, move: TaskMove) -> TaskBox:
+    if box.id == move.new_id:
+        tag, brief = f"from {move.source}", f"←{move.source}"
+    else:
+        tag, brief = f"to {move.target}", f"→{move.target}"
+    box = box._replace(tags=(*box.tags, one_line(tag)))
+    if move.reason is MoveReason.UPDATED:  # an update moves many tasks, and their version matters more
+        return box._replace(brief=box.brief or one_line(brief))
+    if box.id == move.new_id and box.cell == RUNNING.glyph:
+        box = box._replace(cell=ARRIVED_GLYPH)
+    return box._replace(brief=one_line(brief), rank=Rank.MOVED)

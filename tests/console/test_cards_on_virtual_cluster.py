@@ -1,0 +1,161 @@
+"""After each step on the virtual cluster, the cards show the tasks that really run: live, rewound and replayed."""
+
+from __future__ import annotations
+
+import re
+import time
+
+import pytest
+import trio
+
+from swarmtui.client.recording_file import RecordingReader
+from swarmtui.console.history.recorder import Recorder
+from swarmtui.console.history.timeline import Timeline
+from swarmtui.console.model.fold import Model
+from swarmtui.console.model.task_moves import MOVE_SHOWN_S
+from swarmtui.console.panes.node_strip import NodeStrip
+from swarmtui.console.panes.status_line import StatusLine
+from swarmtui.console.view import View
+from tests.console.test_drawing import text_of
+from tests.console.test_recordings import loaded_replay
+from tests.console.virtual_console import VirtualConsole, watching
+from tests.virtual.world import World, simulated
+
+pytestmark = pytest.mark.slow
+
+WIDTH = 160
+STEP_S = 2.0
+CARD_TOP = re.compile(r"[╭┏╔][─━═╌] (n\d) .*?[╮┓╗]")
+WEB = "service create --name web --replicas 4 --env V=1 --restart-delay 0s --update-monitor 1s -- sleep infinity"
+
+
+def screen_of(model: Model, now: float) -> str:
+    view = View(model.picture(now), model.log, (), model.output, now)
+    strip = NodeStrip()
+    strip.screen_height = 48
+    return "\n".join(text_of([*StatusLine().draw(view, WIDTH, 1), *strip.draw(view, WIDTH, 20)]))
+
+
+def cards_on(screen: str) -> dict[str, str]:
+    lines = screen.splitlines()
+    top = next(y for y, line in enumerate(lines) if CARD_TOP.search(line))
+    return {
+        card[1]: " ".join(
+            word for line in lines[top + 3 : -3] for word in line[card.start() + 1 : card.end() - 1].split()
+        )
+        for card in CARD_TOP.finditer(lines[top])
+    }
+
+
+def really_running(world: World, version: str = "") -> list[tuple[str, str]]:
+    running = []
+    for task in world.running():
+        name = "agent" if task.service == "agent" else f"{task.service}.{task.environment['SWARMTUI_SLOT']}"
+        if not task.is_frozen and version in ("", task.environment.get("V")):
+            running.append((task.node, name))
+    return sorted(running)
+
+
+def drawn(screen: str, pattern: str) -> list[tuple[str, str]]:
+    return sorted((node, name) for node, card in cards_on(screen).items() for name in re.findall(pattern, card))
+
+
+class Steps:
+    """Runs commands, checks the cards after each, and keeps the screens to compare the past with."""
+
+    def __init__(self, console: VirtualConsole) -> None:
+        self.console = console
+        self.screens: dict[float, str] = {}
+
+    async def run(self, command: str, seconds: float = STEP_S) -> str:
+        await self.console.world.must(command)
+        await trio.sleep(seconds)
+        screen = self.screens[time.time()] = screen_of(self.console.model, time.time())
+        assert drawn(screen, r"[●◎] (\S+)") == really_running(self.console.world), screen
+        return screen
+
+    def check_rewind_and_replay(self) -> None:
+        manifest = self.console.model.manifest
+        path = self.console.world.root / "steps.rec"
+        rewind = Timeline(manifest)
+        recorder = Recorder(Model(manifest))
+        recorder.start(path, self.console.observed[0][0])
+        for now, observation in self.console.observed:
+            rewind.add(observation, now)
+            recorder.add(observation, now)
+        rewind.flush()
+        recorder.stop()
+        for timeline in (rewind, loaded_replay(RecordingReader(path)).timeline):
+            for now, live in self.screens.items():
+                past = screen_of(timeline.state_at(timeline.to_moment(now))[0], now)
+                assert cards_on(past) == cards_on(live)
+                assert past.splitlines()[-1] == live.splitlines()[-1]
+
+
+@simulated
+async def test_the_cards_follow_drains_kills_and_scaling(world: World):
+    await world.must("up -d --managers 3 --workers 1")
+    await world.lead("n1")
+    await world.must(WEB)
+    await world.must("service create --name agent --mode global -- sleep infinity")
+    async with watching(world) as console:
+        steps = Steps(console)
+        for verb, source, why in (("drain", "n4", "was drained"), ("kill", "n1", "went down")):
+            names = [name for node, name in really_running(world, "1") if node == source]
+            screen = await steps.run(f"{verb} {source}")
+            assert names
+            for name in names:
+                (target,) = (node for node, other in really_running(world) if other == name)
+                assert re.search(rf"{name} (lost, )?to {target}", cards_on(screen)[source])
+                assert f"{name} from {source}" in cards_on(screen)[target]
+                assert f"{name} from {source} to {target}" in screen.splitlines()[-1]
+            assert f"because {source} {why}" in screen
+        assert not re.search("from|▼", await steps.run("start n1", MOVE_SHOWN_S))
+        await steps.run("activate n4")
+        assert "because it was rebalanced" in await steps.run("service rebalance web")
+        await steps.run("service scale web=2", MOVE_SHOWN_S)
+        assert "from" not in await steps.run("service scale web=6")
+        await steps.run("kill web.1")
+        assert re.search("‖ web.2 +paused", await steps.run("pause web.2"))
+        await steps.run("resume web.2")
+        screen = await steps.run("service create -d --name db --constraint node.labels.disk==ssd -- sleep infinity")
+        assert re.search(r"waiting +db.1 no node fits: 4 nodes .* constraints \(node.labels.disk==ssd\)", screen)
+        assert "waiting" not in await steps.run("node update --label-add disk=ssd n2")
+        await steps.run("stop web")
+        await steps.run("service rm agent")
+    steps.check_rewind_and_replay()
+
+
+@simulated
+async def test_an_update_its_rollback_and_its_pause_can_be_watched(world: World):
+    async def fails_in_version_3(task) -> int:
+        if task.environment["V"] != "3":
+            await trio.sleep_forever()
+        return 7
+
+    def check_versions(screen: str) -> None:
+        assert drawn(screen, r"◎ (\S+) old") == really_running(world, "1")
+        assert drawn(screen, r"● (\S+) new") == really_running(world, "2")
+
+    world.programs["sleep"] = fails_in_version_3
+    await world.must("up -d --managers 1 --workers 2")
+    await world.must(WEB.replace("--restart-delay 0s", "--restart-delay 60s --rollback-delay 5s"))
+    async with watching(world) as console:
+        steps = Steps(console)
+        screen = await steps.run("service update -d --env-add V=2 --update-parallelism 3 --update-delay 60s web")
+        check_versions(screen)
+        assert "web UPDATING 3/4" in screen
+        assert "3 of 4 tasks run the new version" in screen
+        assert console.picture.service("web").text == "updating 3/4"
+
+        screen = await steps.run("service rollback -d web")
+        check_versions(screen)
+        assert "web ROLLING BACK 2/4" in screen
+        assert console.picture.service("web").text == "rolling back 2/4"
+        await console.until("the end of the rollback", lambda picture: not picture.service("web").update)
+        assert not re.search("old|new", await steps.run("status"))
+
+        screen = await steps.run("service update -d --env-add V=3 web")
+        assert re.search(r"web UPDATE PAUSED +at 0/4: web.\d: exit.* 7", screen)
+        assert re.fullmatch(r"update paused at 0/4: web.\d: exit.* 7", console.picture.service("web").text)
+    steps.check_rewind_and_replay()
