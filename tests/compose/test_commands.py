@@ -45,6 +45,7 @@ def run(request: pytest.FixtureRequest, tmp_path: Path, engine: OwnEngine) -> It
     try:
         yield run
         run("--profile * down --volumes --timeout 0")
+        assert volumes(engine) == set()
     finally:
         ended(project)
 
@@ -74,3 +75,34 @@ def test_up_shows_only_the_attached_service_and_returns_when_it_exits(run: Run) 
 def test_the_logs_of_dependencies_remain_after_run(run: Run) -> None:
     run("run --rm tests")
     assert "from-server" in run("logs db")
+
+
+def volumes(engine: OwnEngine) -> set[str]:
+    names = engine.docker("volume", "ls", "--quiet").stdout.decode().split()
+    named = {f"shop_{key}": key for key in ("data", "shared", "uploads", "reports")}
+    return {named.get(name, "anonymous") for name in names}
+
+
+def test_down_of_a_service_leaves_the_others_and_their_volumes(run: Run, engine: OwnEngine) -> None:
+    run("up -d web slow")
+    run("down slow --timeout 0")
+    assert containers(engine, "--all") == {"db", "web"}
+    assert volumes(engine) == {"anonymous", "data", "shared", "uploads"}
+    run("down db --volumes")
+    assert containers(engine) == containers(engine, "--all") == {"web"}
+    assert volumes(engine) == {"shared", "uploads"}
+    run("up -d")
+    assert containers(engine) == {"db", "web"}
+
+
+def test_down_of_a_service_deletes_its_volumes_after_run(run: Run, engine: OwnEngine) -> None:
+    run("run --rm --no-deps tests")
+    assert "reports" in volumes(engine)
+    run("down tests --volumes")
+    assert "reports" not in volumes(engine)
+    run("run --rm tests")
+    run("--profile test down tests --volumes")
+    assert volumes(engine) - {"uploads"} == {"anonymous", "data", "shared"}
+    run("down db --volumes")
+    assert containers(engine, "--all") == set()
+    assert not volumes(engine) & {"anonymous", "data"}

@@ -5,6 +5,7 @@ rules           reads what the command's files say about volumes
 second_file     narrows that to what only a second file, such as test.yaml, uses
 volumes         finds a cluster's volumes, and who created them
 bring_down      gathers, decides, and carries the plan out
+named_services  does the same for `down SERVICE`
 deletion        deletes a cluster's data, or some of its volumes
 option_steps    the steps for --timeout, --remove-orphans and --rmi
 report          what is about to be deleted, and what was kept; unsaved_state finds keys and secrets for that

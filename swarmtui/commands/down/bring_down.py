@@ -27,6 +27,15 @@ async def bring_down(context: Context, options: DownOptions) -> None:
         found = await find_target(context, options)
     except ProjectNotStarted as error:  # Compose scripts often start with `down` and expect it to succeed
         context.out.show(Note(str(error)))
+        found = None
+    if options.rmi and (found is None or found.target is not Target.CLUSTER):
+        context.out.show(Note("the images stay, because --rmi needs the project's cluster; see: swarmtui images"))
+    if found is None:
+        return
+    if options.services:
+        from swarmtui.commands.down.named_services import bring_down_services  # loads the project's parsers
+
+        await bring_down_services(context, found, options)
         return
     with try_lock(found.directory, alone=True) if options.volumes else nullcontext(True) as is_free:
         facts = attrs.evolve(await read_down_facts(context, found, options), is_busy=not is_free)

@@ -38,7 +38,8 @@ def _read_cluster_project(context: Context, directory: Path, options: DownOption
     place = attrs.evolve(context.place, selector=str(directory))
     if context.place.selector or place.project.name:  # COMPOSE_FILE may be another project's
         place = attrs.evolve(place, environment={**place.environment, COMPOSE_FILE: ""})
-    return read_project(attrs.evolve(context, place=place), UpOptions(profile=options.profiles))[0]
+    chosen = UpOptions(profile=options.profiles, names=options.services, no_deps=True)
+    return read_project(attrs.evolve(context, place=place), chosen)[0]
 
 
 async def stop_with_options(context: Context, directory: Path, facts: DownFacts, options: DownOptions) -> None:

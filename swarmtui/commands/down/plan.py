@@ -55,6 +55,21 @@ class Rules:
     containers: tuple[Mapping[str, ContainerSpec], ...] = ()  # the active services' specs, for each list of files
     unmounted: frozenset[str] = frozenset()  # the slot keys of their anonymous volumes that they do not mount
 
+    def uses(self, volume: Volume) -> bool:
+        keys = self.container_volumes if volume.engine else self.process_volumes
+        return volume.key in keys or (volume.service in self.services and volume.slot_key not in self.unmounted)
+
+    def without(self, other: Rules) -> Rules:
+        """Return rules that keep whatever the other services use or protect."""
+        return attrs.evolve(
+            self,
+            is_full_reset=False,
+            protected=None if self.protected is None else self.protected | other.mounted_by_name,
+            services=self.services - other.services,
+            container_volumes=self.container_volumes - other.container_volumes - (other.protected or set()),
+            process_volumes=self.process_volumes - other.process_volumes - (other.protected or set()),
+        )
+
 
 class Kept(enum.Enum):
     CREATED_BY_COMPOSE = enum.auto()
@@ -76,12 +91,11 @@ def why_kept(volume: Volume, rules: Rules) -> Kept | None:
         # A broken cluster.toml must not prevent a reset, but it may have made a container's named volume external.
         may_be_external = bool(volume.engine and volume.key)
         return Kept.UNKNOWN if may_be_external or not rules.is_full_reset else None
-    used_keys = rules.container_volumes if volume.engine else rules.process_volumes
-    is_used = volume.key in used_keys or (volume.service in rules.services and volume.slot_key not in rules.unmounted)
-    return None if is_used or rules.is_full_reset else Kept.UNUSED
+    return None if rules.uses(volume) or rules.is_full_reset else Kept.UNUSED
 
 
 class DownOptions(Struct, frozen=True, kw_only=True):
+    services: tuple[str, ...] = ()  # see `named_services`
     volumes: bool = False
     remove_orphans: bool = False
     timeout_s: float | None = None
@@ -103,10 +117,11 @@ class DownFacts:
     rules: Rules = Rules()
     volumes: tuple[Volume, ...] = ()
     file_problem: str = ""  # why it is unknown which project the Compose files name
+    names_services: bool = False
 
     @property
     def keeps_cluster(self) -> bool:
-        return self.identity is not None and self.identity.names_second_file
+        return self.names_services or (self.identity is not None and self.identity.names_second_file)
 
 
 class Step(enum.Enum):
@@ -121,7 +136,7 @@ class Step(enum.Enum):
 
 
 def plan_down(facts: DownFacts, options: DownOptions) -> tuple[Step, ...] | Refusal:
-    if refusal := _refusal(facts, options):
+    if refusal := down_refusal(facts, options):
         return refusal
     is_cluster = facts.target is Target.CLUSTER
     steps = {
@@ -137,7 +152,7 @@ def plan_down(facts: DownFacts, options: DownOptions) -> tuple[Step, ...] | Refu
     return tuple(step for step, is_needed in steps.items() if is_needed)
 
 
-def _refusal(facts: DownFacts, options: DownOptions) -> Refusal | None:
+def down_refusal(facts: DownFacts, options: DownOptions) -> Refusal | None:
     intent = Intent.DELETE if options.volumes else Intent.STOP
     if facts.identity is not None and (refusal := identity_refusal(facts.identity, intent)):
         return refusal

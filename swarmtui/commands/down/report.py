@@ -25,7 +25,7 @@ from swarmtui.objects.templates import VOLUMES_DIRECTORY
 SIZES_TIMEOUT_S = 10.0  # the engine measures all its volumes, not only ours
 FILES_MAX = 100_000  # files measured per volume; beyond that its size is shown as a lower bound
 _UNITS = ("B", "kB", "MB", "GB", "TB")
-_KEPT = {
+KEPT_REASONS = {
     Kept.CREATED_BY_COMPOSE: "that Docker Compose created",
     Kept.PROTECTED: "that a file has declared `external` or given a `name`",
     Kept.ELSEWHERE: "in another engine than this shell's",
@@ -114,7 +114,7 @@ def describe_kept(kept: Mapping[Volume, Kept], directory: Path, *, are_found_aga
     """Return a line for each reason, with the commands that delete those volumes."""
     unreachable = (docker_host(volume.engine) for volume in kept if not volume.name)
     lines = [f"kept any volumes in the engine at {address}, which is unreachable" for address in unreachable]
-    for why, which in _KEPT.items():
+    for why, which in KEPT_REASONS.items():
         volumes = [volume for volume in kept if kept[volume] is why and volume.name]
         words: dict[tuple[str, ...], list[str]] = {}
         for one in volumes:

@@ -36,13 +36,7 @@ def without_other_files(
         context.out.show(Note(f"cannot tell what the project's other files use: {error}"))
         return UNKNOWN_FILES
     for other in others:
-        rules = attrs.evolve(
-            rules,
-            is_full_reset=False,
-            services=rules.services - other.services,
-            container_volumes=rules.container_volumes - other.container_volumes - (other.protected or set()),
-            process_volumes=rules.process_volumes - other.process_volumes - (other.protected or set()),
-        )
+        rules = rules.without(other)
     return rules
 
 

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from msgspec.structs import replace
+
 from swarmtui.commands.framework.command import YES, Arguments, Command, Context, Needs, Risk, flag, option
-from swarmtui.commands.options.compose import REMOVE_ORPHANS, TIMEOUT
+from swarmtui.commands.options.compose import REMOVE_ORPHANS, SERVICES, TIMEOUT
 
 
 async def run_down(context: Context, arguments: Arguments) -> None:
@@ -11,6 +13,7 @@ async def run_down(context: Context, arguments: Arguments) -> None:
     from swarmtui.commands.down.plan import DownOptions
 
     options = DownOptions(
+        services=arguments.repeated(SERVICES),
         volumes=arguments.get_flag("volumes"),
         remove_orphans=bool(arguments.get(REMOVE_ORPHANS)),
         timeout_s=arguments.get(TIMEOUT),
@@ -42,6 +45,7 @@ COMMANDS: tuple[Command, ...] = (
             ),
             TIMEOUT,
             YES,
+            replace(SERVICES, help="Remove only these services and, with -v, the volumes that only they use"),
         ),
         run=run_down,
         risk=Risk.DESTROYS,

@@ -1,0 +1,182 @@
+"""`down SERVICE`: removes the named services, and leaves the cluster and its other services as they are.
+
+With --volumes, it deletes those of their volumes that a whole `down --volumes` would delete and that no other service
+uses, whether that runs or not. The files say which these are, so an interrupted command can be repeated.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping, Sequence
+from contextlib import nullcontext
+from functools import partial
+from pathlib import Path
+
+import attrs
+from msgspec.structs import replace
+
+from swarmtui.commands.deploy.orphans import remove_orphans
+from swarmtui.commands.deploy.project import read_cluster_project
+from swarmtui.commands.deploy.stack_removal import remove_in_order
+from swarmtui.commands.down.deletion import delete_volumes, remove_volumes
+from swarmtui.commands.down.facts import Found, read_down_facts
+from swarmtui.commands.down.option_steps import remove_images
+from swarmtui.commands.down.plan import DownFacts, DownOptions, Kept, Rules, Target, down_refusal, why_kept
+from swarmtui.commands.down.report import KEPT_REASONS, confirm_deletion
+from swarmtui.commands.down.rules import rules_of_services
+from swarmtui.commands.down.unsaved_state import read_records
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.errors import CommandFailed, TryLater
+from swarmtui.commands.framework.output import Line, Note
+from swarmtui.commands.machine.deleted_cluster import remove_leftovers
+from swarmtui.commands.machine.last_run import LastRun
+from swarmtui.commands.machine.stopped_containers import remove_stopped_containers
+from swarmtui.commands.query.targets import has_process
+from swarmtui.commands.query.views import fetch
+from swarmtui.commands.selection.identity import files_in_compose
+from swarmtui.commands.selection.project import select_files_of
+from swarmtui.commands.waiting.stop_start import nodes_with_process, stops_in_time
+from swarmtui.commands.waiting.stop_timeout import stop_with_timeout
+from swarmtui.datadir.volume_lock import try_lock
+from swarmtui.objects.dependencies import starting_order
+from swarmtui.objects.engine_options import volume_owners
+from swarmtui.objects.records import Service
+from swarmtui.objects.specs import ServiceSpec
+from swarmtui.parsing.tables import typo_hint
+from swarmtui.project.cluster_file import ClusterFile
+from swarmtui.project.normalize.services import ALL_PROFILES
+
+
+async def bring_down_services(context: Context, found: Found, options: DownOptions) -> None:
+    if options.volumes:  # a service in an inactive profile can be named, or can share a volume
+        project = replace(context.place.project, profiles=(ALL_PROFILES,))
+        context = attrs.evolve(context, place=attrs.evolve(context.place, project=project))
+    file = _read_file(context, found, options.services)
+    named = {name: spec for name, spec in file.services.items() if name in options.services}
+    with try_lock(found.directory, alone=True) if options.volumes else nullcontext(True) as is_free:
+        facts = await read_down_facts(context, found, options)
+        facts = attrs.evolve(facts, is_busy=not is_free, names_services=True)
+        if options.volumes:
+            every = [*file.services.values(), *await _stored_specs(context, found)]
+            facts = attrs.evolve(facts, rules=only_of_services(facts.rules, named, every, found.directory))
+        if refusal := down_refusal(facts, options):
+            raise refusal.error
+        if options.volumes:
+            await confirm_deletion(context, found, facts, is_confirmed=options.yes)
+        if found.target is Target.CLUSTER and await context.machine.wake_host(found.directory):
+            async with context.machine.connect(found.directory) as cluster:
+                await _remove_from_running(attrs.evolve(context, found=cluster), found, file, facts, options)
+        else:
+            await _remove_from_stopped(context, found, facts, options)
+    _report_volumes(context, facts, rules_of_services(named, found.directory))
+    if options.rmi and found.target is Target.CLUSTER:
+        await remove_images(context, found.directory, options)
+
+
+def only_of_services(
+    rules: Rules, named: Mapping[str, ServiceSpec], every: Sequence[ServiceSpec], directory: Path
+) -> Rules:
+    """Narrow the rules to the volumes that only the named services use. `every` may have two specs of one service."""
+    others = [spec for spec in every if spec.name not in named]
+    for spec in others:  # The list grows during the loop, because `volumes_from` shares all of a service's volumes.
+        owners = volume_owners(spec.task_template.container_spec.engine_options)
+        others += [owner for owner in every if owner.name in owners and owner not in others]
+    own = rules_of_services(named, directory)
+    rules = attrs.evolve(
+        rules,
+        is_full_reset=False,
+        services=rules.services & own.services,
+        container_volumes=rules.container_volumes & own.container_volumes,
+        process_volumes=rules.process_volumes & own.process_volumes,
+    )
+    for spec in others:
+        rules = rules.without(rules_of_services({spec.name: spec}, directory))
+    return rules
+
+
+def _read_file(context: Context, found: Found, names: Collection[str]) -> ClusterFile:
+    """Read the command's files. Raises CommandFailed unless they have these services."""
+    manifest = found.record.manifest
+    if found.target in (Target.COPY, Target.ABANDONED):
+        raise CommandFailed(f"the services of {manifest.name} belong to another directory, so nothing was removed")
+    selection = found.selection or select_files_of(context, found.directory)
+    if not (context.place.selector or context.place.project.name):  # else COMPOSE_FILE may be another project's
+        selection = files_in_compose(context, selection, manifest)
+    if not selection.files:
+        raise CommandFailed(f"{manifest.name} has no project file; remove a service with: swarmtui service rm SERVICE")
+    file = read_cluster_project(context, selection, manifest)
+    known = [*file.services, *file.others]
+    for name in names:
+        if name not in known:
+            raise CommandFailed(f"no such service in the file: {name}; {typo_hint(name, known)}")
+    return file
+
+
+async def _stored_specs(context: Context, found: Found) -> list[ServiceSpec]:
+    if found.target is not Target.CLUSTER:
+        return []
+    records = await read_records(context, found.directory)
+    if records is None:
+        raise TryLater("cannot read which volumes the cluster's other services use, so nothing was removed")
+    return [record.spec for record in records if isinstance(record, Service)]
+
+
+async def _remove_from_running(
+    context: Context, found: Found, file: ClusterFile, facts: DownFacts, options: DownOptions
+) -> None:
+    every = (await fetch(context, "service", consistent=True)).services
+    chosen = [service for service in every if service.name in options.services]
+    for group in reversed(starting_order(chosen, every)):
+        for service in group:
+            remove = partial(remove_in_order, context, [service], every)
+            await stop_with_timeout(context, options.timeout_s, remove, service.id)
+    if options.remove_orphans:
+        await remove_orphans(context, file, facts.identity)
+    volumes = [volume for volume in facts.volumes if why_kept(volume, facts.rules) is None]
+    if problem := await _wait_for_last_tasks(context, options.services):
+        if volumes:
+            raise TryLater(f"{problem}, so no volume was deleted; repeat the command once that node is back")
+        context.out.show(Note(f"warning: {problem}"))
+        return
+    await remove_stopped_containers(found.directory, found.record.manifest.id, options.services)
+    await remove_volumes(found.directory, found.record, volumes)
+
+
+async def _wait_for_last_tasks(context: Context, names: Collection[str]) -> str:
+    """Wait for the tasks that an interrupted command left stopping. Describe one that remains, or return ""."""
+    for task in (await fetch(context, "task", consistent=True)).tasks:
+        if task.service_name in names and has_process(task):
+            await stops_in_time(context, task.service_id, task.spec)
+    nodes = await nodes_with_process(context)
+    for task in (await fetch(context, "task", consistent=True)).tasks:
+        if task.service_name in names and has_process(task) and (node := nodes.get(task.node_id)):
+            return f"{task.name_on(node)} may still run on {node}"
+    return ""
+
+
+async def _remove_from_stopped(context: Context, found: Found, facts: DownFacts, options: DownOptions) -> None:
+    """Remove containers and volumes. The services' records stay, because only a running cluster can change them."""
+    context.out.show(Note(f"{facts.name} is not running"))
+    if found.target is Target.DELETED:
+        await remove_leftovers(context, found.record)
+    elif run := LastRun.load(found.directory):
+        await remove_stopped_containers(found.directory, found.record.manifest.id, options.services)
+        services = (await fetch(attrs.evolve(context, swarm_reader=run), "service")).services
+        run.remove_tasks({service.id for service in services if service.name in options.services})
+    else:
+        await context.machine.kill_leftovers(found.directory)  # tasks can outlive a host that crashed
+    if options.volumes:
+        await delete_volumes(context, found.directory, found.record, facts.rules)
+
+
+def _report_volumes(context: Context, facts: DownFacts, own: Rules) -> None:
+    """Say what became of each volume that the named services use, according to `own`."""
+    for volume in facts.volumes:
+        if not own.uses(volume) and volume.name not in own.mounted_by_name:
+            continue
+        why = why_kept(volume, facts.rules)
+        if why is None:
+            context.out.show(Line(f"deleted volume {volume.name}"))
+        elif why is Kept.UNUSED:
+            context.out.show(Note(f"kept volume {volume.name}, which another service or file uses"))
+        else:
+            context.out.show(Note(f"kept volume {volume.name}, one of those {KEPT_REASONS[why]}"))
