@@ -8,10 +8,11 @@ import attrs
 
 from swarmtui.console.history.travel import NoSuchMoment, Travel
 from swarmtui.console.keys.table import DEFAULT_HINTS
-from swarmtui.console.model.election_steps import Step
+from swarmtui.console.model.election_steps import Act, Step
 from swarmtui.console.view import HeldView, Retelling
 
 STEP_S = 1.6  # long enough to read a sentence and find its card
+RUN_DOWN_S = 1.2  # the part of a step in which the timers run down
 
 
 @attrs.define
@@ -62,7 +63,18 @@ class ElectionPlayer:
             travel, showing.since = showing.travel, self._now()
             showing.position += 1
             if showing.position < len(showing.steps):
-                showing.held = travel.show(travel.timeline.to_moment(showing.steps[showing.position].moment))
+                self._show_step(showing)
             else:
                 self._showing = None
                 travel.held = None if showing.returns_to is None else travel.show(showing.returns_to)
+        elif showing.steps[showing.position].act is Act.WAIT:
+            self._show_step(showing)
+
+    def _show_step(self, showing: _Showing) -> None:
+        """Show the moment of the current step. A wait moves there gradually, so that the timers visibly run down."""
+        step = showing.steps[showing.position]
+        moment = step.moment
+        if step.act is Act.WAIT:
+            share_left = max(0.0, 1 - (self._now() - showing.since) / RUN_DOWN_S)
+            moment -= share_left * (moment - showing.steps[showing.position - 1].moment)
+        showing.held = showing.travel.show(showing.travel.timeline.to_moment(moment))

@@ -39,12 +39,12 @@ def without_earlier_attempts(events: Sequence[Event], term: int, before: Sequenc
             continue
         if starts_pre_vote(event):
             asking.add(event.node)
-        asker = _asker(event)
+        asker = pre_vote_asker(event)
         if asker in asking or asker not in gave_up:  # an answer can be later than the end of its attempt
             kept.append(event)
     involved = _involved_nodes(kept)
     began = next((event.time for event in kept if event.node in involved), -math.inf)
-    kept = [event for event in kept if event.time >= began or not _asker(event)]
+    kept = [event for event in kept if event.time >= began or not pre_vote_asker(event)]
     return kept if involved or asking else list(events)
 
 
@@ -60,7 +60,7 @@ def _questions_first(events: Sequence[Event]) -> list[Event]:
                 at
                 for at, one in enumerate(ordered)
                 if one.data.get("to") == event.node
-                and bool(_asker(one)) == is_pre_vote
+                and bool(pre_vote_asker(one)) == is_pre_vote
                 and event.time - one.time < REPORT_DELAY_S
             )
             position = next(answers, position)
@@ -69,7 +69,7 @@ def _questions_first(events: Sequence[Event]) -> list[Event]:
     return ordered
 
 
-def _asker(event: Event) -> str:
+def pre_vote_asker(event: Event) -> str:
     """Return the node whose pre-vote this event starts or answers, or "" for any other event."""
     is_pre_vote = starts_pre_vote(event) or str(event.data.get("what")).startswith("pre-vote")
     return str(event.data.get("to", event.node)) if is_pre_vote else ""

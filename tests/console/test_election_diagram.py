@@ -10,7 +10,7 @@ import pytest
 
 from swarmtui.client.recording_file import RecordingReader
 from swarmtui.console.modals.election import election_lines
-from swarmtui.console.panes.election_rows import election_rows, elections_in, participants
+from swarmtui.console.panes.election_rows import election_rows, elections_in, fold_pre_votes, participants
 from swarmtui.console.replay_app import ReplayApp
 from swarmtui.console.terminal.screen_files import screen_text
 from swarmtui.objects.events import Event
@@ -139,3 +139,19 @@ def test_d_draws_an_election_from_an_old_recording():
     assert "PreVote" in text
     assert "becomes leader" not in text
     assert text.isascii()
+
+
+def test_like_pre_votes_share_a_row_and_repetitions_are_counted():
+    attempt = [
+        became("n2", Role.PRE_CANDIDATE),
+        narrated("n1", "pre-vote granted", to="n2"),
+        narrated("n3", "pre-vote granted", to="n2"),
+        narrated("n4", "pre-vote refused", BEHIND, to="n2"),
+    ]
+    rows = [row for _, row in fold_pre_votes(election_rows(attempt * 3))]
+    assert [(row.text, 1 + len(row.more), row.detail[-2:]) for row in rows] == [
+        ("n2 starts a pre-vote:", 1, "×3"),
+        ("PreVote", 3, "×3"),
+        ("pre-vote granted", 2, "×3"),
+        ("pre-vote refused:", 1, "×3"),
+    ]

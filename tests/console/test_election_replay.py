@@ -7,6 +7,8 @@ from swarmtui.console.election_player import STEP_S
 from swarmtui.console.model.election_steps import STEPS_MAX, election_steps
 from swarmtui.console.model.observations import EventSeen
 from swarmtui.console.panes.election_rows import elections_in
+from swarmtui.console.panes.retelling_rows import retelling_rows
+from swarmtui.console.view import Retelling
 from swarmtui.explain.faults import REPORT_DELAY_S
 from swarmtui.objects.events import Event
 from swarmtui.raft.effects import Role
@@ -225,3 +227,25 @@ def test_a_question_precedes_its_answer_although_it_was_reported_later():
         "won",
     ]
     assert [event.seq for event in elections_in(events)[7]] == [one.seq for one in (asked, granted, stood, voted, won)]
+
+
+def test_requests_and_votes_are_drawn_beside_their_steps():
+    events = [*failover("n2", "n1"), at(120.45, narrated("n4", "vote granted", to="n2"))]
+    steps = election_steps(events)
+    lines = retelling_rows(Retelling(steps, len(steps) - 1), ("n1", "n2", "n3", "n4"), 110, 7)
+    assert ["".join(text for text, _ in line)[14:39].rstrip() for line in lines[1:]] == [
+        "│       │       │       │",
+        "│◂──────┤       │       │",
+        "├──────▸│       │       │",
+        "│◂──────┼──────────────▸│",
+        "├──────▸│◂──────────────┤",
+        "│       ◆       │       │",
+    ]
+
+
+def test_pre_votes_that_repeat_the_first_share_its_step():
+    rivals = [at(120.22, became(name, Role.PRE_CANDIDATE, CLOSED, term=6)) for name in ("n2", "n5")]
+    refusal = at(120.25, narrated("n4", "pre-vote refused", LIVING, 6, to="n5"))
+    steps = election_steps([*failover("n3", "n4"), *rivals, refusal])
+    assert len(steps) == len(failover("n3", "n4"))
+    assert steps[1].text.endswith("; n2 and n5 asked too")

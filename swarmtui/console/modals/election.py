@@ -17,8 +17,8 @@ from swarmtui.console.drawing.ink import Line, to_ascii
 from swarmtui.console.drawing.styles import resolve_style
 from swarmtui.console.modals.text import TextPage
 from swarmtui.console.modals.why import FRAME
-from swarmtui.console.panes.election_rows import election_rows, participants
-from swarmtui.console.panes.sequence_diagram import Row, sequence_diagram
+from swarmtui.console.panes.election_rows import election_rows, fold_pre_votes, participants
+from swarmtui.console.panes.sequence_diagram import Row, sequence_diagram, text_width
 from swarmtui.console.view import View
 from swarmtui.objects.events import Event
 from swarmtui.util.durations import clock_text
@@ -26,10 +26,11 @@ from swarmtui.util.durations import clock_text
 WIDTH_MIN, WIDTH_MAX = 60, 140
 TIME_WIDTH = 9
 TEXT_WIDTH_MIN = 20
-ROWS_MAX = 300  # a limit is needed because a node without a quorum repeats its pre-vote indefinitely
+ROWS_MAX = 300
 NOTE = (
     "Drawn from the nodes' events, without unanswered requests. A solid arrow arrived, as its receiver reported. "
-    "A dashed one was sent, and may have arrived. ✗ marks one that a fault dropped."
+    "A dashed one was sent, and may have arrived. ✗ marks one that a fault dropped. "
+    "Like pre-vote messages share the row of the first, and × counts repetitions."
 )
 
 
@@ -72,9 +73,9 @@ class ElectionPage(TextPage):
 
 def election_lines(events: Sequence[Event], width: int) -> list[Line]:
     """Draw the diagram with a column of times. A reason that does not fit continues on the next lines."""
-    names, timed = participants(events), list(election_rows(events))
-    lifelines = sequence_diagram(names, [Row("", "", "")], width - TIME_WIDTH)[1]
-    room = max(TEXT_WIDTH_MIN, width - TIME_WIDTH - sum(len(text) for text, _ in lifelines))
+    names = participants(events)
+    timed = fold_pre_votes(election_rows(events))
+    room = max(TEXT_WIDTH_MIN, text_width(names, width - TIME_WIDTH))
     times, rows = ["seconds"], []
     for time, row in timed[-ROWS_MAX:]:
         first, *rest = textwrap.wrap(f"{row.text} {row.detail}", room) or [""]

@@ -5,12 +5,13 @@ Each step comes from events that the nodes reported, and has a time at which all
 
 from __future__ import annotations
 
+import enum
 from collections.abc import Iterable, Sequence
 from itertools import groupby
 
 import attrs
 
-from swarmtui.explain.campaigns import starts_pre_vote, without_earlier_attempts
+from swarmtui.explain.campaigns import pre_vote_asker, starts_pre_vote, without_earlier_attempts
 from swarmtui.explain.elections import describe_reason, new_role
 from swarmtui.explain.explanation import join_names, natural_order
 from swarmtui.explain.faults import REPORT_DELAY_S, why_unreachable
@@ -19,18 +20,35 @@ from swarmtui.objects.events import Event
 STEPS_MAX = 12  # split votes can repeat any number of times
 LATER_FAULTS_MAX = 3
 BEFORE_S = 0.001
+TIMER_END_S = 0.02  # a timer is shown this long before it runs out, because it then starts again
 KILL_REPORT_DELAY_S = 1.0
 AGE_MAX_S = 30.0  # an older fault or attempt is not part of the election's story
 
 
+class Act(enum.Enum):
+    """What the nodes do in a step."""
+
+    OTHER = enum.auto()
+    WAIT = enum.auto()  # the election timers run down
+    ASK = enum.auto()
+    GRANT = enum.auto()
+    REFUSE = enum.auto()
+    LEAD = enum.auto()
+
+
 @attrs.frozen
 class Step:
-    """One sentence about an election, and the nodes that act in it. The cards show the time `earlier_s` before it."""
+    """One sentence about an election, and the nodes that act in it. The cards show the time `earlier_s` before it.
+
+    `targets` are the nodes that they send a message to. A request is known only from its answer.
+    """
 
     time: float
     nodes: tuple[str, ...]
     text: str
     earlier_s: float = 0.0
+    act: Act = Act.OTHER
+    targets: tuple[str, ...] = ()
 
     @property
     def moment(self) -> float:
@@ -56,20 +74,49 @@ def election_steps(events: Iterable[Event]) -> list[Step]:
     commits = (one for one in ordered if one.data.get("milestone") == "leading" and one.term == win.term)
     first = campaign[0]
     faults = [event for event in since if event.kind == "fault" and event.time > first.time - AGE_MAX_S]
+    faults = [event for event in faults if event.data.get("kind") != "pace"]  # slow motion causes no election
     cause = _cause(faults, first)
     order = cause.data.get("order") if cause is not None else None  # shared by the faults of one command
     causes = [one for one in faults if one is cause or (order and one.data.get("order") == order)]
     later = [Step(one.time, (), one.text) for one in faults if one.time > first.time and one not in causes]
-    steps = _merge_alike([*campaign, *commits])
+    rivals = _idle_rivals(campaign)
+    told = [event for event in campaign if pre_vote_asker(event) not in rivals]
+    steps = _merge_alike(
+        [*told, *commits], [event for event in ordered if _is_answer(event) and event.time >= first.time]
+    )
+    if rivals:
+        position = next(position for position, step in enumerate(steps) if step.act is Act.ASK)
+        steps[position] = attrs.evolve(steps[position], text=f"{steps[position].text}; {join_names(rivals)} asked too")
     del steps[1 : 1 - STEPS_MAX]
     steps = sorted([*steps, *later[-LATER_FAULTS_MAX:]], key=lambda step: step.time)
     if cause is not None:
+        steps = _with_timers(steps, campaign, cause)
         steps.insert(0, Step(min(cause.time, first.time - BEFORE_S), (), ", ".join(one.text for one in causes)))
     before = steps[0].time - BEFORE_S
     if earlier is not None and _still_leads(earlier.node, before, since):
         margin_s = min(REPORT_DELAY_S, (before - earlier.time) / 2)  # a fault takes effect before its event's time
-        steps.insert(0, Step(before, (earlier.node,), f"{earlier.node} leads term {earlier.term}", margin_s))
+        steps.insert(0, Step(before, (earlier.node,), f"{earlier.node} leads term {earlier.term}", margin_s, Act.LEAD))
     return steps
+
+
+def _idle_rivals(campaign: Sequence[Event]) -> set[str]:
+    """Return the nodes whose pre-votes only repeat that of the first node, and led to nothing."""
+    askers = [event.node for event in campaign if starts_pre_vote(event)]
+    stood = {event.node for event in campaign if new_role(event) in ("candidate", "leader")}
+    outdated = {event.data.get("to") for event in campaign if event.data.get("rule") == "log-behind"}
+    return set(askers).difference(askers[:1], stood, outdated)
+
+
+def _with_timers(steps: list[Step], campaign: Sequence[Event], cause: Event) -> list[Step]:
+    """Add a step for the wait, if the election began because a timer ran out."""
+    asked = next(filter(starts_pre_vote, campaign), None)
+    if asked is None or asked.data.get("rule") != "timer" or "forced" in asked.data.get("operands", {}):
+        return steps
+    if asked.time - TIMER_END_S <= cause.time:
+        return steps
+    text = f"without heartbeats the timers ran down, {asked.node}'s first"
+    wait = Step(asked.time, (asked.node,), text, TIMER_END_S, Act.WAIT)
+    return sorted([wait, *steps], key=lambda step: step.time)
 
 
 def _cause(faults: Sequence[Event], first: Event) -> Event | None:
@@ -91,21 +138,24 @@ def _campaign(events: Sequence[Event], win: Event, last_term: int) -> list[Event
     asked = [event.time for event in events if event.node == win.node and starts_pre_vote(event)]
     oldest = max(asked, default=win.time) - AGE_MAX_S
     told: list[Event] = []
-    askers: set[tuple[str, int]] = set()
+    pre_votes: set[tuple[object, ...]] = set()
     of_elections = [event for event in events if event.kind == "election" and not _is_late_answer(event, last_term)]
     candidates = {event.node for event in of_elections if new_role(event) in ("candidate", "leader")}
+    is_hurried = any(starts_pre_vote(event) and event.data.get("rule") == "dial-refused" for event in of_elections)
     has_candidate = False
     for event in without_earlier_attempts(of_elections, win.term):
-        # The cards already show votes by then, so a step about noticing would lag behind them.
-        notices_late = has_candidate and new_role(event) == "follower" and event.data.get("rule") == "dial-refused"
+        # A closed port matters only if it starts the election, and not once the cards show votes.
+        notices = new_role(event) == "follower" and event.data.get("rule") == "dial-refused"
+        is_idle_notice = notices and (has_candidate or not is_hurried)
         is_in_vain = event.data.get("what") == "pre-vote granted" and event.data.get("to") not in candidates
-        if event.time < oldest or notices_late or is_in_vain or not _predicate(event):
+        if event.time < oldest or is_idle_notice or is_in_vain or not _predicate(event):
             continue
         has_candidate |= new_role(event) == "candidate"
-        if starts_pre_vote(event):
-            if (event.node, event.term) in askers:
+        if asker := pre_vote_asker(event):
+            message = event.node, event.term, asker, _act(event)
+            if message in pre_votes:
                 continue
-            askers.add((event.node, event.term))
+            pre_votes.add(message)
         told.append(event)
     return told
 
@@ -120,10 +170,10 @@ def _is_late_answer(event: Event, last_term: int) -> bool:
 
 
 def _is_answer(event: Event) -> bool:
-    return "to" in event.data
+    return event.kind == "election" and "to" in event.data
 
 
-def _merge_alike(events: Sequence[Event]) -> list[Step]:
+def _merge_alike(events: Sequence[Event], answers: Sequence[Event]) -> list[Step]:
     """Make one step of what several nodes do alike between two moves of a candidate. Noticing precedes answering."""
     steps: list[Step] = []
     for is_reaction, group in groupby(events, lambda event: _is_answer(event) or new_role(event) == "follower"):
@@ -137,8 +187,39 @@ def _merge_alike(events: Sequence[Event]) -> list[Step]:
         for predicate, same in alike.items():
             nodes = tuple(natural_order({event.node for event in same}))
             time = max([event.time for event in same] + [step.time for step in steps[-1:]])
-            steps.append(Step(time, nodes, f"{join_names(nodes)} {predicate}"))
+            text = f"{join_names(nodes)} {predicate}{_describe_spare_votes(same[0], answers)}"
+            targets = set.intersection(*(_targets(event, answers) for event in same))
+            steps.append(Step(time, nodes, text, act=_act(same[0]), targets=tuple(natural_order(targets))))
     return steps
+
+
+def _act(event: Event) -> Act:
+    if _is_answer(event):
+        return Act.GRANT if event.data["what"] in ("vote granted", "pre-vote granted") else Act.REFUSE
+    if starts_pre_vote(event) or new_role(event) == "candidate":
+        return Act.ASK
+    return Act.OTHER if new_role(event) == "follower" else Act.LEAD
+
+
+def _targets(event: Event, answers: Sequence[Event]) -> set[str]:
+    if _is_answer(event):
+        return {event.data["to"]}
+    if _act(event) is not Act.ASK:
+        return set()
+    own = (answer for answer in answers if answer.data["to"] == event.node)
+    if starts_pre_vote(event):
+        return {answer.node for answer in own if pre_vote_asker(answer) and answer.term <= event.term}
+    return {answer.node for answer in own if not pre_vote_asker(answer) and answer.term == event.term}
+
+
+def _describe_spare_votes(event: Event, answers: Sequence[Event]) -> str:
+    """Name the votes that a winner's card counts, although it won before they arrived."""
+    if new_role(event) != "leader" or not event.data.get("votes"):
+        return ""
+    cast = (answer for answer in answers if answer.data.get("what") == "vote granted" and answer.time <= event.time)
+    voters = {vote.node for vote in cast if (vote.term, vote.data["to"]) == (event.term, event.node)}
+    spare = voters.difference(event.data["votes"])
+    return f", before it heard from {join_names(spare)}" if spare else ""
 
 
 def _predicate(event: Event) -> str:

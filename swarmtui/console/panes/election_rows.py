@@ -8,8 +8,8 @@ elected it.
 from __future__ import annotations
 
 import math
-from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections import Counter, defaultdict
+from collections.abc import Hashable, Iterable, Iterator, Sequence
 
 import attrs
 
@@ -83,6 +83,21 @@ def election_rows(events: Sequence[Event]) -> Iterator[tuple[float, Row]]:
             yield from ((event.time, row) for row in rows)
 
 
+def fold_pre_votes(timed: Iterable[tuple[float, Row]]) -> list[tuple[float, Row]]:
+    """Draw a node's like requests, or the like answers to them, in the row of the first. Repetitions are counted."""
+    groups: dict[Hashable, list[tuple[float, Row]]] = {}
+    for position, (time, row) in enumerate(timed):
+        groups.setdefault(row.group or position, []).append((time, row))
+    folded = []
+    for group in groups.values():
+        time, first = group[0]
+        arrows = Counter((row.source, row.target) for _, row in group)
+        repeats = max(arrows.values())
+        detail = first.detail if repeats == 1 else f"{first.detail} ×{repeats}".lstrip()
+        folded.append((time, attrs.evolve(first, more=tuple(arrows)[1:], detail=detail)))
+    return folded
+
+
 def _match_answers(events: Sequence[Event]) -> tuple[set[int], set[int]]:
     """Return the positions of the answers that the candidate reported, and of its reports that repeat a voter's."""
     counted = {(voter, one.node) for one in events if new_role(one) == "leader" for voter in one.data.get("votes", ())}
@@ -123,9 +138,14 @@ def _event_to_rows(event: Event, *, has_arrived: bool) -> list[Row]:
         if not step.endswith("granted"):
             answer = Row(voter, candidate, f"{step}:", describe_reason(event, candidate), "bad")
         is_lost = not has_arrived and bool(data.get("dropped"))
-        return [request, attrs.evolve(answer, lost=is_lost, in_flight=not (has_arrived or is_lost))]
+        answer = attrs.evolve(answer, lost=is_lost, in_flight=not (has_arrived or is_lost))
+        if not step.startswith("pre-"):
+            return [request, answer]
+        refusal = (voter, data.get("rule")) if answer.detail else None
+        group = candidate, refusal, answer.lost, answer.in_flight
+        return [attrs.evolve(request, group=(candidate, "request")), attrs.evolve(answer, group=group)]
     if step in PRE_VOTE_STARTS:
-        return [Row(node, "", f"{node} starts a pre-vote:", describe_reason(event), "candidate", glyph="△")]
+        return [Row(node, "", f"{node} starts a pre-vote:", describe_reason(event), "candidate", glyph="△", group=node)]
     if step == "candidate":
         return [Row(node, "", f"{node} becomes a candidate", "and votes for itself", "candidate", glyph="▲")]
     if step == "leader":

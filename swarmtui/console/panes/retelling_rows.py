@@ -1,25 +1,52 @@
-"""Draws the steps of an election that is played again, each with the time since the first."""
+"""Draws the steps of an election that is played again: the time since the first, the messages and a sentence."""
 
 from __future__ import annotations
 
 import textwrap
+from collections.abc import Sequence
 
 from swarmtui.console.drawing.ink import Line, Pen, one_line
+from swarmtui.console.model.election_steps import Act, Step
+from swarmtui.console.panes.sequence_diagram import Row, sequence_diagram, text_width
 from swarmtui.console.view import Retelling
 
-TEXT_COLUMN = len(" ▸ 12,345 ms  ")
+TIME_WIDTH = len(" ▸ 12,345 ms ")
 TEXT_WIDTH_MIN = 9
+DIAGRAM_TEXT_WIDTH_MIN, DIAGRAM_ROWS_MIN = 36, 5
+LOOKS = {
+    Act.OTHER: ("●", "follower"),
+    Act.WAIT: ("▯", "follower"),
+    Act.ASK: ("△", "candidate"),
+    Act.GRANT: ("●", "good"),
+    Act.REFUSE: ("●", "bad"),
+    Act.LEAD: ("◆", "leader"),
+}
 
 
-def retelling_rows(retelling: Retelling, width: int, height: int) -> list[Line]:
-    """Draw the steps so far. If they do not all fit, the oldest are left out."""
+def retelling_rows(retelling: Retelling, managers: Sequence[str], width: int, height: int) -> list[Line]:
+    """Draw the steps so far. If space is short, the diagram and the oldest steps are left out."""
+    room = width - TIME_WIDTH
+    has_diagram = height >= DIAGRAM_ROWS_MIN and text_width(managers, room) >= DIAGRAM_TEXT_WIDTH_MIN
+    names = managers if has_diagram else ()
+    steps = retelling.steps[: retelling.position + 1]
+    heading, lifelines, *arrows = sequence_diagram(names, [Row("", "", ""), *map(_arrows, steps)], room)
+    text_room = max(TEXT_WIDTH_MIN, text_width(names, room))
     lines: list[Line] = []
-    for position, step in enumerate(retelling.steps[: retelling.position + 1]):
-        is_current = position == retelling.position
-        elapsed = f"{round(1000 * (step.time - retelling.steps[0].time)):,} ms"
-        head = [(" ▸ " if is_current else "   ", "key"), (elapsed.rjust(len("12,345 ms")), "quiet")]
-        for row in textwrap.wrap(one_line(step.text), max(TEXT_WIDTH_MIN, width - TEXT_COLUMN))[:height]:
-            pen = Pen(width).write_spans(head).move_to(TEXT_COLUMN)
-            lines.append(pen.write(row, "strong" if is_current else "quiet").line())
-            head = []
-    return lines[max(0, len(lines) - height) :]
+    for step, drawing in zip(steps, arrows, strict=True):
+        is_current = step is retelling.step
+        elapsed = f"{round(1000 * (step.time - steps[0].time)):,} ms"
+        pen = Pen(width).write(" ▸ " if is_current else "   ", "key").write(elapsed.rjust(len("12,345 ms")), "quiet")
+        pen.move_to(TIME_WIDTH).write_spans(drawing)
+        for text in textwrap.wrap(one_line(step.text), text_room)[:height]:
+            lines.append(pen.write(text, "strong" if is_current else "quiet").line())
+            pen = Pen(width).move_to(TIME_WIDTH).write_spans(lifelines)
+    if not has_diagram:
+        return lines[max(0, len(lines) - height) :]
+    top, empty = (Pen(width).move_to(TIME_WIDTH).write_spans(line).line() for line in (heading, lifelines))
+    return [top, *lines[1 - height :], *[empty] * (height - 1 - len(lines))]
+
+
+def _arrows(step: Step) -> Row:
+    glyph, ink = LOOKS[step.act]
+    pairs = tuple((node, target) for node in step.nodes for target in step.targets or ("",))
+    return Row("", "", "", ink=ink, glyph=glyph, more=pairs)

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Hashable, Iterable, Sequence
+from itertools import groupby
 
 import attrs
 
-from swarmtui.console.drawing.ink import PLAIN, Line, Pen, fit_to_width, one_line
+from swarmtui.console.drawing.ink import PLAIN, Line, Pen, fit_to_width, line_width, one_line
 
 LANE_WIDTH_MIN, LANE_WIDTH_MAX = 4, 14
 
@@ -23,6 +24,8 @@ class Row:
     lost: bool = False  # the message never arrived
     in_flight: bool = False  # the message is not known to have arrived
     glyph: str = "●"  # marks an event on its lifeline
+    more: tuple[tuple[str, str], ...] = ()  # the (source, target) of like messages that share the row
+    group: Hashable = None  # rows of the same group may be folded into one
 
 
 def sequence_diagram(names: Sequence[str], rows: Iterable[Row], width: int) -> list[Line]:
@@ -37,19 +40,35 @@ def sequence_diagram(names: Sequence[str], rows: Iterable[Row], width: int) -> l
     return [heading.line(), *(_draw_row(row, columns, width) for row in rows)]
 
 
+def text_width(names: Sequence[str], width: int) -> int:
+    """Return the width that the lifelines leave for a row's text."""
+    return width - line_width(sequence_diagram(names, [Row("", "", "")], width)[1])
+
+
 def _draw_row(row: Row, columns: dict[str, int], width: int) -> Line:
-    lifelines = "".join("│" if x in columns.values() else " " for x in range(max(columns.values(), default=0) + 3))
-    source, target = columns.get(row.source), columns.get(row.target)
-    if source is None:
-        left, mark = 0, ""
-    elif target is None or target == source:
-        left, mark = source, row.glyph
-    else:
-        shaft = ("┄" if row.lost else "╌" if row.in_flight else "─") * (abs(target - source) - 2)
-        right_head, left_head = ("✗", "✗") if row.lost else ("▹", "◃") if row.in_flight else ("▸", "◂")
-        if source < target:
-            left, mark = source, "├" + shaft + right_head
-        else:
-            left, mark = target + 1, left_head + shaft + "┤"
-    pen = Pen(width).write(lifelines[:left], "faint").write(mark, row.ink).write(lifelines[left + len(mark) :], "faint")
+    marks = _marks(row, columns)
+    lifelines = dict.fromkeys(columns.values(), "│")
+    pen = Pen(width)
+    for is_marked, cells in groupby(range(max(lifelines, default=0) + 3), marks.__contains__):
+        pen.write("".join(marks.get(x) or lifelines.get(x, " ") for x in cells), row.ink if is_marked else "faint")
     return pen.write(one_line(row.text), row.ink).skip().write(one_line(row.detail), "quiet").line()
+
+
+def _marks(row: Row, columns: dict[str, int]) -> dict[int, str]:
+    """Return the characters of a row's arrows and glyphs, by column."""
+    shaft, right_head, left_head = tuple("┄✗✗" if row.lost else "╌▹◃" if row.in_flight else "─▸◂")
+    marks: dict[int, str] = {}
+    pairs = ((row.source, row.target), *row.more)
+    arrows = [(columns[source], columns.get(target, columns[source])) for source, target in pairs if source in columns]
+    for source, target in arrows:
+        marks |= dict.fromkeys(range(min(source, target) + 1, max(source, target)), shaft)
+    for source, target in arrows:
+        if source == target:
+            marks[source] = row.glyph
+        elif source < target:
+            marks[source] = "┼" if source - 1 in marks else "├"
+            marks[target - 1] = right_head
+        else:
+            marks[source] = "┼" if source + 1 in marks else "┤"
+            marks[target + 1] = left_head
+    return marks

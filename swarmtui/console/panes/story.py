@@ -36,13 +36,15 @@ class Story(FramedPane):
 
     def draw(self, view: View, width: int, height: int) -> list[Line]:
         if view.retelling is not None:
+            managers = [node.name for node in view.picture.managers]
             if height < FRAMED_ROWS_MIN:
-                return retelling_rows(view.retelling, width, height)
-            rows = retelling_rows(view.retelling, width - FRAME_CELLS, height - FRAME_CELLS)
+                return retelling_rows(view.retelling, managers, width, height)
+            rows = retelling_rows(view.retelling, managers, width - FRAME_CELLS, height - FRAME_CELLS)
             return self.draw_framed(rows, (width, height), "What happened")
         if height < FRAMED_ROWS_MIN:
             return self.rows(view, width, height, is_notice=True)
-        room = height - FRAME_CELLS - bool(self.hint)
+        hint = _wrap_hint(self.hint, width - FRAME_CELLS)
+        room = height - FRAME_CELLS - len(hint)
         earlier = [banner for banner in reversed(view.picture.earlier) if self._is_shown(banner, view)]
         earlier = [banner for banner in earlier if not _has_fault_row(banner, view.picture)]
         fitting = earlier[: max(0, room - len(self.rows(view, width - FRAME_CELLS, room)))]
@@ -51,8 +53,8 @@ class Story(FramedPane):
         for position, banner in enumerate(earlier[: max(0, room - len(rows))], 1):
             own = max(1, room - len(rows) - len(earlier) + position)
             rows += _banner_rows(banner, view, width - FRAME_CELLS, own, is_over=True)
-        if self.hint:
-            rows += [()] * (len(rows) < room and (bool(rows) or room > 1)) + [self.hint]
+        if hint:
+            rows += [()] * (len(rows) < room and (bool(rows) or room > 1)) + hint
         return self.draw_framed(rows or [((" nothing yet", "quiet"),)], (width, height), "What happened")
 
     def rows(
@@ -105,6 +107,16 @@ class Story(FramedPane):
         if self.view is not None and (banner := self.view.picture.banner) is not None:
             self._dismissed_since = max(self._dismissed_since, banner.since)
             self.redraw()
+
+
+def _wrap_hint(hint: Line, width: int) -> list[Line]:
+    pens: list[Pen] = []
+    for text, ink in hint:
+        for word in text.split():
+            if not pens or len(word) >= pens[-1].room:
+                pens.append(Pen(width))
+            pens[-1].skip().write(word, ink)
+    return [pen.line() for pen in pens]
 
 
 def _connection_notice(view: View) -> tuple[str, str, list[str]]:
