@@ -9,21 +9,22 @@ import attrs
 from swarmtui.console.model.picture import Banner
 from swarmtui.console.model.services import TaskRow
 from swarmtui.console.model.situation import Situation
+from swarmtui.console.model.task_moves import TaskMove
+from swarmtui.console.model.task_places import describe_moves
 from swarmtui.explain.explanation import join_names
 from swarmtui.util.durations import format_duration
-
-TARGETS_NAMED = 4
 
 
 @attrs.define
 class Drain:
-    """A drain's progress. `moved` maps a slot to its new node and the seconds taken. See also `Incident`."""
+    """A drain's progress. `moved` maps a slot to the seconds taken. See also `Incident`."""
 
     began: float
     nodes: tuple[str, ...]
     slots: dict[str, str]
     bound: tuple[str, ...]
-    moved: dict[str, tuple[str, float]] = attrs.field(factory=dict)
+    moved: dict[str, float] = attrs.field(factory=dict)
+    moves: tuple[TaskMove, ...] = ()
     closed: bool = False
 
     def record_tasks(self, tasks: Sequence[TaskRow], dead: frozenset[str]) -> None:
@@ -31,10 +32,10 @@ class Drain:
         staying = {task.name for task in tasks if task.node in self.nodes and not task.past}
         for task in tasks:
             if task.name in self.slots and task.name not in staying and task.is_running and task.node not in self.nodes:
-                self.moved.setdefault(task.name, (task.node, task.since - self.began))
+                self.moved.setdefault(task.name, task.since - self.began)
 
     def banner(self, situation: Situation) -> Banner:
-        parts = [f"{' '.join(self.nodes)} drained → {self._tasks_text()}"]
+        parts = [f"{' '.join(self.nodes)} drained → {self._tasks_text()}", *describe_moves(self.moves)]
         if self.bound:
             parts.append(f"{len(self.bound)} global {'task stops' if len(self.bound) == 1 else 'tasks stop'}")
         if voters := [name for name in self.nodes if name in situation.reachable_voters]:
@@ -49,6 +50,4 @@ class Drain:
         count = f"{'' if moved == total else f'{moved} of '}{total} {'task' if total == 1 else 'tasks'} replaced"
         if not moved:
             return count
-        targets = {node for node, _ in self.moved.values()}
-        where = join_names(targets) if len(targets) <= TARGETS_NAMED else f"{len(targets)} nodes"
-        return f"{count} on {where} in {format_duration(max(after_s for _, after_s in self.moved.values()))}"
+        return f"{count} in {format_duration(max(self.moved.values()))}"

@@ -11,6 +11,7 @@ from collections.abc import Iterable
 
 from swarmtui.console.model import faults, observations, services
 from swarmtui.console.model.capabilities import DOCKER_SWARM, LOCAL_CLUSTER
+from swarmtui.console.model.changes import Changes
 from swarmtui.console.model.event_book import EventBook
 from swarmtui.console.model.incident import Incident
 from swarmtui.console.model.incidents import ClusterState, Incidents
@@ -60,6 +61,7 @@ class Model:
         self.output = OutputBook()
         self.leaderships = Leaderships()
         self.incidents = Incidents(self.leaderships)
+        self.changes = Changes(self.incidents)
         self.reasons = Reasons()
         self.write_rate = WriteRate()
         self.service_inks = ServiceBook()
@@ -104,6 +106,7 @@ class Model:
             condition = situation.history_condition(name)
             node.lane.record(node.condition_began_at(condition, now), condition, node.term)
         self.incidents.update(situation)
+        self.changes.update(lambda: self.state(now))
 
     def _dispatch_observation(self, observation: observations.Observation, now: float) -> None:
         match observation:
@@ -244,6 +247,9 @@ class Model:
                 known.availability, known.stored = node.spec.availability, node.status.state
         self.service_inks.assign_colours(self._services())  # assigns colours in the order in which services appear
         self._is_table_current, self._records_at = False, now
+        if self.swarm is None and not change.more:
+            self.changes.apply_records(self.records, lambda: self.state(now), now)
+            self.incidents.record_moves(self.moves.moves)
         if self.incidents.current is not None and not self.incidents.current.closed:
             state = self.state(now)
             self.incidents.record_tasks(state)
@@ -308,7 +314,7 @@ class Model:
 
     def state(self, now: float) -> ClusterState:
         situation = self.situation(now)
-        return ClusterState(situation, self._service_table(situation).tasks)
+        return ClusterState(situation, self._service_table(situation).tasks, self.moves.moves)
 
     def _services(self) -> list[Service]:
         return sorted(self.records.records_of(Service), key=lambda service: service.name)

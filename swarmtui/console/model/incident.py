@@ -17,6 +17,8 @@ from swarmtui.console.model.leaderships import LeadershipSpan
 from swarmtui.console.model.picture import Banner
 from swarmtui.console.model.services import TaskRow
 from swarmtui.console.model.situation import Situation
+from swarmtui.console.model.task_moves import TaskMove
+from swarmtui.console.model.task_places import describe_moves
 from swarmtui.health.connectivity import Writes
 from swarmtui.health.quorum import Quorum, QuorumHealth
 from swarmtui.util.durations import format_duration
@@ -55,6 +57,7 @@ class Incident:
     term_after: int = 0
     writes_after_s: float | None = None
     moved: dict[str, float] = attrs.field(factory=dict)
+    moves: tuple[TaskMove, ...] = ()
     closed: bool = False  # whether measuring has ended
 
     @property
@@ -131,7 +134,7 @@ class Incident:
         leader, *steps = self._leader_steps(situation) or [""]
         # Tasks that are only cut off keep running, and without a leader nobody gives them up.
         if self.has_taken_effect and (self.slots or self.bound) and (quorum.held or self.verb != CUT_OFF):
-            steps.append(self._tasks_text(quorum))
+            steps += [*describe_moves(self.moves), self._tasks_text(quorum)]
         ink = "good"
         if quorum.health in (QuorumHealth.NO_QUORUM, QuorumHealth.UNKNOWN):
             ink = "bad"

@@ -14,6 +14,7 @@ from collections.abc import Callable, Iterable, Sequence
 import attrs
 
 from swarmtui.console.model import incident
+from swarmtui.console.model.catch_ups import CatchUps
 from swarmtui.console.model.drain import Drain
 from swarmtui.console.model.host_changes import (
     FaultBegan,
@@ -26,11 +27,13 @@ from swarmtui.console.model.host_changes import (
 )
 from swarmtui.console.model.incident import SAME_STEP_S, SHOWN_FOR_S, Incident
 from swarmtui.console.model.leaderships import LEADERSHIPS_MAX, Leaderships
+from swarmtui.console.model.other_moves import OtherMoves
 from swarmtui.console.model.picture import Banner
 from swarmtui.console.model.recovery import Recovery
 from swarmtui.console.model.services import TaskRow
 from swarmtui.console.model.situation import Situation
 from swarmtui.console.model.story_book import StoryBook
+from swarmtui.console.model.task_moves import TaskMove
 from swarmtui.explain.faults import POWER_STATES
 from swarmtui.health.partitions import main_side_first
 from swarmtui.health.quorum import QuorumHealth
@@ -49,6 +52,7 @@ Measured = Incident | Recovery | Drain
 class ClusterState:
     situation: Situation
     tasks: Sequence[TaskRow]
+    moves: Sequence[TaskMove]
 
     @property
     def now(self) -> float:
@@ -64,6 +68,10 @@ class Incidents:
         self.outages: dict[float, float | None] = {}  # end time by start time; None while it lasts
         self.opened_at = math.inf  # faults from before the console opened get no row, as they were not measured
         self._leaderships = leaderships
+        self.catch_ups = CatchUps()
+        self._other_moves = OtherMoves()
+        self._downs: dict[str, tuple[float, str]] = {}  # when and why nodes were marked down that have no row yet
+        self._told_downs: set[str] = set()
         self._host = HostChanges()
         self._row = 0  # the key of the current row in the book
         self._reported_faults: frozenset[int] = frozenset()
@@ -84,14 +92,36 @@ class Incidents:
 
     def record_tasks(self, state: ClusterState) -> None:
         """Check whether tasks have moved, after a change to the records."""
-        if self.current is not None:
+        if isinstance(self.current, Incident | Drain):
             self.current.record_tasks(state.tasks, state.situation.dead_nodes)
+
+    def record_moves(self, moves: Sequence[TaskMove]) -> None:
+        """Give the current row the moves of its tasks, and write rows for the others."""
+        current = self.current
+        told: set[str] = set()
+        if isinstance(current, Incident | Drain) and not current.closed:
+            lost = set(current.slots.values())
+            current.moves = tuple(move for move in moves if move.old_id in lost)
+            told = {move.new_id for move in current.moves}
+        self._other_moves.write_rows(moves, told, self.book)
+
+    def record_down(self, node: str, reason: str, moment: float) -> None:
+        self._downs[node] = moment, reason
+
+    def record_ready(self, node: str, moment: float) -> None:
+        if node in self._told_downs:
+            self._told_downs.remove(node)
+            self.write_note(moment, f"{node} is ready again", "good")
 
     # ------------------------------------------------------------------------------------------------------- causes
 
     def apply_event(self, event: Event, state: Callable[[], ClusterState]) -> None:
         """Begin a row if the event deserves one. Few do, so `state` is computed only then."""
-        if event.kind == "election" and event.data.get("role") == "leader":
+        self.catch_ups.apply_event(event)
+        if event.data.get("what") == "snapshot taken":
+            if self._is_news(event.time) and len(state().situation.voters) > 1:
+                self.write_note(event.time, f"{event.node} took a snapshot up to entry {event.index}", "good")
+        elif event.kind == "election" and event.data.get("role") == "leader":
             if event.data.get("rule") not in STARTUP_RULES:
                 self._wins = [*self._wins[-LEADERSHIPS_MAX:], event]
         elif event.kind == "fault" and event.object and "id" not in event.data:  # a signal to one task
@@ -202,6 +232,8 @@ class Incidents:
         else:
             self._row += 1
         self.current = opened
+        if state.moves:
+            self.record_moves(state.moves)
         self.record_tasks(state)  # tasks may have moved before the fault was reported
         self.update(state.situation)
 
@@ -217,6 +249,9 @@ class Incidents:
     def update(self, situation: Situation) -> None:
         """Update the outages and the current row, and close that once its numbers are final."""
         self._update_outages(situation)
+        self.catch_ups.update(situation)
+        for node in list(self._downs):
+            self._tell_of_down_node(node, situation)
         if self.current is not None and not self.current.closed:
             self._update_row(self.current, situation)
         if self._wins:
@@ -262,7 +297,25 @@ class Incidents:
     def _measure_row(self, current: Measured, situation: Situation) -> Banner:
         if not isinstance(current, Drain):
             current.measure(situation, self._reported_faults, self._leaderships.started_since(current.began))
+        if isinstance(current, Recovery):
+            return current.banner(situation, self.catch_ups)
         return current.banner(situation)
+
+    def _tell_of_down_node(self, node: str, situation: Situation) -> None:
+        """Write a row for a node that the leader has marked down, unless a fault's row says what became of it."""
+        moment, reason = self._downs[node]
+        current = self.current
+        has_row = node in situation.dead_or_paused_nodes
+        if isinstance(current, Incident):
+            has_row |= current.loses_tasks and node in current.nodes
+        elif isinstance(current, Recovery):
+            has_row |= node in current.nodes and moment < current.began + HEARD_LATE_S
+        if has_row or situation.is_down:
+            del self._downs[node]
+        elif situation.now - moment >= HEARD_LATE_S:
+            del self._downs[node]
+            self._told_downs.add(node)
+            self.write_note(moment, f"{node} marked down", "warn", reason)
 
     def _tell_of_election(self, win: Event, situation: Situation) -> bool:
         """Write a row for an election that no fault's row reports, such as a transfer. Return False to wait."""

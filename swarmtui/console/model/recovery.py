@@ -7,9 +7,9 @@ from typing import ClassVar
 
 import attrs
 
+from swarmtui.console.model.catch_ups import CatchUps
 from swarmtui.console.model.leaderships import LeadershipSpan
 from swarmtui.console.model.picture import Banner
-from swarmtui.console.model.services import TaskRow
 from swarmtui.console.model.situation import Situation
 from swarmtui.health.quorum import QuorumHealth
 from swarmtui.util.durations import format_duration
@@ -79,10 +79,7 @@ class Recovery:
             if self.outage_began is not None and span.wrote_at is not None:
                 self.outage_s = span.wrote_at - self.outage_began
 
-    def record_tasks(self, tasks: Sequence[TaskRow], dead: frozenset[str]) -> None:
-        """Do nothing: tasks do not move when a node comes back."""
-
-    def banner(self, situation: Situation) -> Banner:
+    def banner(self, situation: Situation, catch_ups: CatchUps) -> Banner:
         quorum = situation.quorum
         cut_off = self._cut_off_text(situation) if self.has_taken_effect else ""
         parts = [f"{self._heading()} → {cut_off or self._describe_returned_nodes()}"]
@@ -92,6 +89,8 @@ class Recovery:
             )
         if self.outage_s is not None:
             parts.append(f"writes stopped for {format_duration(self.outage_s)}")
+        for steps in catch_ups.steps_since(self.began).values():
+            parts += steps
         health = quorum.health
         if health.stops_writes:
             parts.append("no writes yet")
@@ -99,6 +98,7 @@ class Recovery:
         is_back = len(self.back) == len(self.returned) if self.returned else self.whole_after_s is not None or cut_off
         awaits_writes = self.leader_after and self.outage_began is not None and self.outage_s is None
         settled = bool(self.has_taken_effect and is_back and quorum.held and not awaits_writes)
+        settled &= not catch_ups.under_way(situation)
         return Banner(tuple(parts), settled=settled, ink=ink, since=self.began, term=self.term_after)
 
     def _heading(self) -> str:

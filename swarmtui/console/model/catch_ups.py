@@ -1,0 +1,95 @@
+"""Follows the managers that were away until they have caught up, and says whether by log or by snapshot."""
+
+from __future__ import annotations
+
+import attrs
+
+from swarmtui.console.model.situation import Situation
+from swarmtui.console.model.task_places import first_few
+from swarmtui.explain.entries import is_truncation
+from swarmtui.objects.events import Event
+from swarmtui.objects.older_wording import without_condition
+
+EVENT_LAG_S = 0.2  # a node sends its new state just before the events that say how it got there
+
+
+@attrs.define
+class CatchUp:
+    """A manager left with the commit index `had`, or 0 if that is unknown. `goal` is the leader's when it returned."""
+
+    had: int
+    goal: int = 0
+    snapshot: int = 0  # the last index of the snapshot that it was sent
+    overwritten: tuple[str, ...] = ()
+    reached_at: float | None = None  # when it was first seen at the goal
+    done_at: float | None = None
+
+    def record_arrival(self, now: float) -> None:
+        self.reached_at = self.reached_at or now
+        if self.goal <= self.had or now - self.reached_at >= EVENT_LAG_S:
+            self.done_at = now
+
+    def steps(self, node: str) -> list[str]:
+        steps = []
+        if self.overwritten:
+            steps.append(f"overwritten on {node}: {first_few(self.overwritten)}")
+        if self.snapshot:
+            steps.append(f"{node} caught up by snapshot, up to entry {self.snapshot}")
+        elif self.goal > self.had:
+            start = f"from entry {self.had} to" if self.had else "up to entry"
+            steps.append(f"{node} caught up by log, {start} {self.goal}")
+        return steps
+
+
+class CatchUps:
+    def __init__(self) -> None:
+        self._latest: dict[str, CatchUp] = {}
+
+    def expect(self, node: str, had: int = 0) -> None:
+        if self._unfinished(node) is None:
+            self._latest[node] = CatchUp(had)
+
+    def _unfinished(self, node: str) -> CatchUp | None:
+        catch_up = self._latest.get(node)
+        return catch_up if catch_up is not None and catch_up.done_at is None else None
+
+    def apply_event(self, event: Event) -> None:
+        # Both ends report a snapshot, and either report can be the first to arrive.
+        if event.data.get("what") in ("snapshot begun", "snapshot installed"):
+            if catch_up := self._unfinished(event.data.get("to", event.node)):
+                catch_up.snapshot = event.data.get("index", event.index)
+        elif is_truncation(event) and (catch_up := self._unfinished(event.node)):
+            catch_up.overwritten += tuple(without_condition(text) for _, _, text in event.data.get("entries", ()))
+
+    def update(self, situation: Situation) -> None:
+        away = _away(situation)
+        for name in away.intersection(situation.voters):
+            mark = situation.nodes[name].mark
+            self.expect(name, mark.commit if mark else 0)
+            self._latest[name].goal = 0
+        leader = situation.leader
+        if leader is None or leader.mark is None:
+            return
+        for name in self.under_way(situation):
+            catch_up = self._latest[name]
+            node = situation.nodes[name]
+            if node is leader:
+                del self._latest[name]
+            elif node.mark is not None and name in situation.responding_nodes:
+                catch_up.goal = catch_up.goal or leader.mark.commit
+                if node.mark.commit >= catch_up.goal:
+                    catch_up.record_arrival(situation.now)
+
+    def under_way(self, situation: Situation) -> list[str]:
+        """Return the voters that are back, and have not caught up yet."""
+        behind = (name for name in situation.voters if self._unfinished(name) and name in situation.nodes)
+        return [name for name in behind if name not in _away(situation)]
+
+    def steps_since(self, moment: float) -> dict[str, list[str]]:
+        """Describe, by node, the catching up that has ended since `moment`."""
+        latest = sorted(self._latest.items())
+        return {name: catch_up.steps(name) for name, catch_up in latest if (catch_up.done_at or 0.0) >= moment}
+
+
+def _away(situation: Situation) -> frozenset[str]:
+    return situation.dead_or_paused_nodes | situation.cut_off_nodes

@@ -1,0 +1,191 @@
+"""Writes the rows of "What happened" for what is no fault: scaling, updates, and nodes that join, leave or change role.
+
+They are found by comparing each record with its previous version. Unlike faults, several can be followed at once.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+
+import attrs
+
+from swarmtui.console.model.catch_ups import CatchUps
+from swarmtui.console.model.incidents import ClusterState, Incidents
+from swarmtui.console.model.picture import Banner
+from swarmtui.console.model.record_book import RecordBook
+from swarmtui.console.model.task_moves import MoveReason
+from swarmtui.console.model.task_places import describe_moves, first_few
+from swarmtui.objects.records import Cluster, Node, Service, Task
+from swarmtui.objects.specs import ReplicatedMode
+from swarmtui.objects.states import NodeRole, NodeState, TaskState, UpdateState
+from swarmtui.objects.updates import brief_update_message
+from swarmtui.objects.versions import version_label
+from swarmtui.util.durations import format_duration
+
+
+@attrs.frozen
+class Scaling:
+    """A change of a service's replicas. `places` has the node of each of its tasks before, by name."""
+
+    began: float
+    before: int
+    service: Service
+    places: dict[str, str]
+
+    def row(self, state: ClusterState, latest: Service | None) -> Banner:
+        wanted = _replicas(self.service)
+        tasks = [task for task in state.tasks if task.service == self.service.name and not task.past]
+        running = [task for task in tasks if task.is_running]
+        remaining = {task.name for task in tasks}
+        is_done = len(running) == len(tasks) == wanted
+        steps = [] if is_done else [f"{len(running)} of {wanted} running"]
+        if started := [f"{task.name} on {task.node}" for task in running if task.name not in self.places]:
+            steps.append(f"started {first_few(started)}")
+        if stopped := [f"{name} on {node}" for name, node in self.places.items() if node and name not in remaining]:
+            steps.append(f"stopped {first_few(stopped)}")
+        is_outdated = latest is None or latest.stopped or _replicas(latest) != wanted
+        heading = f"{self.service.name} scaled from {self.before} to {wanted}"
+        return _row(heading, steps, self.began, is_settled=is_done or is_outdated)
+
+
+@attrs.frozen
+class Rollout:
+    """An update to the spec of `service`. A rollback has its own row."""
+
+    began: float
+    service: Service
+
+    def row(self, state: ClusterState, latest: Service | None) -> Banner:
+        heading = f"{self.service.name} update to {version_label(self.service.spec.task_template)}"
+        status = latest.update_status if latest is not None else None
+        if latest is None or status is None or _update_target(latest) != _update_target(self.service):
+            outcome = "rolled back" if status is not None and status.state.is_rollback else "abandoned"
+            return _row(heading, [outcome], self.began, ink="warn")
+        if status.state is UpdateState.PAUSED:
+            return _row(heading, [brief_update_message(status)], self.began, ink="bad")
+        own = (move for move in state.moves if move.service == self.service.name and move.at >= self.began)
+        moves = describe_moves(move for move in own if move.reason is MoveReason.UPDATED)
+        if status.state is UpdateState.UPDATING:
+            return _row(heading, ["in progress", *moves], self.began, is_settled=False)
+        took = format_duration(max(0.0, status.completed_at - self.began))
+        return _row(heading, [f"completed in {took}", *moves], self.began)
+
+
+@attrs.frozen
+class RoleChange:
+    """A node is to gain or lose its vote, according to its spec."""
+
+    began: float
+    node: Node
+    verb: str
+
+    def row(self, state: ClusterState, latest: Node | None, catch_ups: CatchUps) -> Banner:
+        name = self.node.name
+        heading = f"{name} {self.verb}"
+        situation = state.situation
+        votes = name in situation.voters
+        if votes == (self.node.spec.role is NodeRole.MANAGER):
+            quorum = f"the quorum is now {situation.quorum.needed} of {situation.quorum.voters}"
+            steps = [quorum, *catch_ups.steps_since(self.began).get(name, ())]
+            return _row(heading, steps, self.began, is_settled=name not in catch_ups.under_way(situation))
+        if latest is not None and latest.spec.role is not self.node.spec.role:
+            return _row(heading, ["undone"], self.began)
+        if votes:
+            return _row(heading, ["it still votes"], self.began, is_settled=False)
+        return _row(heading, ["no vote until it has caught up"], self.began, is_settled=latest is None)
+
+
+Change = Scaling | Rollout | RoleChange
+
+
+class Changes:
+    """Finds the changes in the records, and keeps their rows up to date until they are settled."""
+
+    def __init__(self, incidents: Incidents) -> None:
+        self._incidents = incidents
+        self._services: dict[str, Service] = {}
+        self._nodes: dict[str, Node] = {}
+        self._tasks: tuple[Task, ...] = ()
+        self._is_founded = False  # the nodes that a cluster begins with are no news
+        self._open: dict[int, Change] = {}
+        self._count = 0
+
+    def apply_records(self, records: RecordBook, state: Callable[[], ClusterState], now: float) -> None:
+        """Begin a row for each change since the last call. Few records have one, so `state` is computed only then."""
+        services = {service.id: service for service in records.records_of(Service)}
+        nodes = {node.id: node for node in records.records_of(Node)}
+        found: list[Change] = []
+        if self._is_founded:
+            for service in services.values():
+                found += self._service_changes(self._services.get(service.id, service), service, now)
+            for node in nodes.values():
+                found += self._node_changes(self._nodes.get(node.id), node, now)
+            for node_id in sorted(self._nodes.keys() - nodes.keys()):
+                self._incidents.write_note(now, f"{self._nodes[node_id].name} left the swarm", "good")
+        self._services = services
+        self._nodes = nodes
+        self._tasks = records.records_of(Task)
+        self._is_founded = bool(records.records_of(Cluster))
+        for change in found:
+            self._count += 1
+            self._open[self._count] = change
+        if found:
+            self.update(state)
+
+    def _service_changes(self, before: Service, service: Service, now: float) -> Iterator[Change]:
+        moment = service.updated_at or now
+        if _replicas(before) != _replicas(service):
+            names = {node.id: node.name for node in self._nodes.values()}
+            tasks = sorted((task for task in self._tasks if task.service_id == service.id), key=lambda task: task.slot)
+            places = {
+                task.name: names.get(task.node_id, "") for task in tasks if task.desired_state <= TaskState.RUNNING
+            }
+            yield Scaling(moment, _replicas(before), service, places)
+        is_resumed = _update_state(before) is UpdateState.PAUSED and _update_state(service) is UpdateState.UPDATING
+        if is_resumed or _update_target(service) not in ("", _update_target(before)):
+            yield Rollout(moment, service)
+
+    def _node_changes(self, before: Node | None, node: Node, now: float) -> Iterator[Change]:
+        moment = node.updated_at or now
+        is_manager = node.spec.role is NodeRole.MANAGER
+        if before is None and not is_manager:
+            self._incidents.write_note(moment, f"{node.name} joined as a worker → the quorum is unchanged", "good")
+        elif before is None or before.spec.role is not node.spec.role:
+            if is_manager:
+                self._incidents.catch_ups.expect(node.name)
+                yield RoleChange(moment, node, "joined as a manager" if before is None else "promoted")
+            else:
+                yield RoleChange(moment, node, "demoted")
+        if before is not None and before.status.state is not node.status.state:
+            if node.status.state is NodeState.DOWN:
+                self._incidents.record_down(node.name, node.status.message, moment)
+            elif node.status.state is NodeState.READY:
+                self._incidents.record_ready(node.name, moment)
+
+    def update(self, state: Callable[[], ClusterState]) -> None:
+        for number, change in list(self._open.items()):
+            if isinstance(change, RoleChange):
+                row = change.row(state(), self._nodes.get(change.node.id), self._incidents.catch_ups)
+            else:
+                row = change.row(state(), self._services.get(change.service.id))
+            self._incidents.book.write(("change", number), row)
+            if row.settled or self._incidents.book.row(("change", number)) is None:  # or newer rows fill the book
+                del self._open[number]
+
+
+def _replicas(service: Service) -> int:
+    return service.mode.replicas if isinstance(service.mode, ReplicatedMode) else 0
+
+
+def _update_state(service: Service) -> UpdateState | None:
+    return service.update_status.state if service.update_status else None
+
+
+def _update_target(service: Service) -> str:
+    """Return the digest of the tasks that the latest update aims at, or "" if there is none or it was rolled back."""
+    status = service.update_status
+    return "" if status is None or status.state.is_rollback else status.tasks
+
+
+def _row(heading: str, steps: list[str], since: float, *, is_settled: bool = True, ink: str = "good") -> Banner:
+    return Banner((" → ".join([heading, *steps[:1]]), *steps[1:]), is_settled, ink, since)

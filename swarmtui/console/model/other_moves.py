@@ -1,0 +1,50 @@
+"""Writes the rows of "What happened" for the tasks that moved while no other row was following them."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+
+from swarmtui.console.model.picture import Banner
+from swarmtui.console.model.story_book import StoryBook
+from swarmtui.console.model.task_moves import MoveReason, TaskMove
+from swarmtui.console.model.task_places import describe_moves
+
+# An update has its own row, and a program that keeps crashing would push all other rows out.
+HEADINGS = {
+    MoveReason.NODE_DOWN: "tasks of a down node replaced",
+    MoveReason.DRAINED: "tasks of a drained node replaced",
+    MoveReason.KILLED: "killed tasks replaced",
+    MoveReason.REBALANCED: "tasks rebalanced",
+}
+
+
+class OtherMoves:
+    """Moves for the same reason share a row, as long as each follows soon after the last."""
+
+    def __init__(self) -> None:
+        self._seen: set[str] | None = None  # the IDs of the new tasks; None until the first records
+        self._latest: dict[MoveReason, list[TaskMove]] = {}
+
+    def write_rows(self, moves: Sequence[TaskMove], told: Collection[str], book: StoryBook) -> None:
+        """Tell of the moves that have settled since the last call, unless the ID of their new task is in `told`."""
+        seen = self._seen
+        settled = [move for move in moves if move.settled_at is not None and move.reason in HEADINGS]
+        self._seen = {move.new_id for move in settled}
+        if seen is None:
+            return
+        groups = {
+            move.reason: self._add(move) for move in settled if move.new_id not in seen and move.new_id not in told
+        }
+        for reason, group in groups.items():
+            key = "moves", group[0].new_id
+            book.reopen(key)
+            book.write(
+                key, Banner((HEADINGS[reason], *describe_moves(group)), settled=True, ink="good", since=group[0].at)
+            )
+
+    def _add(self, move: TaskMove) -> list[TaskMove]:
+        group = self._latest.get(move.reason)
+        if group is None or not group[-1].is_recent(move.at):
+            group = self._latest[move.reason] = []
+        group.append(move)
+        return group
