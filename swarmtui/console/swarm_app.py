@@ -31,7 +31,7 @@ class SwarmDispatcher(CommandDispatcher):
             return True
         return False
 
-    async def _confirm_and_run(self, invocation: Invocation, typed: bool) -> None:
+    async def _confirm_and_run(self, invocation: Invocation, typed: bool) -> bool:
         swarm, began = self._link.swarm, self._state.now()
         shown = Invocation(
             invocation.words, f"--docker {swarm.context}{' --write' * swarm.write} {invocation.line.partition(' ')[2]}"
@@ -47,12 +47,13 @@ class SwarmDispatcher(CommandDispatcher):
                     Confirm(Question(f"Change the swarm at {swarm.context}?", "change it", lines, "", shown))
                 ):
                     self._context.echo("", "echo")
-                    return
+                    return False
                 self._state.travel.held = None
                 answer = await self._link.run(invocation.words, answer.question)
         finally:
             self._state.pending_commands.discard(invocation)
         self._show_result(shown, answer, typed, began)
+        return answer.exit_code == 0
 
 
 class SwarmApp(ConsoleApp):

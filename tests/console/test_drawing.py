@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 
 from swarmtui.console.drawing.cluster import cluster_rows
 from swarmtui.console.drawing.ink import Line, line_width, to_ascii
-from swarmtui.console.drawing.log_boxes import Box, BoxRow, Entry, legend, log_boxes
+from swarmtui.console.drawing.log_boxes import Box, BoxRow, Entry, legend, legend_of_signs, log_boxes
 from swarmtui.console.drawing.node_card import Card, Standing, node_card, wrap_words
 from swarmtui.console.drawing.write_graph import Second, bar_rows, leader_row
 from swarmtui.console.panes.output_view import wrap_line
@@ -64,8 +64,10 @@ def test_boxes_differ_by_shape_and_left_out_entries_are_marked() -> None:
         "n2    [1] !2! …  ·",
         "n3     ▤  [3] …  ?",
     ]
-    assert text_of([legend(rows)]) == [" [3] term 3, committed  (3) uncommitted  ? unknown"]
-    assert "?" not in text_of([legend(rows[:2])])[0]
+    assert text_of([legend(rows)]) == [" [3] term 3, committed  (3) uncommitted"]
+    signs = " !2! conflicting  ▤ in a snapshot  · missing  ? unknown  … left out"
+    assert text_of([legend_of_signs([4, 5, 90], rows)]) == [signs]
+    assert text_of([legend_of_signs([4, 5, 6], rows[:1])]) == [" · missing"]
 
 
 def test_a_failover_leaves_a_gap_in_the_graph() -> None:

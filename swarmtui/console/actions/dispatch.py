@@ -60,20 +60,20 @@ class CommandDispatcher:
             self._state.pending_commands.add(invocation)
             self._app.run_worker(self._confirm_and_run(invocation, typed), group="commands", exit_on_error=False)
 
-    async def run_and_wait(self, invocation: Invocation) -> None:
-        """Run the command and wait until it has finished. The caller must be a Textual worker."""
+    async def run_and_wait(self, invocation: Invocation) -> bool:
+        """Run the command and return whether it succeeded. The caller must be a Textual worker."""
         self._state.pending_commands.add(invocation)
-        await self._confirm_and_run(invocation, typed=False)
+        return await self._confirm_and_run(invocation, typed=False)
 
-    async def _confirm_and_run(self, invocation: Invocation, typed: bool) -> None:
+    async def _confirm_and_run(self, invocation: Invocation, typed: bool) -> bool:
         from swarmtui.interpreter.captured_run import refuse_other_cluster  # keeps start-up fast
 
         try:
             if refused := refuse_other_cluster(invocation.words, self._state.directory):
                 self._show_result(invocation, refused, typed, self._state.now())
-                return
+                return False
             if not await self._confirm(invocation, typed):
-                return
+                return False
             self._app.clear_notifications()
             self._context.echo(invocation.line, "echo")
             began = self._state.now()
@@ -89,6 +89,7 @@ class CommandDispatcher:
         finally:
             self._state.pending_commands.discard(invocation)
         self._show_result(invocation, answer, typed, began)
+        return answer.exit_code == 0
 
     def _would_wait_for_leader(self, invocation: Invocation) -> bool:
         from swarmtui.console.actions.risk import predict  # keeps start-up fast

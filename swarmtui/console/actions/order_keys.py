@@ -7,7 +7,7 @@ from collections.abc import Callable
 from swarmtui.console.actions.context import KeyContext
 from swarmtui.console.actions.dispatch import CommandDispatcher
 from swarmtui.console.keys.commands import Invocation, NotApplicable, Target, invocation_for
-from swarmtui.console.modals.partition import Partition
+from swarmtui.console.modals.partition import Partition, Split
 from swarmtui.console.model.faults import slow_motion_factor
 from swarmtui.objects.slow_motion import step_pace
 
@@ -46,11 +46,32 @@ class OrderKeys:
             self._app.notify(self._screen.why_no_target)
             return
 
-        def submit_partition(invocation: Invocation | None) -> None:
-            if invocation is not None:
-                self._dispatcher.submit(invocation)
+        self._app.push_screen(Partition(self._state.live_picture(), target), self._submit_split)
 
-        self._app.push_screen(Partition(self._state.live_picture(), target), submit_partition)
+    def _submit_split(self, split: Split | None) -> None:
+        if split is None:
+            return
+        if split.offer is None:
+            self._dispatcher.submit(split.partition)
+        else:
+            work = self._partition_and_offer(split.partition, split.offer)
+            self._app.run_worker(work, group="commands", exit_on_error=False)
+
+    async def _partition_and_offer(self, partition: Invocation, offer: Invocation) -> None:
+        """Run both commands while the timers are stopped, because the leader steps down within an election timeout.
+
+        If the console ends meanwhile, the host starts the timers again.
+        """
+        run = self._dispatcher.run_and_wait
+        before = self._state.model.situation(self._state.now())
+        if before.timers_run and not await run(Invocation(("pace", "stop"))):
+            return
+        if await run(partition):
+            await run(offer)
+        if before.timers_run:  # not through the dispatcher, which would clear the result from the screen
+            answer = await self._state.backend.run(("pace", f"{before.pace:g}"))
+            if answer.exit_code:
+                self._app.notify(answer.error, severity="error")
 
     def change_slow_motion(self, steps: int) -> None:
         """Slow down by `steps`, or speed up if negative. Presses add up even before the host reports the new speed."""

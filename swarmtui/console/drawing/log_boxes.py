@@ -30,6 +30,7 @@ class Entry(enum.Enum):
 
 
 SIGNS = {Entry.MISSING: ("·", "frame"), Entry.UNKNOWN: ("?", "quiet"), Entry.COMPACTED: ("▤", "quiet")}
+MEANINGS = {Entry.COMPACTED: "in a snapshot", Entry.MISSING: "missing", Entry.UNKNOWN: "unknown"}
 
 
 @attrs.frozen
@@ -52,13 +53,25 @@ class BoxRow:
 
 
 def legend(rows: Sequence[BoxRow]) -> list[Span]:
-    """Return the legend, whose sample boxes use the highest term. `?` is explained only if it appears."""
+    """Explain committed and uncommitted entries. The sample boxes use the highest term."""
+    term = _highest_term([box for row in rows for box in row.boxes])
+    return [(f" [{term}] term {term}, committed ", "quiet"), (f" ({term}) uncommitted ", "quiet")]
+
+
+def legend_of_signs(indexes: Sequence[int], rows: Sequence[BoxRow]) -> list[Span]:
+    """Explain each other symbol that appears. A missing entry comes and goes with every write, so it always is."""
     boxes = [box for row in rows for box in row.boxes]
-    term = last_digits(max([1, *(box.term for box in boxes)]), TERM_DIGITS_MAX)
-    texts = [f"[{term}] term {term}, committed", f"({term}) uncommitted"]
-    if any(box.entry is Entry.UNKNOWN for box in boxes):
-        texts.append("? unknown")
+    shown = {Entry.MISSING, *(box.entry for box in boxes)}
+    texts = [f"{SIGNS[entry][0]} {meaning}" for entry, meaning in MEANINGS.items() if entry in shown]
+    if conflicting := [box for box in boxes if box.entry is Entry.CONFLICTING]:
+        texts.insert(0, f"!{_highest_term(conflicting)}! conflicting")
+    if indexes and indexes[-1] - indexes[0] >= len(indexes):
+        texts.append(f"{ELISION}left out")
     return [(f" {text} ", "quiet") for text in texts]
+
+
+def _highest_term(boxes: Sequence[Box]) -> str:
+    return last_digits(max([1, *(box.term for box in boxes)]), TERM_DIGITS_MAX)
 
 
 def box_width(highest_term: int) -> int:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import ClassVar
 
+import attrs
 from textual.app import ComposeResult
 from textual.binding import Binding, BindingType
 from textual.containers import Vertical
@@ -14,22 +15,33 @@ from swarmtui.console.keys.commands import Invocation, Target, describe_partitio
 from swarmtui.console.modals.dialog import Dialog
 from swarmtui.console.model.picture import Picture
 from swarmtui.console.model.traffic_marks import task_place
+from swarmtui.health.connectivity import Writes
 from swarmtui.objects.traffic import End, EndKind
 
 FOR_TASKS = [
     "Connections between the sides stop. The tasks keep running.",
     "For one pair, type :cut A B or :link A B delay=100ms.",
 ]
+STRAY_KEY, STRAY_VALUE = "stray-write", "1"
 
 
-class Partition(Dialog[Invocation | None]):
-    """Shows the names in two groups, and space moves the highlighted one. The result is the command, or None on Esc."""
+@attrs.frozen
+class Split:
+    """The `partition` command, and the `offer` that is to reach the leader before it notices, if any."""
+
+    partition: Invocation
+    offer: Invocation | None = None
+
+
+class Partition(Dialog[Split | None]):
+    """Shows the names in two groups, and space moves the highlighted one. The result is None on Esc."""
 
     BINDINGS: ClassVar[list[BindingType]] = [
         Binding("left,h,up,k", "move(-1)", "previous", show=False, priority=True),
         Binding("right,l,down,j,tab", "move(1)", "next", show=False, priority=True),
         Binding("space,X,x", "switch_side", "switch side", show=False, priority=True),
         Binding("enter,y", "confirm", "cut", show=False, priority=True),
+        Binding("w", "confirm_with_write", "cut and write", show=False, priority=True),
         Binding("escape,n,q", "leave", "leave", show=False, priority=True),
     ]
 
@@ -48,6 +60,7 @@ class Partition(Dialog[Invocation | None]):
             yield Label("", id="sides", markup=True)
             yield Label("", id="side-one", markup=False, classes="dialog--line")
             yield Label("", id="side-two", markup=False, classes="dialog--line")
+            yield Label("", id="offer", markup=False)
             yield Label("", id="same", markup=False, classes="dialog--quiet")
             yield Label(
                 f"← → {self.kind}   space switch side   enter apply   esc cancel", markup=False, classes="dialog--quiet"
@@ -65,6 +78,15 @@ class Partition(Dialog[Invocation | None]):
             return None
         return Invocation(("partition", *(argument_for(self.ends[name]) for name in one)))
 
+    @property
+    def _cut_off_leader(self) -> str:
+        """The leader, if only the other side could write after the partition. Otherwise ""."""
+        leader = self.picture.leadership.name
+        if self.kind != "node" or not leader:
+            return ""
+        others = [name for name in self.names if (name in self.left) != (leader in self.left)]
+        return leader if others and self.picture.connectivity.within(others).writes is not Writes.STOP else ""
+
     def _update_labels(self) -> None:
         def side_markup(names: list[str]) -> str:
             labels = (f"[reverse] {name} [/]" if name == self.names[self.at] else f" {name} " for name in names)
@@ -80,6 +102,10 @@ class Partition(Dialog[Invocation | None]):
         )
         self.query_one("#side-one", Label).update(sentences[0])
         self.query_one("#side-two", Label).update(sentences[1])
+        leader = self._cut_off_leader
+        offer = self.query_one("#offer", Label)
+        offer.display = bool(leader)
+        offer.update(f"Press w to also send {leader} a write, which healing overwrites.")
         invocation = self.invocation
         self.query_one("#same", Label).update(
             f"Same as: {invocation.line}" if invocation else f"both sides need a {self.kind}"
@@ -95,7 +121,11 @@ class Partition(Dialog[Invocation | None]):
 
     def action_confirm(self) -> None:
         if self.invocation is not None:
-            self.dismiss(self.invocation)
+            self.dismiss(Split(self.invocation))
+
+    def action_confirm_with_write(self) -> None:
+        if self.invocation is not None and (leader := self._cut_off_leader):
+            self.dismiss(Split(self.invocation, Invocation(("offer", leader, STRAY_KEY, STRAY_VALUE))))
 
     def action_leave(self) -> None:
         self.dismiss(None)

@@ -1,7 +1,7 @@
 """Draws the managers' logs as a diagram with a box for each entry, and describes the newest entries.
 
-The diagram shows the newest entries, and older indexes at which a log ends, diverges or changes term. An entry is never
-drawn as committed while it appears on only a minority of the voters.
+The diagram shows the newest entries, and older indexes at which a log begins, ends, diverges or changes term. An entry
+is never drawn as committed while it appears on only a minority of the voters.
 """
 
 from __future__ import annotations
@@ -30,6 +30,7 @@ WORDS_GAP = 2
 WORDS_DEPTH = 60  # how many of the newest entries are described
 NEWEST_MIN = 3  # columns reserved for the newest entries
 TERM_CHANGES_SHOWN = 2
+CONFLICTS_DESCRIBED = 3
 BEHIND_MIN = 3  # a node is marked as behind from this many entries on, as reports arrive at different times
 _NUMBER = re.compile(r"\d+")
 
@@ -38,6 +39,7 @@ _NUMBER = re.compile(r"\d+")
 class LogFigure:
     """The log diagram. `newest` describes the newest entry; it is shown if no text fits beside the boxes."""
 
+    wanted: Sequence[int]  # the indexes to fetch
     indexes: Sequence[int]
     rows: Sequence[BoxRow]
     lines: list[Line]
@@ -57,7 +59,9 @@ def log_figure(view: View, width: int, height: int, previous_end: int = 0) -> Lo
     labels = max(len("index"), min(NAME_WIDTH_MAX, max((len(node.name) for node in managers), default=0)) + 2)
     cell = box_width(max((node.term for node in managers), default=0))
     room = boxes_width - labels - NOTE_WIDTH - WORDS_GAP * bool(words_width)
-    indexes = shown_indexes(book, managers, end, room, cell)
+    indexes = wanted = shown_indexes(book, managers, end, room, cell)
+    if view.held_at is not None:  # a recording cannot fetch the older entries that it lacks
+        indexes = [index for index in wanted if index > end - NEWEST_MIN or _is_reported(book, index)]
     columns = _pale_where_uneventful([_boxes_at_index(book, picture, index) for index in indexes])
     rows: list[BoxRow] = []
     for side in picture.sides:  # in the same order as the cards
@@ -67,12 +71,14 @@ def log_figure(view: View, width: int, height: int, previous_end: int = 0) -> Lo
     lines = log_boxes(indexes, rows, boxes_width, spaced=height >= 2 * len(rows))
     if not words_width:
         return LogFigure(
-            indexes, rows, lines, next(iter(_describe_newest_entries(book, picture, end, width - 12, 1)), ())
+            wanted, indexes, rows, lines, next(iter(_describe_newest_entries(book, picture, end, width - 12, 1)), ())
         )
-    words = [(("newest entries", "quiet"),), *_describe_newest_entries(book, picture, end, words_width - 1, height - 1)]
+    words = _describe_conflicts(book, picture, words_width - 1, height - 2)
+    words.append((("newest entries", "quiet"),))
+    words += _describe_newest_entries(book, picture, end, words_width - 1, height - len(words))
     lines += [()] * (len(words) - len(lines))
     beside = [(*padded(line, boxes_width), *word) for line, word in zip(lines, words, strict=False)]
-    return LogFigure(indexes, rows, beside + lines[len(words) :], ())
+    return LogFigure(wanted, indexes, rows, beside + lines[len(words) :], ())
 
 
 def shown_indexes(book: LogBook, managers: Sequence[NodeRow], end: int, width: int, cell_width: int) -> list[int]:
@@ -82,7 +88,10 @@ def shown_indexes(book: LogBook, managers: Sequence[NodeRow], end: int, width: i
     parted = [(log.commit, log.commit + 1, min(log.last, log.commit + 2)) for log in logs if log.last > log.commit]
     ended = [(log.last, log.last + 1) for log in logs]
     starts = sorted(book.term_starts.values(), reverse=True)[:TERM_CHANGES_SHOWN]
+    compacted = max((log.first for log in logs), default=1) - 1  # the newest entry that a snapshot has replaced
     places = [*parted, *ended, *((start - 1, start) for start in starts)]
+    if compacted >= first:
+        places.append((compacted, compacted + 1))
     context = [(place[0] - 1, place[-1] + 1) for place in places]
 
     def fits(indexes: set[int]) -> bool:
@@ -99,6 +108,10 @@ def shown_indexes(book: LogBook, managers: Sequence[NodeRow], end: int, width: i
                 break
             shown.add(index)
     return sorted(shown)
+
+
+def _is_reported(book: LogBook, index: int) -> bool:
+    return any(index in log.lines for log in book.nodes.values())
 
 
 def _log_rows(book: LogBook, picture: Picture, top: int, count: int) -> list[LogRow]:
@@ -143,6 +156,8 @@ def _cell_to_box(cell: Cell, row: LogRow, node: NodeRow) -> Box:
         return Box(Entry.MISSING if is_known and node.term else Entry.UNKNOWN)
     if cell.state == "compacted":
         return Box(Entry.COMPACTED)
+    if cell.term is None and cell.committed and row.term is not None:
+        return Box(Entry.COMMITTED, row.term)  # all nodes commit the same entry at an index (Raft, figure 3)
     if cell.term is None:
         return Box(Entry.UNKNOWN)
     if cell.differs and row.committed:
@@ -181,6 +196,18 @@ def _index_to_reach(picture: Picture) -> int:
     """
     leader = picture.node(picture.leadership.name)
     return leader.last if leader is not None else max(node.commit for node in picture.managers)
+
+
+def _describe_conflicts(book: LogBook, picture: Picture, width: int, height: int) -> list[Line]:
+    """Describe the first entries that will be overwritten, below a heading."""
+    conflicts = book.conflicts([node.name for node in picture.managers], picture.leadership.name)
+    rows = [row for row in conflicts if not row.is_overwritten][: max(0, min(CONFLICTS_DESCRIBED, height - 1))]
+    if not rows:
+        return []
+    lines = [
+        Pen(width).write(f"{row.index} ", "bad").write(one_line(without_condition(row.text))).line() for row in rows
+    ]
+    return [(("conflicting entries, to be overwritten", "bad"),), *lines]
 
 
 def _describe_newest_entries(book: LogBook, picture: Picture, end: int, width: int, count: int) -> list[Line]:

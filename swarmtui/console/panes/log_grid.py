@@ -12,8 +12,8 @@ from typing import ClassVar
 
 import attrs
 
-from swarmtui.console.drawing.ink import Line, Pen, Span, fit_to_width, last_digits, one_line, term_ink
-from swarmtui.console.drawing.log_boxes import legend
+from swarmtui.console.drawing.ink import Line, Pen, Span, fit_to_width, last_digits, line_width, one_line, term_ink
+from swarmtui.console.drawing.log_boxes import legend, legend_of_signs
 from swarmtui.console.model.log_book import Cell, LogBook, LogRow
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.row_filter import row_filter
@@ -83,12 +83,15 @@ class LogGrid(StreamPane):
         if self._figure is None or self._figure[0] != inputs:
             self._figure = inputs, log_figure(view, width - 4, height - 2, max(self._boxed, default=0))
         figure = self._figure[1]
-        self._boxed, self.window = figure.indexes, 0
+        self._boxed, self.window = figure.wanted, 0
         rows = [((" ", ""), *line) for line in figure.lines]
-        newest = [(" newest: ", "quiet"), *figure.newest, (" ", "")] if figure.newest else []
+        top, footer = _split_legend(figure, width - len(f"╭─ {self.title} <1> ──╮"))
+        room = width - line_width(footer) - len("╰─ newest:  ─╯")
         if (unseen := len(figure.rows) - (height - 3)) > 0:  # the frame and the indexes take three rows
-            newest = [(f" {unseen} more manager{'s' * (unseen > 1)} ", "warn")]
-        return self.draw_framed(rows, (width, height), self.title, self.NUMBER, legend(figure.rows), newest)
+            footer.insert(0, (f" {unseen} more manager{'s' * (unseen > 1)} ", "warn"))
+        elif figure.newest and room >= ENTRY_WIDTH_FAIR:
+            footer = [(" newest: ", "quiet"), *Pen(room).write_spans(figure.newest).line(), (" ", ""), *footer]
+        return self.draw_framed(rows, (width, height), self.title, self.NUMBER, top, footer)
 
     def load(self, view: View) -> int:
         picture = view.picture
@@ -208,6 +211,15 @@ class LogGrid(StreamPane):
                 return ()
             row = found
         return log_line(row, self._column_widths(width), self.shift, self.cursor_marker(position))
+
+
+def _split_legend(figure: LogFigure, top_width: int) -> tuple[list[Span], list[Span]]:
+    """Return the part of the legend that fits in the frame's top edge, and the rest for its bottom edge."""
+    top = legend(figure.rows)
+    bottom: list[Span] = []
+    for span in legend_of_signs(figure.indexes, figure.rows):
+        (top if line_width([*top, span]) <= top_width else bottom).append(span)
+    return top, bottom
 
 
 def _columns(row: LogRow) -> tuple[str, ...]:

@@ -1,0 +1,110 @@
+"""Hints and legends are complete at the usual sizes, and the offers that they make work."""
+
+import re
+
+import pytest
+from textual.widgets import Input, Label
+
+from swarmtui.console.drawing.log_boxes import Entry
+from swarmtui.console.panes.log_figure import log_figure
+from swarmtui.console.panes.log_grid import LogGrid
+from swarmtui.console.view import View
+from swarmtui.interpreter.answer import Answer
+from tests.console.driver import press, settle
+from tests.console.scenes import run_for
+
+SIZES = [(80, 24), (100, 30), (120, 35)]
+
+
+def words_in(screen: str, widget) -> str:
+    region = widget.region
+    rows = (row[region.x : region.right] for row in screen.splitlines()[region.y : region.bottom])
+    return " ".join(" ".join(rows).replace("│", " ").split())
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("size", SIZES)
+def test_no_hint_is_cut_off(ui, size):
+    async def scene(app, cluster, pilot):
+        main = app.main_screen
+
+        async def check_story_hint(start):
+            screen = await press(app, pilot)
+            hint = "".join(text for text, _ in main.story.hint).strip()
+            assert hint.startswith(start)
+            assert hint in words_in(screen, main.story), screen
+
+        await run_for(app, cluster, 7)
+        await check_story_hint("Try it")
+        app.offers_stop = True
+        for key in ("X", "ctrl+c"):
+            screen = await press(app, pilot, key)
+            for label in app.screen.query(Label).exclude("#sides"):
+                assert " ".join(str(label.content).split()) == words_in(screen, label)
+            await pilot.press("escape")
+        for key in (":", "/", "@", "m", "ctrl+f"):
+            screen = await press(app, pilot, key)
+            assert main.command_line.query_one(Input).placeholder in screen
+            await pilot.press("escape")
+        for key in "234510":
+            assert re.fullmatch("[^…]* q quit", words_in(await press(app, pilot, key), main.key_bar))
+        cluster.apply_command("kill", "n1")
+        await run_for(app, cluster, 2)
+        await check_story_hint("Too fast")
+        assert re.match("space live[^…]*$", words_in(await press(app, pilot, "i"), main.time_bar))
+
+    ui(scene, size)
+
+
+def view_of(observed, **options) -> View:
+    return View(observed.picture(), observed.model.log, (), observed.model.output, observed.now, **options)
+
+
+@pytest.mark.parametrize("width", [width for width, _ in SIZES])
+def test_the_legend_explains_every_symbol_of_the_log(observed, width):
+    cluster = observed.cluster
+    cluster.apply_command("partition", "n1")
+    parted_at = cluster.nodes["n1"].commit
+    cluster.step(1, writes=40)
+    for name in ("n1", "n2", "n3"):
+        cluster.fetch_log(name, 1, cluster.leader.last - 1)
+    observed.model.log.nodes["n2"].first = parted_at + 2
+    lines = LogGrid().draw(view_of(observed, held_at=observed.now), width, 8)
+    top, *body, bottom = ("".join(text for text, _ in line) for line in lines)
+    for symbol, meaning in (
+        ("!", "conflicting"),
+        ("▤", "in a snapshot"),
+        ("·", "missing"),
+        ("?", "unknown"),
+        ("…", "left out"),
+    ):
+        assert symbol in "".join(body)
+        assert f"{symbol} {meaning}" in top + bottom
+
+
+def test_a_recording_shows_no_unknown_entries_for_healthy_followers(observed):
+    cluster = observed.cluster
+    cluster.apply_command("kill", "n5")
+    cluster.step(1, writes=40)
+    last = cluster.leader.last
+    cluster.fetch_log("n1", last - 5, last)
+    figure = log_figure(view_of(observed, held_at=observed.now), 100, 6)
+    assert list(figure.indexes) == list(range(last - 5, last + 1))
+    assert {box.entry for row in figure.rows[:4] for box in row.boxes} == {Entry.COMMITTED}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("fails", [False, True])
+def test_a_leader_that_is_cut_off_gets_a_write_while_the_timers_stand_still(ui, fails):
+    async def scene(app, cluster, pilot):
+        if fails:
+            cluster.answers["partition n1"] = Answer(1, error="no host")
+        assert "send n1 a write" in await press(app, pilot, "X")
+        assert "a write" not in await press(app, pilot, "space", "right", "space", "w")  # only n2 is cut off
+        assert not cluster.ran
+        await pilot.press("left", "space", "right", "space", "w")
+        await settle(app, pilot)
+        offer = [] if fails else ["offer n1 stray-write 1"]
+        assert [" ".join(words) for words in cluster.ran] == ["pace stop", "partition n1", *offer, "pace 1"]
+
+    ui(scene)
