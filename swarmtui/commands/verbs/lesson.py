@@ -79,9 +79,9 @@ LESSON = positional("lesson", "A number or name from lesson ls, or a file", comp
 COMMANDS: tuple[Command, ...] = (
     Command(
         name=("demo",),
-        summary="Play a 90-second tour on a temporary cluster",
-        detail="The tour kills the leader, partitions the network, loses the quorum and recovers. Press any key to "
-        "take over, and q to quit and delete the cluster.",
+        summary="Play a two-minute tour on a temporary cluster",
+        detail="The tour kills the leader, drains a node, updates a service, partitions the network, loses the quorum "
+        "and recovers. Press any key to take over, and q to quit and delete the cluster.",
         parameters=(
             flag("--loop", "Repeat the tour; after a takeover, restart it once the console is idle"),
             *SHARE_OPTIONS,
