@@ -49,6 +49,12 @@ class Quorum(Struct, frozen=True):
     has_candidate: bool = False
     refuses_writes: bool = False  # the leader's disk is short of space
     connectivity: Connectivity | None = None  # used only if it has cuts
+    awaited: int = 0  # running voters that have had no time yet to answer a new leader
+
+    @property
+    def working(self) -> int:
+        """The number of voters that have not failed."""
+        return self.up + self.awaited
 
     @property
     def needed(self) -> int:
@@ -58,7 +64,7 @@ class Quorum(Struct, frozen=True):
     def may_fail(self) -> int:
         if self.connectivity is not None and self.connectivity.has_cuts:
             return self.connectivity.may_fail
-        return max(0, self.up - self.needed)
+        return max(0, self.working - self.needed)
 
     @property
     def risk(self) -> str:
@@ -81,7 +87,7 @@ class Quorum(Struct, frozen=True):
             return QuorumHealth.NO_QUORUM
         if not self.held:
             return QuorumHealth.ELECTING if self.has_candidate else QuorumHealth.NO_LEADER
-        if self.up == self.voters:
+        if self.working == self.voters:
             return QuorumHealth.HEALTHY  # also with one or two managers, although they tolerate no failure
         return QuorumHealth.MAY_FAIL if self.may_fail else QuorumHealth.AT_RISK
 

@@ -97,12 +97,12 @@ async def test_a_change_of_members_is_told_with_the_new_quorum(world: World):
     await start(world)
     async with watching(world) as console:
         for command, pattern in (
-            ("node promote n4", "n4 promoted → the quorum is now 3 of 4; n4 caught up by log"),
+            ("node promote n4", "n4 promoted to a manager → the quorum is now 3 of 4; n4 caught up by log"),
             ("swarm join --role manager", "n5 joined as a manager → the quorum is now 3 of 5"),
             ("swarm join", "n6 joined as a worker"),
             ("swarm leave n6", "n6 left the swarm"),
-            ("swarm leave --force n5", "n5 demoted → the quorum is now 3 of 4"),
-            ("node demote n4", "n4 demoted → the quorum is now 2 of 3"),
+            ("swarm leave --force n5", "n5 demoted to a worker → the quorum is now 3 of 4"),
+            ("node demote n4", "n4 demoted to a worker → the quorum is now 2 of 3"),
         ):
             await world.must(command)
             await told(console, pattern)
@@ -130,7 +130,8 @@ async def test_catching_up_is_told_by_log_by_snapshot_and_with_what_was_overwrit
             await world.must(command)
             await world.must("start n3")
             await told(console, f"n3 started.*n3 caught up by {way}")
-        await told(console, r"n1 took a snapshot up to entry \d+")
+        snapshot = await told(console, r"n1 took a snapshot up to entry (\d+); it keeps its log from entry (\d+)")
+        assert int(snapshot[2]) == int(snapshot[1]) - 4
         await world.must("partition n1")
         await world.must("offer n1 colour red")
         await console.until("a new leader", lambda picture: picture.leadership.name not in ("", "n1"))

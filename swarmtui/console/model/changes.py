@@ -153,9 +153,9 @@ class Changes:
         elif before is None or before.spec.role is not node.spec.role:
             if is_manager:
                 self._incidents.catch_ups.expect(node.name)
-                yield RoleChange(moment, node, "joined as a manager" if before is None else "promoted")
+                yield RoleChange(moment, node, "joined as a manager" if before is None else "promoted to a manager")
             else:
-                yield RoleChange(moment, node, "demoted")
+                yield RoleChange(moment, node, "demoted to a worker")
         if before is not None and before.status.state is not node.status.state:
             if node.status.state is NodeState.DOWN:
                 self._incidents.record_down(node.name, node.status.message, moment)

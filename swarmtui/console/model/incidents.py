@@ -119,8 +119,7 @@ class Incidents:
         """Begin a row if the event deserves one. Few do, so `state` is computed only then."""
         self.catch_ups.apply_event(event)
         if event.data.get("what") == "snapshot taken":
-            if self._is_news(event.time) and len(state().situation.voters) > 1:
-                self.write_note(event.time, f"{event.node} took a snapshot up to entry {event.index}", "good")
+            self._tell_of_snapshot(event, state().situation)
         elif event.kind == "election" and event.data.get("role") == "leader":
             if event.data.get("rule") not in STARTUP_RULES:
                 self._wins = [*self._wins[-LEADERSHIPS_MAX:], event]
@@ -300,6 +299,13 @@ class Incidents:
         if isinstance(current, Recovery):
             return current.banner(situation, self.catch_ups)
         return current.banner(situation)
+
+    def _tell_of_snapshot(self, event: Event, situation: Situation) -> None:
+        node = situation.nodes.get(event.node)
+        if node is None or node.mark is None or len(situation.voters) == 1 or not self._is_news(event.time):
+            return
+        text = f"{node.name} took a snapshot up to entry {event.index}"
+        self.write_note(event.time, text, "good", f"it keeps its log from entry {node.mark.first} on")
 
     def _tell_of_down_node(self, node: str, situation: Situation) -> None:
         """Write a row for a node that the leader has marked down, unless a fault's row says what became of it."""

@@ -181,20 +181,23 @@ class Situation:
     @cached_property
     def reachable_voters(self) -> frozenset[str]:
         """The voters that the leader reaches, including itself. Without a leader, all voters that respond."""
-        responding = self.responding_nodes.intersection(self.voters)
+        if self.leader is None:
+            return self.responding_nodes.intersection(self.voters)
+        return self.voters_reached_by(self.leader)
+
+    @cached_property
+    def awaited_voters(self) -> frozenset[str]:
+        """The voters whose first answer may still be on its way, because a leader wins with the first majority."""
         leader = self.leader
-        if leader is None:
-            return responding
-        reached = self.voters_reached_by(leader)
-        if self.now - (leader.leader_since or 0.0) > FIRST_REPLY_S * self.pace:
-            return reached
-        # A leader wins with the first majority. The other voters are not lost: their answers are on the way.
-        return reached.union(name for name in responding - self.cut_off_nodes if self.nodes[name].term <= leader.term)
+        if leader is None or self.now - (leader.leader_since or 0.0) > FIRST_REPLY_S * self.pace:
+            return frozenset()
+        return self.responding_nodes.intersection(self.voters) - self.reachable_voters - self.cut_off_nodes
 
     @cached_property
     def connectivity(self) -> Connectivity:
         """The voters that a prediction can count on. One out of reach without a cut, as on a lossy link, is lost."""
-        live = (self.reachable_voters | self.cut_off_nodes).intersection(self.responding_nodes, self.voters)
+        counted = self.reachable_voters | self.awaited_voters | self.cut_off_nodes
+        live = counted.intersection(self.responding_nodes, self.voters)
         return Connectivity(live, majority(len(self.voters)), self.cut_pairs, self.leadership.name)
 
     @cached_property
@@ -232,7 +235,14 @@ class Situation:
         if self.leader is not None:
             refuses = self.leader.mark is not None and self.leader.mark.refuses_writes
             up, cut = len(self.reachable_voters), self.connectivity if self.cut_pairs else None
-            return Quorum(len(self.voters), up, held=True, refuses_writes=refuses, connectivity=cut)
+            return Quorum(
+                len(self.voters),
+                up,
+                held=True,
+                refuses_writes=refuses,
+                connectivity=cut,
+                awaited=len(self.awaited_voters),
+            )
         needed = majority(len(self.voters))
         answering = partitions.largest_side_size(
             [name for name in self.voters if name in self.responding_nodes], self.cut_pairs
