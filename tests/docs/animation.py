@@ -1,6 +1,6 @@
 """Record the README's animation on the real demo cluster, in real time: `python -m tests.docs.animation`.
 
-It takes about two and a half minutes, and needs port 8080.
+It takes about a minute, and needs port 8080.
 """
 
 from __future__ import annotations
@@ -13,49 +13,59 @@ from itertools import pairwise
 from PIL import Image
 from textual.strip import Strip
 
+from swarmtui.console.model.node_condition import NodeCondition
+from swarmtui.console.model.picture import NodeRow, Picture
 from swarmtui.console.terminal.textual_internals import render_screen_strips
 from tests.cluster.conftest import RealCluster
 from tests.console.test_live import Console
-from tests.docs.pictures import HISTORY_S, IMAGES, console_of, demo_files, running
+from tests.docs.pictures import IMAGES, console_of, demo_files, running
 from tests.docs.screen_image import image_of
 
 FILE = IMAGES / "demo.gif"
 BYTES_MAX = 1_500_000
-SECONDS_MAX = 40
+SECONDS_MAX = 20
 SIZE = (100, 30)
-FRAME_S = 0.2
+FRAME_S = 0.1
+CALM_S = 3  # until the start-up no longer slows the machine
 COLOURS = 255  # one more is needed for the pixels that a frame leaves unchanged
 PALETTE_SAMPLES = 12
 
 Frame = tuple[float, list[Strip]]
 
 
-async def play(console: Console, real: RealCluster) -> None:
-    """Kill the leader, play the election again, cut off the next leader, and heal."""
-    await asyncio.sleep(2)
-    term = console.picture.leadership.term
+async def play(console: Console) -> None:
+    """Kill the leader, wait for the election and for its task to move, and drain a follower."""
+    await asyncio.sleep(1.5)
+    leader = console.picture.leadership.name
     await console.pilot.press("K")
-    await console.until("the election", lambda picture: picture.leadership.term > term)
-    await asyncio.sleep(2.5)
-    await console.pilot.press("i")
-    assert console.app.state.held_view is not None, "the election is not being played"
-    await console.until("the end of the replay", lambda _: console.app.state.held_view is None)
-    await asyncio.sleep(1)
-    await asyncio.to_thread(real.run, "partition", "leader")
-    await asyncio.sleep(5)
-    await console.pilot.press("H")
-    await console.until("the end of the faults", lambda picture: not picture.faults)
-    await console.whole()
-    await asyncio.sleep(2.5)
-    await console.whole()
+    await until_moved(console, leader)
+    await asyncio.sleep(2)
+    follower = next(node.name for node in console.picture.managers if is_plain_follower(node))
+    console.app.main_screen.nodes.choose(follower)
+    await asyncio.sleep(0.7)
+    await console.pilot.press("D")
+    await until_moved(console, follower)
+    await asyncio.sleep(3.5)
+
+
+def is_plain_follower(node: NodeRow) -> bool:
+    """Whether the node can be drained without a question, because it has no service's last task."""
+    return node.condition is NodeCondition.FOLLOWER and sorted(task.service for task in node.tasks) == ["agent", "web"]
+
+
+async def until_moved(console: Console, node: str) -> None:
+    def has_moved(picture: Picture) -> bool:
+        return any(move.source == node and move.settled_at for move in picture.moves)
+
+    await console.until(f"a task to leave {node}", has_moved)
 
 
 async def record(real: RealCluster) -> list[Frame]:
     """Return each frame with its time. Frames are rendered later, so that rendering does not slow the cluster."""
     async with console_of(real, SIZE) as console:
-        await asyncio.sleep(HISTORY_S)
+        await asyncio.sleep(CALM_S)
         await console.whole()
-        playing, frames = asyncio.create_task(play(console, real)), []
+        playing, frames = asyncio.create_task(play(console)), []
         while not playing.done():
             frames.append((time.monotonic(), render_screen_strips(console.app.screen)))
             await asyncio.sleep(FRAME_S)
@@ -80,6 +90,7 @@ def as_gif(frames: list[Frame]) -> bytes:
 
 def main() -> None:
     with running("demo", demo_files()) as real:
+        real.run("service", "rm", "--yes", "flaky")  # its crashes would distract from the moves
         frames = asyncio.run(record(real))
     seconds, size = frames[-1][0] - frames[0][0], FILE.write_bytes(as_gif(frames))
     print(f"{FILE.name}: {seconds:.1f} s, {size:,} bytes")
