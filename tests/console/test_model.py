@@ -91,6 +91,7 @@ def test_killing_the_leader_is_summed_up_in_measured_figures(observed) -> None:
     assert picture.banner.parts == (
         "n1 killed → n3 leads term 8 after 83 ms",
         "writes stopped for 96 ms",
+        "web.1 moved from n1 to n5",
         "1 task replaced in 0.6 s, agent waits for n1",
     )
     assert picture.banner.settled
@@ -111,6 +112,7 @@ def test_a_follower_that_dies_stops_no_writes(observed) -> None:
     assert observed.picture().banner.parts == (
         "n4 killed → n1 still leads term 7",
         "writes continued",
+        "web.4 moved from n4 to n5",
         "1 task replaced in 0.6 s, agent waits for n4",
     )
 

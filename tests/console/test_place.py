@@ -9,6 +9,7 @@ from swarmtui.commands.framework.effects import Effect
 from swarmtui.console.keys.commands import Target, confirmation_for, invocation_for
 from swarmtui.console.modals.confirm import Confirm
 from swarmtui.console.modals.text import TextPage
+from swarmtui.console.modals.why import WhyPage
 from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.interpreter.answer import Answer
 from swarmtui.objects.states import TaskState
@@ -69,12 +70,15 @@ def test_keys_in_the_output_pane_act_on_the_followed_service(ui) -> None:
 def test_change_keys_do_nothing_without_a_selection(ui) -> None:
     async def scene(app, cluster, pilot):
         for pane in ("1", "5"):
-            await pilot.press(pane, "K", "down", "K", "X", "l", "enter")
+            await pilot.press(pane, "K", "down", "K", "X", "l")
             await settle(app, pilot)
             assert cluster.ran == []
             assert not app.screen.is_modal
             assert shown(app).splitlines()[-1].split()[:2] == ["0", "nodes"]
             assert "e explain" in shown(app)
+            await pilot.press("enter")
+            assert isinstance(app.screen, WhyPage)
+            await pilot.press("escape")
         await pilot.press("0", "K")
         await settle(app, pilot)
         assert cluster.ran == [("kill", "n1")]

@@ -9,6 +9,7 @@ from swarmtui.console.history.timeline import Timeline
 from swarmtui.console.model.election_steps import Act, election_steps
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.picture import Picture
+from swarmtui.console.panes.node_cards import build_card
 from swarmtui.health.quorum import QuorumHealth
 from tests.console.virtual_console import VirtualConsole, watching
 from tests.virtual.world import World, simulated
@@ -160,3 +161,7 @@ async def test_a_replay_shows_the_timer_run_out_and_agrees_with_the_cards(world:
     assert winner.condition is NodeCondition.LEADER
     assert winner.votes == set(re.findall(r"n\d", win.text))
     assert pictures[win].quorum.health is QuorumHealth.MAY_FAIL
+    linked = {node.name for node in pictures[win].nodes if build_card(node, pictures[win]).link_label}
+    assert linked == winner.votes - {winner.name}
+    before_win = timeline.state_at(win.moment - 1e-5)[0].picture(win.moment)
+    assert build_card(before_win.node(winner.name), before_win).note == ("votes due", "")

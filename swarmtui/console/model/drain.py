@@ -35,7 +35,8 @@ class Drain:
                 self.moved.setdefault(task.name, task.since - self.began)
 
     def banner(self, situation: Situation) -> Banner:
-        parts = [f"{' '.join(self.nodes)} drained → {self._tasks_text()}", *describe_moves(self.moves)]
+        parts = [f"{' '.join(self.nodes)} drained → {self._tasks_text()}"]
+        parts += describe_moves(move for move in self.moves if move.name in self.moved)
         if self.bound:
             parts.append(f"{len(self.bound)} global {'task stops' if len(self.bound) == 1 else 'tasks stop'}")
         if voters := [name for name in self.nodes if name in situation.reachable_voters]:

@@ -134,7 +134,8 @@ class Incident:
         leader, *steps = self._leader_steps(situation) or [""]
         # Tasks that are only cut off keep running, and without a leader nobody gives them up.
         if self.has_taken_effect and (self.slots or self.bound) and (quorum.held or self.verb != CUT_OFF):
-            steps += [*describe_moves(self.moves), self._tasks_text(quorum)]
+            steps += describe_moves(move for move in self.moves if move.name in self.moved)
+            steps.append(self._tasks_text(quorum))
         ink = "good"
         if quorum.health in (QuorumHealth.NO_QUORUM, QuorumHealth.UNKNOWN):
             ink = "bad"

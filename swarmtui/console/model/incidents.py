@@ -301,11 +301,9 @@ class Incidents:
         return current.banner(situation)
 
     def _tell_of_snapshot(self, event: Event, situation: Situation) -> None:
-        node = situation.nodes.get(event.node)
-        if node is None or node.mark is None or len(situation.voters) == 1 or not self._is_news(event.time):
-            return
-        text = f"{node.name} took a snapshot up to entry {event.index}"
-        self.write_note(event.time, text, "good", f"it keeps its log from entry {node.mark.first} on")
+        if len(situation.voters) > 1 and self._is_news(event.time):
+            kept = [f"it keeps its log from entry {event.data['first']} on"] if "first" in event.data else []
+            self.write_note(event.time, f"{event.node} took a snapshot up to entry {event.index}", "good", *kept)
 
     def _tell_of_down_node(self, node: str, situation: Situation) -> None:
         """Write a row for a node that the leader has marked down, unless a fault's row says what became of it."""

@@ -69,7 +69,7 @@ def _followed_node(node: NodeRow, picture: Picture) -> NodeRow | None:
         if other is not node and other.term == node.term:
             if other.condition in (NodeCondition.LEADER, NodeCondition.DOUBTED) and node.name in other.reached:
                 return other
-            if other.condition is NodeCondition.LEADER and node.name in other.votes & picture.reachable:
+            if other.condition is NodeCondition.LEADER and picture.quorum.awaited and node.name in other.votes:
                 return other
             if other.condition is NodeCondition.CANDIDATE and node.name in other.votes:
                 return other

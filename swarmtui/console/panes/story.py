@@ -94,13 +94,12 @@ class Story(FramedPane):
         troubled = [service for service in picture.services if service.is_failing and self.shows_trouble]
         if room <= 0:
             return []
-        most = min(room, NOTICE_ROWS_MAX)
         if not troubled:
             held = next((task for task in picture.tasks if task.waits_for_volume), None)
-            return _draw_paragraph("◐", [one_line(f"{held.service} {held.error}")], "warn", width, most) if held else []
+            return _draw_paragraph("◐", [one_line(f"{held.service} {held.error}")], "warn", width, room) if held else []
         service = min(troubled, key=lambda service: service.name != self.service)
         text = one_line(f"{service.name}: {service.text}")
-        return _draw_paragraph("✗", [text], "error", width, most)
+        return _draw_paragraph("✗", [text], "error", width, min(room, NOTICE_ROWS_MAX))
 
     def dismiss(self) -> None:
         """Hide the current banner and all earlier ones."""

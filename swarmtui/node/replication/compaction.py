@@ -131,7 +131,7 @@ class Compaction:
             f"snapshot at {mark.index}, {mark.size_bytes} bytes",
             term=mark.term,
             index=mark.index,
-            data={"what": "snapshot taken", "bytes": mark.size_bytes},
+            data={"what": "snapshot taken", "bytes": mark.size_bytes, "first": core.log.base + 1},
         )
 
 
