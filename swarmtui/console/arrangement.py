@@ -14,6 +14,7 @@ NODES, WRITES, STORY = 0, 6, 7  # pane numbers; the list panes are 1 to 5
 WIDE = 116  # minimum width for panes side by side
 STORY_WIDTH_MIN, BRIEF_SERVICES_WIDTH = 64, 34  # for these two side by side on a narrower screen
 TASK_LIST_ROWS = 12
+LIST_EXTRA_ROWS = 2  # what a selected list gets before the cards grow
 SPACIOUS = 42  # minimum height for blank lines between the log's rows
 TABLE_EDGES = 3  # rows for the frame and the header
 LIST_ROWS_MIN = 8
@@ -96,7 +97,9 @@ def _arrange_narrow_raft(needs: Needs, area: Region) -> Regions:
     spare = area.height - nodes - pane
     if not is_figure:
         story = max(0, min(spare, STORY_ROWS if spare > 2 * STORY_ROWS else STORY_ROWS_MIN))
-        nodes += rows_for_tasks(needs, nodes, max(min(1, spare - story), spare - story - 2))
+        spare -= story
+        for_list = min(LIST_EXTRA_ROWS, max(0, spare - 1))  # the first spare row is for the note on the tasks
+        nodes += rows_for_tasks(needs, nodes, spare - for_list)
         return stack_panes(area, [(NODES, nodes), (STORY, story), (needs.active, area.height)])[0]
     story = STORY_ROWS + 2 if needs.height + 2 >= TALL else STORY_ROWS - 1
     nodes += rows_for_tasks(needs, nodes, spare - max(story, needs.notice))
@@ -167,6 +170,7 @@ def _arrange_swarm(needs: Needs, area: Region) -> Regions:
     nodes = needs.nodes[-1] if area.height - needs.nodes[-1] - services - needs.notice > TABLE_EDGES + 1 else 1
     nodes += rows_for_tasks(needs, nodes, area.height - nodes - services - STORY_ROWS_MIN - LIST_ROWS_MIN)
     regions, area = stack_panes(area, [(NODES, nodes), (STORY, needs.notice), (SERVICES, services)])
-    if needs.height + 2 >= TALL and area.height + needs.notice >= TASK_LIST_ROWS:
+    has_room_for_both = not needs.task_rows or area.height + needs.notice >= 2 * LIST_ROWS_MIN  # cards name the tasks
+    if needs.height + 2 >= TALL and has_room_for_both:
         return regions | stack_panes(area, [(TASKS, area.height // 2), (needs.lower, area.height)])[0]
     return regions | {TASKS if needs.active == TASKS else needs.lower: area}

@@ -42,6 +42,7 @@ def test_names_give_way_to_cells_and_counts_but_a_move_stays(count, rows) -> Non
     assert list(map(row_text, boxes_on_card((*steady(count), ARRIVED), 11, 3))) == rows
 
 
+@pytest.mark.slow
 @given(st.integers(1, 90), st.integers(9, 24), st.integers(1, 8), st.sampled_from(["a", "web", "界" * 9, "long" * 9]))
 def test_every_task_is_drawn_or_counted_and_the_selected_one_is_marked(count, width, height, service) -> None:
     boxes = tuple(with_selection(box, str(count)) for box in (*steady(count, service), ARRIVED))

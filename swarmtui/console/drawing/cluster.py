@@ -47,7 +47,7 @@ def cluster_rows(sides: Sides, width: int, task_rows: int = 0, captions: Sequenc
                 pen.move_to(own[0] - (space + len(wall)) // 2).write(wall, "bad")
         for card, column in zip(side, own, strict=True):
             for pen, line in zip(pens, node_card(card, card_width, task_rows), strict=False):
-                pen.move_to(column).write_spans(line)
+                pen.move_to(column).write_measured(line, card_width)
         if any(card.follows for card in side):
             pens[-1].move_to(own[0]).write_spans(_draw_links(side, [column - own[0] for column in own], card_width))
         elif side:

@@ -139,6 +139,14 @@ class Pen:
             self.write(text, ink)
         return self
 
+    def write_measured(self, line: Line, width: int) -> Pen:
+        """Write a line that is known to be `width` cells wide, which is faster than measuring its spans."""
+        if width > self.room:
+            return self.write_spans(line)
+        self._spans += line
+        self.column += width
+        return self
+
     def write_right(self, spans: Iterable[Span]) -> Pen:
         """Write the spans at the right edge, if they fit with at least one cell of space before them."""
         spans = list(spans)

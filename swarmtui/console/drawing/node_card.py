@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import enum
 from collections.abc import Sequence
+from functools import lru_cache
 
 import attrs
 
@@ -18,6 +19,7 @@ CARD_ROWS = 4  # the height without task rows
 PADDED_WIDTH_MIN = 14
 ROOMY_TEXT_WIDTH = 20
 GAUGE_CELLS_MAX = 10
+CARDS_CACHED = 32
 TITLE_EDGES = 6  # the corners, the spaces around the name, and the mark of the selection
 ARROW_HEAD_INSET, ARROW_TAIL_INSET = 3, 5  # cells from the right edge to where a move arrives and leaves
 
@@ -57,7 +59,8 @@ class Card:
     is_selected: bool = False
 
 
-def node_card(card: Card, width: int, task_rows: int = 0) -> list[Line]:
+@lru_cache(CARDS_CACHED)
+def node_card(card: Card, width: int, task_rows: int = 0) -> Sequence[Line]:
     """Draw the card as `CARD_ROWS + task_rows` lines of `width` cells."""
     strokes, ink, role_ink = card.standing.value
     room = text_width(width)

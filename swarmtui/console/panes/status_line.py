@@ -18,6 +18,7 @@ from swarmtui.health.troubles import Kind
 from swarmtui.util.durations import clock_text, format_age
 
 UPDATES_MAX = 2
+UPDATE_TEXT_MAX = 60  # so that a long error leaves room for the leader on a wide screen
 NAME_SHARE = 6  # the cluster's name takes at most a sixth of the line
 CONTEXT_SHARE = 4  # a Docker context's name may take a quarter, as it tells production from staging
 
@@ -45,6 +46,7 @@ class StatusLine(LineWidget):
 
 def _update_clauses(picture: Picture, room: int) -> list[Clause]:
     """Return what the badge leaves out about each update: its progress, and the cause of a pause or a rollback."""
+    length = max(1, min(UPDATE_TEXT_MAX, room - len(" · ")))
     clauses = []
     for service in [service for service in picture.services if service.update][:UPDATES_MAX]:
         update = service.update
@@ -55,7 +57,7 @@ def _update_clauses(picture: Picture, room: int) -> list[Clause]:
         elif update.state.is_paused and picture.headline.subject == service.name:
             summary = f"at {update.count}"
         if text := one_line(": ".join(filter(None, (summary, update.cause)))):
-            clauses.append(_clause(shorten(text, max(1, room - len("   "))), summary or text, ink="warn"))
+            clauses.append(_clause(shorten(text, length), summary or text, ink="warn"))
     return clauses
 
 
