@@ -202,8 +202,8 @@ def test_cards_label_unknown_and_lost_tasks(observed) -> None:
         cluster.apply_command("kill", name)
     picture = observed.picture()
     words = {node.name: task_line(picture, node.name) for node in picture.nodes}
-    assert re.fullmatch(r"\? web.2 .*unknown \? agent unknown", words["n2"])
-    assert re.fullmatch("✗ web.1 .*lost ✗ agent lost", words["n1"])
+    assert re.fullmatch(r"\? web.2 unknown.* \? agent unknown", words["n2"])
+    assert re.fullmatch("✗ web.1 lost.* ✗ agent lost", words["n1"])
     assert words["n5"].endswith("● web.5 ● agent")
 
 

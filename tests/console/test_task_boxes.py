@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 from swarmtui.console.drawing.ink import to_ascii
 from swarmtui.console.drawing.move_arrows import Arrow, arrow_rows
 from swarmtui.console.drawing.task_boxes import Rank, TaskBox, boxes_on_card, row_width
-from swarmtui.console.panes.node_tasks import with_selection
+from swarmtui.console.panes.node_tasks import why_moved, with_selection
 from swarmtui.objects.records import UpdateStatus
 from swarmtui.objects.states import TaskCause, TaskState, UpdateState
 from tests.console.cards import card_rows, row_text
@@ -87,6 +87,13 @@ def test_an_update_of_a_hidden_value_still_has_old_and_new_tasks(observed, varia
     cluster.emit_records()
     assert observed.picture().service("web").text == progress
     assert sum(task.generation == "old" for task in observed.picture().tasks) == old
+
+
+def test_a_node_that_is_only_cut_off_is_not_said_to_be_down(observed) -> None:
+    observed.cluster.apply_command("partition", "n2")
+    observed.cluster.count_down("n2")
+    picture = observed.picture()
+    assert [why_moved(move, picture) for move in picture.moves] == ["n2 is cut off"]
 
 
 async def click_on(app, pilot, text: str) -> None:

@@ -61,6 +61,7 @@ INKS: Mapping[str, Ink] = {
     "struck": Ink("quiet", strike=True),
     "title": Ink("foreground", bold=True),
     "title-focus": Ink("background", "primary", bold=True),
+    "task-focus": Ink("background", "foreground", bold=True),  # the primary colour could be taken for a service's
     "key": Ink("primary", bold=True),
     CHANGED: Ink("warning", bold=True),
     "key-fill": Ink("alert-ink", "success", bold=True),

@@ -48,6 +48,10 @@ class TaskBox(NamedTuple):
     state: str = ""
     is_global: bool = False
 
+    @property
+    def description(self) -> str:
+        return ", ".join(filter(None, (self.state, *self.tags)))
+
 
 class Piece(NamedTuple):
     """A span, and the task that a click on it selects."""
@@ -98,7 +102,7 @@ def boxes_on_card(boxes: tuple[TaskBox, ...], width: int, height: int) -> tuple[
 @lru_cache(LAYOUTS_CACHED)
 def boxes_on_line(boxes: tuple[TaskBox, ...], width: int) -> Row:
     """Return one row of at most `width` cells."""
-    row = _spaced(_inline(box, *box.tags, box.state) for box in boxes[:width])
+    row = _spaced(_inline(box, box.description) for box in boxes[:width])
     if row_width(row) <= width:
         return row
     rest = sorted(boxes, key=lambda box: box.rank)
@@ -117,8 +121,8 @@ def boxes_on_line(boxes: tuple[TaskBox, ...], width: int) -> Row:
     return *named, *_unnamed_rows(rest, width - row_width(named), 1)[0]
 
 
-def _inline(box: TaskBox, *tags: str) -> Piece:
-    return Piece(" ".join(filter(None, (box.glyph, box.name, *tags))), box.ink, box.id)
+def _inline(box: TaskBox, tag: str) -> Piece:
+    return Piece(" ".join(filter(None, (box.glyph, box.name, tag))), box.ink, box.id)
 
 
 def _spaced(pieces: Iterable[Piece]) -> Row:
@@ -142,8 +146,7 @@ def _named_rows(boxes: Sequence[TaskBox], width: int, height: int) -> tuple[Row,
 
 def _box_texts(box: TaskBox, width: int, spare_rows: int) -> list[str]:
     """Return the rows of a task, each `width` cells wide."""
-    tags = " ".join(box.tags)
-    for tag in (", ".join(filter(None, (box.state, tags))), tags):
+    for tag in (box.description, " ".join(box.tags)):
         if _fits(box, tag, width):
             return [_box_text(box, tag, width)]
     below = list(box.tags)

@@ -47,6 +47,14 @@ def recent_arrivals(picture: Picture) -> list[Arrival]:
     return [Arrival(move, current[move.new_id]) for move in picture.moves if move.new_id in current]
 
 
+def why_moved(move: TaskMove, picture: Picture) -> str:
+    """Return the reason for a move. The leader counts a node that is cut off as down, but its card shows it alive."""
+    source = picture.node(move.source)
+    if move.reason is MoveReason.NODE_DOWN and source is not None and source.cut_off and not source.condition.is_dead:
+        return f"{move.source} is cut off"
+    return move.why
+
+
 def task_look(task: TaskRow) -> Look:
     if task.override is not Override.NONE:
         return OVERRIDE_LOOKS[task.override]
@@ -63,7 +71,7 @@ def with_selection(box: TaskBox, selected_id: str) -> TaskBox:
     if not selected_id or box.id != selected_id:
         return box
     glyph = f"▸{box.glyph}" if box.state else "▸"
-    return box._replace(glyph=glyph, cell="▸", ink="title-focus", rank=Rank.SELECTED)
+    return box._replace(glyph=glyph, cell="▸", ink="task-focus", rank=Rank.SELECTED)
 
 
 class NodeTasks:

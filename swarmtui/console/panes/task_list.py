@@ -14,7 +14,7 @@ from swarmtui.console.model.services import TaskRow
 from swarmtui.console.model.update_progress import Generation
 from swarmtui.console.panes.columns import NOT_MEASURED, Column, fitting_columns, format_usage, sum_usage, write_columns
 from swarmtui.console.panes.list_pane import ListPane
-from swarmtui.console.panes.node_tasks import ENDED, FAILED, STARTING, task_look
+from swarmtui.console.panes.node_tasks import ENDED, FAILED, STARTING, task_look, why_moved
 from swarmtui.console.panes.sorting import SortValues
 from swarmtui.console.view import View
 from swarmtui.objects.states import TaskState
@@ -156,7 +156,7 @@ class TaskList(ListPane):
         if task.state.is_terminal or not task.node:  # no usage to show, so the reason gets the space
             columns = [column for column in columns if column.title == "version"]
         write_columns(pen, columns, values)
-        moves = (f"from {move.source}: {move.why}" for move in picture.moves if move.new_id == task.id)
+        moves = (f"from {move.source}: {why_moved(move, picture)}" for move in picture.moves if move.new_id == task.id)
         reason = self._reason_text(task) or one_line(next(moves, ""))
         if marks := picture.traffic_summary([task]):
             pen.write(marks, "warn").write(" · " if reason else "", "quiet")

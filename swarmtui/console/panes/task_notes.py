@@ -15,7 +15,16 @@ from swarmtui.console.model.picture import Picture
 from swarmtui.console.model.services import ServiceRow, TaskRow
 from swarmtui.console.model.task_moves import MoveReason
 from swarmtui.console.model.update_progress import UpdateProgress, wanted_generation
-from swarmtui.console.panes.node_tasks import LOST, RUNNING, STARTING, STOPPING, UNHEALTHY, Arrival, with_selection
+from swarmtui.console.panes.node_tasks import (
+    LOST,
+    RUNNING,
+    STARTING,
+    STOPPING,
+    UNHEALTHY,
+    Arrival,
+    why_moved,
+    with_selection,
+)
 
 SCHEDULING_S = 1.0  # every new task is without a node for a moment, which is not worth a row
 BAR_SHARE = 4  # a progress bar takes at most a quarter of its row
@@ -38,7 +47,7 @@ def task_notes(picture: Picture, arrivals: Sequence[Arrival], selected_id: str, 
     """Return at most `height` rows, the most important first."""
     rows = [_update_row(service, service.update, width) for service in picture.services if service.update]
     if moved := _worth_telling(arrivals):
-        rows.append(_moves_row(moved, width))
+        rows.append(_moves_row(moved, picture, width))
     waiting = _waiting_rows(waiting_tasks(picture), selected_id, width, max(1, height - len(rows)))
     return [*waiting, *rows][:height]
 
@@ -122,25 +131,29 @@ def _update_row(service: ServiceRow, update: UpdateProgress, width: int) -> Row:
     )
 
 
-def _moves_row(arrivals: Sequence[Arrival], width: int) -> Row:
+def _moves_row(arrivals: Sequence[Arrival], picture: Picture, width: int) -> Row:
     """List as many moves as fit, with the reason that several of them share said once."""
     title = " moved " if all(move.settled_at is not None for move, _ in arrivals) else " moving "
     start = SPACE, Piece(title, "quiet-fill"), SPACE
-    row = *start, *_describe_moves(arrivals[:width], " from {} to {}", ", because {}")
+    row = *start, *_describe_moves(arrivals[:width], picture, " from {} to {}", ", because {}")
     count = min(len(arrivals), width // MORE_WIDTH)
     while count and row_width(row) > width:
-        row = *start, *_describe_moves(arrivals[:count], " {} → {}", ": {}")
+        row = *start, *_describe_moves(arrivals[:count], picture, " {} → {}", ": {}")
         if count < len(arrivals):
             row = *row, Piece(f" +{len(arrivals) - count} more", "quiet")
         count -= 1
     return row
 
 
-def _describe_moves(arrivals: Sequence[Arrival], route: str, reason: str) -> list[Piece]:
+def _describe_moves(arrivals: Sequence[Arrival], picture: Picture, route: str, reason: str) -> list[Piece]:
     by_reason: dict[str, list[Piece]] = defaultdict(list)
     for move, task in arrivals:
         name = Piece(one_line(move.name), f"{service_ink(task.ink)}-tint", task.id)
-        by_reason[move.why] += [Piece(", "), name, Piece(one_line(route.format(move.source, move.target)), "strong")]
+        by_reason[why_moved(move, picture)] += [
+            Piece(", "),
+            name,
+            Piece(one_line(route.format(move.source, move.target)), "strong"),
+        ]
     pieces = []
     for why, moves in by_reason.items():
         pieces += [Piece(" · ", "quiet"), *moves[1:], Piece(one_line(reason.format(why)))]
