@@ -16,7 +16,8 @@ from swarmtui.client.replicated_state import ReplicatedState
 from swarmtui.client.silent_tasks import LISTEN_TIMEOUT_S, is_port_listening, silent_tasks
 from swarmtui.client.tasks import Tasks
 from swarmtui.client.waiting import POLL_INTERVAL_S
-from swarmtui.health.readiness import Snapshot, is_younger, why_unhealthy
+from swarmtui.health.readiness import TEST, is_younger, names_to_complete, why_not_ready
+from swarmtui.health.verdict import judge_service
 from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.health import is_unhealthy
 from swarmtui.objects.records import Node, Service, Task
@@ -55,19 +56,29 @@ async def _find_unhealthy(state: ReplicatedState, names: Collection[str]) -> dic
     read = await state.records(Service.TABLE, Task.TABLE, Node.TABLE, consistency=Consistency.LINEARIZABLE)
     if read.frozen:
         raise TryAgain(f"the tasks' states are not known: {read.frozen}")
-    nodes = {one.id: one for one in read.records if isinstance(one, Node)}
-    off = down_nodes(nodes.values()) | {node.node_id for node in host.nodes if node.power is not Power.RUNNING}
-    every = [one for one in read.records if isinstance(one, Service)]
-    snapshot = Snapshot(nodes, [one for one in read.records if isinstance(one, Task)], off, time.time(), every)
+    nodes = [record for record in read.records if isinstance(record, Node)]
+    every = [record for record in read.records if isinstance(record, Service)]
+    tasks = [record for record in read.records if isinstance(record, Task)]
+    off = down_nodes(nodes) | {node.node_id for node in host.nodes if node.power is not Power.RUNNING}
     services = _select_services(every, names)
-    if found := {service.name: why for service in services if (why := why_unhealthy(service, snapshot))}:
-        return found
+    one_shots = names_to_complete(every)
+    now = time.time()
+
+    def judge(frozen: Collection[str]) -> dict[str, str]:
+        reasons = {}
+        for service in services:
+            verdict = judge_service(service, tasks, nodes, off, frozen)
+            if why := why_not_ready(verdict, TEST, now, must_complete=service.name in one_shots):
+                reasons[service.name] = why
+        return reasons
+
     awaited = {service.name for service in services}
-    reachable = [task for task in snapshot.tasks if task.service_name in awaited and task.node_id not in off]
-    if frozen := await Tasks(state).frozen(reachable):
-        return {task.service_name: f"{task.name} was paused by another program" for task in frozen}
+    reachable = [task for task in tasks if task.service_name in awaited and task.node_id not in off]
+    # Looking for frozen tasks takes time, so it is done only once the records show nothing wrong.
+    if found := judge(()) or judge([task.id for task in await Tasks(state).frozen(reachable)]):
+        return found
     # Some programs never listen on their port, so wait only for recently started tasks.
-    new = [task for task in snapshot.tasks if is_younger(task, LISTEN_TIMEOUT_S, snapshot)]
+    new = [task for task in tasks if is_younger(task, LISTEN_TIMEOUT_S, now)]
     silent = await silent_tasks(
         [(one, [t for t in new if t.service_id == one.id]) for one in services], is_port_listening
     )

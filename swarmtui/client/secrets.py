@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Mapping, Sequence
-from typing import TYPE_CHECKING, Generic, TypeVar
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from functools import partial
+from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 import attrs
 
@@ -69,18 +70,14 @@ class Values(Generic[V]):
     async def stage(self, name: str, data: Data, *, labels: Mapping[str, str] | None = None) -> V | None:
         """Create or update a value without updating any service (see `roll_out`). Returns None if no new version is
         needed: the value is unchanged, or it completes a secret that was restored without one."""
-        record = self._new_record(name, data, labels or {})
         for _ in range(ATTEMPTS_MAX):
             generations, _ = await self._read_generations(name)
-            if generations and isinstance(lost := generations[-1], Secret) and not lost.fingerprint:
-                # Keep the secret's ID: a new one would update the services that use it, and run finished jobs again.
-                await self._try_write(Update(self._with_data(lost, _to_bytes(data)), version=lost.version))
-                continue
-            if generations and _has_same_content(generations[-1], record):
+            operation = staging_operation(self, next(reversed(generations), None), name, data, labels or {})
+            if operation is None:
                 return None
-            new = _next_generation(generations, record)
-            if await self._try_write(Create(new)):
-                return new
+            if await self._try_write(operation) and isinstance(operation, Create):
+                assert isinstance(operation.record, self._cls)
+                return operation.record
         raise self._contention_error(name)
 
     async def is_staged(self, name: str, data: Data, *, labels: Mapping[str, str] | None = None) -> bool:
@@ -172,6 +169,21 @@ class Values(Generic[V]):
         return attrs.evolve(secret, data=key.encrypt(secret.id, value), fingerprint=key.fingerprint(secret.name, value))
 
 
+def staging_operation(
+    values: Values[Any], newest: Secret | Config | None, name: str, data: Data, labels: Mapping[str, str]
+) -> Create | Update | None:
+    """Return the write after which this is the newest value, or None if it already is. Raises Refused."""
+    record = values._new_record(name, data, labels)
+    if newest is None:
+        return Create(record)
+    if isinstance(newest, Secret) and not newest.fingerprint:
+        # Keep the secret's ID: a new one would update the services that use it, and run finished jobs again.
+        return Update(values._with_data(newest, _to_bytes(data)), version=newest.version)
+    if _has_same_content(newest, record):
+        return None
+    return Create(attrs.evolve(record, generation=newest.generation + 1))
+
+
 def _to_bytes(data: Data) -> bytes | bytearray:
     return data.encode(errors="surrogateescape") if isinstance(data, str) else data
 
@@ -202,7 +214,10 @@ def find_value(kind: str, argument: str, values: Sequence[V]) -> V:
 
 async def reference_binder(cluster: ClusterCalls) -> Callable[[ServiceSpec], ServiceSpec]:
     """Return a function that binds a spec's unbound references to the newest values, or raises Refused."""
-    records = (await cluster.records(*KINDS)).records
+    return partial(bind_references, (await cluster.records(*KINDS)).records)
+
+
+def bind_references(records: Iterable[object], spec: ServiceSpec) -> ServiceSpec:
     values = newest_by_name(one for one in records if isinstance(one, Secret | Config))
 
     def bind_to_newest(kind: str, reference: FileReference) -> FileReference:
@@ -214,7 +229,7 @@ async def reference_binder(cluster: ClusterCalls) -> Callable[[ServiceSpec], Ser
             raise Refused(Verdict.ABSENT, f"no such {kind}: {reference.name}; {create}")
         return attrs.evolve(reference, id=found.id)
 
-    return lambda spec: with_references(spec, bind_to_newest)
+    return with_references(spec, bind_to_newest)
 
 
 def _not_found_error(kind: str, name: str) -> Refused:

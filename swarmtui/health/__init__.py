@@ -8,7 +8,8 @@ Callers bring the facts, which they get by polling, from event streams or from a
     convergence    how far a service is from its desired state; `slot_progress` describes one of its slots
     troubles       what is wrong with a service
     obstacles      which failing dependency keeps a service from starting
-    readiness      whether a service is ready for use
+    verdict        a service's convergence and troubles together, with dead nodes and frozen tasks
+    readiness      which verdicts end the wait of each command
     faults         the injected faults that are in force
     partitions     which managers can reach each other, now or after a partition
     connectivity   whether writes go on, and how many failures they survive, while links are cut

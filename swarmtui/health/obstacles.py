@@ -7,8 +7,8 @@ from typing import Protocol
 
 from msgspec import Struct
 
-from swarmtui.health.convergence import compute_convergence
-from swarmtui.health.troubles import Kind, Trouble, diagnose_service
+from swarmtui.health.troubles import Kind, Trouble
+from swarmtui.health.verdict import judge_service
 from swarmtui.objects.dependencies import RecordLookup, describe_waiting, make_lookup, unmet_dependencies
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.specs import Dependency
@@ -48,8 +48,7 @@ def is_coming_up(service: Service, view: Records, now: float) -> bool:
     own = [task for task in view.tasks if task.service_id == service.id]
     if not any(task.desired_state <= TaskState.RUNNING and task.status.state < TaskState.RUNNING for task in own):
         return False
-    standing = compute_convergence(service, own, view.nodes)
-    return not (standing.stuck or diagnose_service(service, own, standing, now) or find_obstacle(service, view, now))
+    return not (judge_service(service, own, view.nodes).trouble(now) or find_obstacle(service, view, now))
 
 
 def diagnose_unmet(service: Service, lookup: RecordLookup, nodes: Sequence[Node]) -> Trouble | None:
@@ -59,8 +58,7 @@ def diagnose_unmet(service: Service, lookup: RecordLookup, nodes: Sequence[Node]
         return Trouble(
             name, Kind.FAILED, f"{name} is stopped and has not completed", f"run it with: swarmtui start {name}"
         )
-    own = list(lookup.tasks(service.id))
-    return diagnose_service(service, own, compute_convergence(service, own, nodes), lookup.wall)
+    return judge_service(service, lookup.tasks(service.id), nodes).trouble(lookup.wall)
 
 
 def unmet_services(service: Service, lookup: RecordLookup) -> list[Service]:

@@ -1,111 +1,150 @@
-"""Decides whether a service is ready for use, for `wait_healthy`.
+"""Says which verdicts end a wait for a service. The callers differ only in their policy:
 
-A service is ready when it has converged, has no trouble, and each replica is healthy or has completed. A replica is
-healthy when its node runs, it is not paused, and it passes its health check. Without a check it must have run for
-HEALTHY_AFTER_S, as for `depends_on`. A server that has exited has not completed, whatever its exit code.
+            who                                 ready when                                   gives up early
+    UP      `up`, and `swarmtui.start`          the new tasks run, or can get no further     on any lasting failure
+    CHANGE  `scale`, updates, restarts, deploy  that, with all placed and the old ones gone  unless an update decides
+    TEST    `wait_healthy`, the pytest reset    every replica is healthy or has completed    never
+
+A replica is healthy when its node runs, it is not paused, and it passes its health check. Without a check it must have
+run for HEALTHY_AFTER_S, as for `depends_on`. A server that has exited has not completed, whatever its exit code.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Iterable
 
-import attrs
+from msgspec import Struct
 
-from swarmtui.health.convergence import Convergence, compute_convergence
-from swarmtui.health.troubles import diagnose_service
-from swarmtui.objects.counting import down_nodes
+from swarmtui.health.troubles import Kind, Trouble, explain_delay
+from swarmtui.health.verdict import Verdict
 from swarmtui.objects.crashing import find_crash_loop
-from swarmtui.objects.health import HEALTHY_AFTER_S, enabled_health_check, is_paused, is_unhealthy
+from swarmtui.objects.health import HEALTHY_AFTER_S, enabled_health_check, fails_health_check, is_paused, is_unhealthy
 from swarmtui.objects.jobs import run_progress
 from swarmtui.objects.matching import matches_spec
-from swarmtui.objects.records import Node, Service, Task
+from swarmtui.objects.records import Service, Task
 from swarmtui.objects.specs import replicas_of
 from swarmtui.objects.states import DependencyCondition, TaskState
+from swarmtui.objects.updates import current_update
 
 
-@attrs.frozen
-class Snapshot:
-    """The cluster's state at one time. `off` has the IDs of the nodes that the host reports as not running."""
-
-    nodes: Mapping[str, Node]
-    tasks: Sequence[Task]
-    off: Collection[str]
-    now: float  # seconds since the epoch
-    services: Sequence[Service] = ()
+class Policy(Struct, frozen=True, kw_only=True):
+    needs_health: bool
+    needs_convergence: bool
+    trusts_updates: bool  # a failure is left to an open update, and an unhealthy task to its replacement
 
 
-def why_unhealthy(service: Service, snapshot: Snapshot) -> str:
-    """Return why the service is unhealthy, or "" if it is healthy according to the records."""
+UP = Policy(needs_health=False, needs_convergence=False, trusts_updates=False)
+CHANGE = Policy(needs_health=False, needs_convergence=True, trusts_updates=True)
+TEST = Policy(needs_health=True, needs_convergence=True, trusts_updates=True)
+
+
+def why_not_ready(verdict: Verdict, policy: Policy, now: float, *, must_complete: bool = False) -> str:
+    """Return why the wait must go on, or "". With `must_complete`, other services wait for this one to exit."""
+    if policy.needs_health:
+        return _why_unhealthy(verdict, now, must_complete)
+    slots = verdict.convergence
+    if policy.needs_convergence:
+        is_ready = slots.is_converged or slots.is_over
+    elif must_complete and (slots.running or not slots.is_over):
+        is_ready = bool(slots.stuck)
+    else:
+        is_ready = slots.is_settled or slots.running >= slots.wanted
+    return "" if is_ready else describe_progress(verdict, must_complete=must_complete)
+
+
+def is_fatal(trouble: Trouble, verdict: Verdict, policy: Policy, *, has_new_exit: bool) -> bool:
+    """Whether the trouble ends the wait at once. Exits from before the command do not, as it may have fixed them."""
+    service = verdict.service
+    if policy.needs_health or (policy.trusts_updates and current_update(service) is not None):
+        return False
+    if trouble.kind in (Kind.CRASHING, Kind.NOT_STARTING, Kind.FAILED):
+        return has_new_exit
+    if trouble.kind is Kind.UNHEALTHY and policy.trusts_updates:
+        staying = [task for task in verdict.tasks if task.desired_state is TaskState.RUNNING]
+        return any(matches_spec(task, service) and fails_health_check(task) for task in staying)
+    return trouble.kind in (Kind.PAUSED, Kind.UNHEALTHY)
+
+
+def describe_progress(verdict: Verdict, waits_for: str = "", *, must_complete: bool = False) -> str:
+    slots = verdict.convergence
+    if must_complete and slots.running:
+        return f"{slots.service} has not completed yet"
+    text = f"{slots.service} has {slots.running} of {slots.wanted} tasks running"
+    if slots.updating:
+        text = f"{slots.service}: {slots.running} of {slots.wanted} tasks updated, {slots.serving_count} serving"
+    return _with_reason(text, waits_for or explain_delay(verdict.service, verdict.tasks, slots))
+
+
+def names_to_complete(services: Iterable[Service]) -> set[str]:
+    """Return the services that others depend on with `service_completed_successfully`."""
+    dependencies = (dependency for service in services for dependency in service.spec.depends_on)
+    return {dependency.service for dependency in dependencies if dependency.condition is DependencyCondition.COMPLETED}
+
+
+def _why_unhealthy(verdict: Verdict, now: float, must_complete: bool) -> str:
+    service = verdict.service
     name = service.name
     if service.stopped:
         return f"{name} is stopped"
-    own = [task for task in snapshot.tasks if task.service_id == service.id]
+    trouble = verdict.trouble(now)
     if service.is_job:
-        run = run_progress(service, own)
-        return "" if run.is_complete else f"{name}: {run}" + (f": {run.error}" if run.error else "")
-    # The managers take a while to notice that a node is off.
-    unnoticed = set(snapshot.off) - down_nodes(snapshot.nodes.values())
-    own = [task for task in own if task.node_id not in unnoticed or task.status.state.is_terminal]
-    convergence = compute_convergence(service, own, snapshot.nodes.values())  # finds those that are lost for good
-    own = [task for task in own if task.node_id not in snapshot.off or task.status.state.is_terminal]
-    trouble = diagnose_service(service, own, convergence, snapshot.now)
-    healthy = _count_healthy(service, own, convergence, snapshot)
-    is_global = replicas_of(service.mode) is None
-    wanted = max(1, convergence.wanted) if is_global else convergence.wanted  # a global service has no tasks at first
-    if healthy < wanted:
-        last = max((task.status for task in own if task.status.error), key=lambda one: one.timestamp, default=None)
-        why = trouble.reason if trouble else last.error if last else ""
-        return f"{name} has {healthy} of {wanted} healthy tasks" + (f": {why}" if why else "")
+        run = run_progress(service, verdict.tasks)
+        return "" if run.is_complete else _with_reason(f"{name}: {run}", run.error)
+    wanted = verdict.convergence.wanted
+    if replicas_of(service.mode) is None:
+        wanted = max(1, wanted)  # a global service has no tasks at first
+    if (healthy := _count_healthy(verdict, now)) < wanted:
+        reason = trouble.reason if trouble else _last_error(verdict)
+        return _with_reason(f"{name} has {healthy} of {wanted} healthy tasks", reason)
     if trouble is not None:
         return trouble.text
-    if exited := why_server_exited(service, snapshot):
+    if not must_complete and (exited := why_server_exited(verdict)):
         return exited
-    if wanted and (loop := find_crash_loop(service, own, snapshot.now)):  # the tasks keep exiting with code 0
-        return f"{name} is {loop.text(snapshot.now)}"
-    running = sum(task.status.state is TaskState.RUNNING for task in own)
+    if wanted and (loop := find_crash_loop(service, verdict.tasks, now)):  # the tasks keep exiting with code 0
+        return f"{name} is {loop.text(now)}"
+    running = sum(task.status.state is TaskState.RUNNING for task in verdict.tasks)
     return f"{name} has tasks that are still stopping" if running > wanted else ""
 
 
-def why_server_exited(service: Service, snapshot: Snapshot) -> str:
+def why_server_exited(verdict: Verdict) -> str:
     """Describe a service that publishes a port but has exited with code 0 for good, or return ""."""
-    if not service.spec.endpoint_spec.ports or not _unexpected_exits(service, snapshot):
+    service = verdict.service
+    if service.is_job or not service.spec.endpoint_spec.ports or not verdict.completed_tasks:
         return ""
     exited = f"{service.name} exited with code 0 and will not be restarted"
     return f"{exited}, but it publishes a port; a server must stay in the foreground"
 
 
-def has_exited_before_healthy(service: Service, snapshot: Snapshot) -> bool:
+def has_exited_before_healthy(verdict: Verdict) -> bool:
     """Whether it exited with code 0 without passing its health check, which a script may only have inherited."""
-    if enabled_health_check(service.spec.task_template.container_spec) is None:
+    if verdict.service.is_job or enabled_health_check(verdict.service.spec.task_template.container_spec) is None:
         return False
-    return any(not task.status.healthy_s for task in _unexpected_exits(service, snapshot))
+    return any(not task.status.healthy_s for task in verdict.completed_tasks)
 
 
-def _unexpected_exits(service: Service, snapshot: Snapshot) -> list[Task]:
-    """Return the tasks that exited with code 0 and will not be restarted, unless the service is meant to complete."""
-    dependencies = (one for other in snapshot.services for one in other.spec.depends_on if one.service == service.name)
-    if service.is_job or any(one.condition is DependencyCondition.COMPLETED for one in dependencies):
-        return []
-    own = [task for task in snapshot.tasks if task.service_id == service.id]
-    convergence = compute_convergence(service, own, snapshot.nodes.values())
-    if convergence.ended == len(convergence.failures):
-        return []
-    newest = {task.name: task for task in sorted(own, key=lambda task: task.spec_version)}
-    return [task for task in newest.values() if task.status.state is TaskState.COMPLETE]
+def _is_steady(task: Task, now: float) -> bool:
+    """Whether a running task has passed its health check or, without one, has not exited at once."""
+    return enabled_health_check(task.spec.container_spec) is not None or not is_younger(task, HEALTHY_AFTER_S, now)
 
 
-def _count_healthy(service: Service, tasks: Sequence[Task], convergence: Convergence, snapshot: Snapshot) -> int:
-    current = (task for task in tasks if matches_spec(task, service, snapshot.nodes.get(task.node_id)))
-    completed = convergence.ended - len(convergence.failures)
-    return completed + sum(_is_healthy(task, snapshot) for task in current)
+def is_younger(task: Task, age_s: float, now: float) -> bool:
+    return 0 <= now - task.status.timestamp < age_s  # the clock may have been set back
 
 
-def _is_healthy(task: Task, snapshot: Snapshot) -> bool:
-    runs = task.status.state is task.desired_state is TaskState.RUNNING and not is_paused(task)
-    is_checked = enabled_health_check(task.spec.container_spec) is not None
-    is_steady = is_checked or not is_younger(task, HEALTHY_AFTER_S, snapshot)
-    return runs and is_steady and not is_unhealthy(task)
+def _count_healthy(verdict: Verdict, now: float) -> int:
+    nodes = {node.id: node for node in verdict.nodes}
+    count = verdict.convergence.ended - len(verdict.convergence.failures)
+    for task in verdict.tasks:
+        is_running = task.status.state is task.desired_state is TaskState.RUNNING and not is_paused(task)
+        is_current = matches_spec(task, verdict.service, nodes.get(task.node_id))
+        count += is_running and is_current and _is_steady(task, now) and not is_unhealthy(task)
+    return count
 
 
-def is_younger(task: Task, age_s: float, snapshot: Snapshot) -> bool:
-    return 0 <= snapshot.now - task.status.timestamp < age_s  # the clock may have been set back
+def _last_error(verdict: Verdict) -> str:
+    errors = [(task.status.timestamp, task.status.error) for task in verdict.tasks if task.status.error]
+    return max(errors, default=(0, ""))[1]
+
+
+def _with_reason(text: str, reason: str) -> str:
+    return f"{text}: {reason}" if reason else text

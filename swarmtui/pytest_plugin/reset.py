@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 import warnings
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
 
 import attrs
@@ -13,7 +13,7 @@ import attrs
 from swarmtui.client import BlockingCluster, ClientError, Consistency, FaultMissedWarning, NoCluster, NoHost
 from swarmtui.client.errors import TryAgain
 from swarmtui.client.waiting import POLL_INTERVAL_S
-from swarmtui.health.convergence import compute_convergence
+from swarmtui.health.verdict import Verdict, judge_service, newest_tasks
 from swarmtui.objects.crashing import list_exits
 from swarmtui.objects.health import enabled_health_check, is_paused, is_unhealthy
 from swarmtui.objects.records import Node, Service, Task
@@ -40,6 +40,9 @@ class State:
         """What a reset does not restore."""
         return {one.id: _without_restarts(one.spec) for one in self.services}, {one.id: one.spec for one in self.nodes}
 
+    def verdict(self, service: Service) -> Verdict:
+        return judge_service(service, self.tasks, self.nodes)
+
     def can_replace(self, initial: State) -> bool:
         """Whether another test may begin in this healthy state. After a node's restart, the records may be outdated."""
         stopped, stopped_at_first = ({one.id for one in state.services if one.stopped} for state in (self, initial))
@@ -60,7 +63,9 @@ def _without_restarts(spec: ServiceSpec) -> ServiceSpec:
 def services_to_start(initial: State, now: State) -> list[str]:
     """Return the services that were meant to run at first, and that will not run again by themselves."""
     wanted = {service.id for service in initial.services if not service.stopped}
-    return [service.name for service in now.services if service.id in wanted and _is_down(service, initial, now)]
+    return [
+        service.name for service in now.services if service.id in wanted and _is_down(now.verdict(service), initial)
+    ]
 
 
 def services_to_restart(now: State) -> list[str]:
@@ -71,7 +76,9 @@ def services_to_restart(now: State) -> list[str]:
         is_limited = bool(service.spec.task_template.restart_policy.max_attempts)
         return any(one.restarted and (is_limited or not one.by_user) for one in exits)
 
-    restartable = (one for one in now.services if not (one.stopped or one.is_job or _has_completed_script(one, now)))
+    restartable = (
+        one for one in now.services if not (one.stopped or one.is_job or _has_completed_script(now.verdict(one)))
+    )
     return [one.name for one in restartable if has_crashed(one)]
 
 
@@ -79,38 +86,33 @@ def newly_completed(before: State, now: State) -> set[str]:
     """Return the IDs of the tasks that ran before, and have since exited with code 0 without being replaced."""
     ran = {task.id for task in before.tasks if task.status.state is TaskState.RUNNING}
     kept = {one.id for one in now.services if not (one.is_job or one.schedule)}
-    return {one.id for one in _newest(now.tasks) if one.id in ran and one.service_id in kept and _is_complete(one)}
-
-
-def _newest(tasks: Iterable[Task]) -> Iterable[Task]:
-    return {task.name: task for task in sorted(tasks, key=lambda task: task.spec_version)}.values()
+    return {one.id for one in newest_tasks(now.tasks) if one.id in ran and one.service_id in kept and _is_complete(one)}
 
 
 def _is_complete(task: Task) -> bool:
     return task.status.state is TaskState.COMPLETE
 
 
-def _is_down(service: Service, initial: State, state: State) -> bool:
+def _is_down(verdict: Verdict, initial: State) -> bool:
+    service = verdict.service
     if service.stopped or service.schedule:
         return service.stopped
-    tasks = [task for task in state.tasks if task.service_id == service.id]
-    convergence = compute_convergence(service, tasks, state.nodes)
-    if convergence.failures or service.is_job or not convergence.ended:
-        return bool(convergence.failures)
-    completed_at_first = {task.id for task in _newest(initial.tasks) if _is_complete(task)}
-    if completed_at_first.issuperset(task.id for task in _newest(tasks) if _is_complete(task)):  # so it is a script
-        return False
-    return not _has_completed_script(service, state)
+    if verdict.convergence.failures or service.is_job:
+        return bool(verdict.convergence.failures)
+    scripts = {task.id for task in initial.tasks if _is_complete(task)}
+    return any(task.id not in scripts for task in verdict.completed_tasks) and not _has_completed_script(verdict)
 
 
-def _has_completed_script(service: Service, state: State) -> bool:
+def _has_completed_script(verdict: Verdict) -> bool:
     """Whether a script, such as a migration, has exited with code 0 and was not interrupted. It must not run again."""
-    tasks = [task for task in state.tasks if task.service_id == service.id]
-    convergence = compute_convergence(service, tasks, state.nodes)
-    if convergence.ended == len(convergence.failures):
+    spec = verdict.service.spec
+    if (
+        not verdict.completed_tasks
+        or spec.endpoint_spec.ports
+        or enabled_health_check(spec.task_template.container_spec)
+    ):
         return False
-    is_server = service.spec.endpoint_spec.ports or enabled_health_check(service.spec.task_template.container_spec)
-    return not is_server and not any(task.status.ended_by_user for task in _newest(tasks))
+    return not any(task.status.ended_by_user for task in newest_tasks(verdict.tasks))
 
 
 def heal_quietly(cluster: BlockingCluster) -> None:
@@ -154,10 +156,10 @@ class Resetter:
         """
         if not newly_completed(before, self._latest):
             return False
-        slots = {task.name: task.id for task in _newest(self._initial.tasks)}
+        slots = {task.name: task.id for task in newest_tasks(self._initial.tasks)}
         scheduled = {service.id for service in self._latest.services if service.schedule}
         has_restarts = any(
-            slots.get(one.name) != one.id for one in _newest(self._latest.tasks) if one.service_id not in scheduled
+            slots.get(one.name) != one.id for one in newest_tasks(self._latest.tasks) if one.service_id not in scheduled
         )
         return has_restarts or any(event.kind == "fault" for event in self._cluster.events(follow=False))
 

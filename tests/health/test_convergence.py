@@ -4,12 +4,11 @@ from __future__ import annotations
 
 import attrs
 
-from swarmtui.commands.deploy.service_changes import ended_service_tasks
-from swarmtui.commands.query.views import Tables
 from swarmtui.commands.waiting.services import _build_progress
 from swarmtui.health.convergence import compute_convergence
 from swarmtui.health.slot_progress import SlotMark
 from swarmtui.health.troubles import diagnose_service
+from swarmtui.health.verdict import judge_service
 from swarmtui.objects.counting import replica_counts
 from swarmtui.objects.records import Node, NodeStatus, Service, Task, TaskStatus
 from swarmtui.objects.specs import (
@@ -240,10 +239,7 @@ def test_a_task_that_is_never_restarted_has_failed_with_its_node():
 def test_up_restarts_a_service_with_a_task_that_failed_for_good():
     for state, names in ((TaskState.FAILED, ("web",)), (TaskState.COMPLETE, ())):
         tasks = (task(1, TaskState.RUNNING), task(2, state, desired=TaskState.SHUTDOWN))
-        assert (
-            tuple(ended_service_tasks(Tables(index=0, stale=False, nodes=tuple(NODES), services=(WEB,), tasks=tasks)))
-            == names
-        )
+        assert judge_service(WEB, tasks, NODES).has_ended == bool(names)
 
 
 def test_a_global_service_has_not_failed_on_a_node_where_it_is_not_to_run():

@@ -6,8 +6,9 @@ import attrs
 import pytest
 
 from swarmtui.health.convergence import compute_convergence
-from swarmtui.health.readiness import Snapshot, has_exited_before_healthy, why_unhealthy
+from swarmtui.health.readiness import CHANGE, TEST, UP, has_exited_before_healthy, names_to_complete, why_not_ready
 from swarmtui.health.troubles import diagnose_service
+from swarmtui.health.verdict import judge_service
 from swarmtui.objects.records import Node, NodeStatus, Service, Task, TaskStatus
 from swarmtui.objects.specs import (
     ContainerSpec,
@@ -35,7 +36,7 @@ def task(slot: int, state: TaskState = TaskState.RUNNING, *, age_s: float = 5, e
 
 
 def why(*tasks: Task, service: Service = WEB, off: Collection[str] = ()) -> str:
-    return why_unhealthy(service, Snapshot({}, tasks, off, NOW))
+    return why_not_ready(judge_service(service, tasks, [], off), TEST, NOW)
 
 
 @pytest.mark.parametrize(
@@ -81,7 +82,8 @@ def test_the_reason_says_that_a_task_on_a_lost_node_will_not_be_replaced() -> No
     service = attrs.evolve(WEB, spec=ServiceSpec("web", task_template=never))
     nodes = {"n1": Node(id="n1", spec=NodeSpec(name="n1"), status=NodeStatus(NodeState.DOWN))}
     lost = task(1, spec=never, desired_state=TaskState.SHUTDOWN)
-    assert why_unhealthy(service, Snapshot(nodes, [lost], ["n1"], NOW)).endswith("will not be restarted: n1 is down")
+    verdict = judge_service(service, [lost], list(nodes.values()), ["n1"])
+    assert why_not_ready(verdict, TEST, NOW).endswith("will not be restarted: n1 is down")
 
 
 def test_a_global_service_needs_all_its_tasks_and_at_least_one() -> None:
@@ -144,8 +146,25 @@ def test_a_server_that_exited_with_0_has_not_completed(has_port, has_check, heal
     condition = DependencyCondition.COMPLETED if is_awaited else DependencyCondition.STARTED
     other = Service(id="other", spec=ServiceSpec("other", depends_on=(Dependency("web", condition),)))
     ended = task(1, TaskState.COMPLETE, desired_state=TaskState.SHUTDOWN, spec=spec, ports=ports)
-    snapshot = Snapshot({}, [with_status(ended, healthy_s=healthy_s)], (), NOW, [service, other])
-    assert has_exited_before_healthy(service, snapshot) == (has_check and not healthy_s and not is_awaited)
-    found = why_unhealthy(service, snapshot)
+    verdict = judge_service(service, [with_status(ended, healthy_s=healthy_s)], [])
+    assert has_exited_before_healthy(verdict) == (has_check and not healthy_s)
+    found = why_not_ready(verdict, TEST, NOW, must_complete="web" in names_to_complete([other]))
     assert reason in found
     assert bool(found) is bool(reason)
+
+
+@pytest.mark.parametrize(
+    ("tasks", "facts", "ready_for"),
+    [
+        ([task(2)], {}, [UP, CHANGE, TEST]),
+        ([task(2)], {"frozen": ["t2"]}, [UP, CHANGE]),
+        ([task(2)], {"off": ["n2"]}, []),
+        ([task(2, TaskState.STARTING)], {}, []),
+        ([task(2), task(3, desired_state=TaskState.SHUTDOWN)], {}, [UP]),
+        ([task(2, TaskState.PENDING, error="no suitable node")], {}, [UP]),
+    ],
+    ids=["runs", "frozen", "on a dead node", "starts", "an old task stops", "fits no node"],
+)
+def test_each_policy_ends_its_wait_at_its_own_point(tasks, facts, ready_for) -> None:
+    verdict = judge_service(WEB, [task(1), *tasks], [], **facts)
+    assert [policy for policy in (UP, CHANGE, TEST) if not why_not_ready(verdict, policy, NOW)] == ready_for

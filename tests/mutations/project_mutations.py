@@ -10,21 +10,17 @@ MUTATIONS = (
     Mutation(
         name="recreates-after-the-other-writes",
         rule="up recreates a service before it starts that service's dependents",
-        file="swarmtui/commands/deploy/service_changes.py",
-        old="    return Changes((*create, *update),",
-        new="    update.sort(key=lambda change: change.recreation is not None)\n    return Changes((*create, *update),",
+        file="swarmtui/commands/apply/plan.py",
+        old="    decisions = decide_services(request, facts)\n",
+        new="    decisions = sorted(decide_services(request, facts), key=lambda one: one.action is Action.RECREATE)\n",
         tests=(f"{DIRECTED}::test_a_migration_waits_for_the_recreated_database",),
     ),
     Mutation(
         name="starts-stopped-services-after-the-file",
         rule="up starts stopped services in the writes that apply the file",
-        file="swarmtui/commands/up/apply.py",
-        old="    for step in steps:\n",
-        new="    starts = Apply.START_IF_ALL_STOPPED in steps or Apply.START_NAMED_SERVICES in steps\n"
-        "    if starts and any(one.stopped for one in selected) and len(selected) < len(file.services):\n"
-        "        await _write_services(context, deployment, file)\n"
-        '        selected = [one for one in (await fetch(context, "service")).services if one.name in file.services]\n'
-        "    for step in steps:\n",
+        file="swarmtui/commands/apply/plan.py",
+        old="    decisions = decide_services(request, facts)\n",
+        new="    decisions = sorted(decide_services(request, facts), key=lambda one: one.stored is not None)\n",
         tests=(f"{DIRECTED}::test_up_starts_a_stopped_project_that_has_a_new_service",),
     ),
     Mutation(

@@ -1,4 +1,4 @@
-"""Stores a project's secrets and configs before its services are written.
+"""Reads a project's secrets and configs, and compares them with the stored ones.
 
 New values are stored first, then the file's services are written with them, and finally other services that use them
 are updated. A service whose spec and secret both changed therefore gets one rolling update, not two.
@@ -7,25 +7,23 @@ are updated. A service whose spec and secret both changed therefore gets one rol
 from __future__ import annotations
 
 import os
-from collections.abc import AsyncIterator, Iterable, Iterator, Mapping, Sequence
-from contextlib import asynccontextmanager, contextmanager, suppress
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
-
-from msgspec import Struct
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note
-from swarmtui.commands.query.views import fetch
+from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.datadir.markers.shell_variables import record_withheld_names
 from swarmtui.datadir.markers.value_files import ValueFile, read_value_files, record_value_files
 from swarmtui.objects.file_labels import FILE_LABEL, is_from, outside_file_of
 from swarmtui.objects.jobs import has_finished
+from swarmtui.objects.operations import Create, Update
 from swarmtui.objects.project_paths import relative_if_inside
 from swarmtui.objects.secret_references import (
     BYTES_MAX,
-    KINDS,
     SECRET,
     TaskFile,
     newest_by_name,
@@ -41,13 +39,6 @@ from swarmtui.util.errors import ExpectedError
 if TYPE_CHECKING:
     from swarmtui.client.secrets import Values
     from swarmtui.objects.records import Config, Secret, Service, Task
-
-
-class BoundServices(Struct):
-    """The services whose secrets and configs are all available, and the errors for the rest."""
-
-    services: dict[str, ServiceSpec]
-    refused: list[str]
 
 
 def value_store(context: Context, kind: str) -> Values[Secret] | Values[Config]:
@@ -90,40 +81,12 @@ def _read_into_erasable_buffer(path: Path, limit: int) -> bytearray:
     return value
 
 
-@asynccontextmanager
-async def store_values(
-    context: Context, services: Mapping[str, ServiceSpec], sources: Sequence[ValueSource]
-) -> AsyncIterator[BoundServices]:
-    """Store the secrets and configs, and update the other services that use them when the block ends."""
-    if not sources:
-        yield BoundServices(dict(services), [])
-        return
-    from swarmtui.client.secrets import reference_binder
-
-    stored, changed = BoundServices({}, []), []
-    own = _own_sources(services.values(), sources)
-    lacking = {(source.kind, source.name) for source in own}
-    for source in own:
-        with collect_rejection(stored.refused):
-            new = await stage_source(context, source)
-            lacking.remove((source.kind, source.name))
-            if new is not None:
-                context.out.show(Line(f"{'created' if new.generation == 1 else 'updated'} {source.kind} {source.name}"))
-                changed += [source] if new.generation > 1 else []
-    bind = await reference_binder(context.cluster)
-    for key, spec in services.items():
-        with collect_rejection(stored.refused, f"{spec.name}: "):
-            for kind, reference in service_references(spec):
-                if (kind, reference.name) in lacking:
-                    raise CommandFailed(f"not applied: {kind} {reference.name} is unavailable")
-            stored.services[key] = bind(spec)
-    for spec in stored.services.values():
-        remember_files(context.cluster.directory, spec, own)
-    yield stored
+async def roll_out_values(context: Context, applied: Sequence[ServiceSpec], changed: Sequence[ValueSource]) -> None:
+    """Give the changed values to the other services that use them."""
     if not changed:
         return
     tables = await fetch(context, "service", "task", consistent=True)
-    skipped = _services_to_leave(list(services.values()), tables.services, tables.tasks)
+    skipped = _services_to_leave(applied, tables.services, tables.tasks)
     for source in changed:
         for service in await value_store(context, source.kind).roll_out(source.name, skip=skipped):
             context.out.show(Line(f"updated {service.name}"))
@@ -168,44 +131,32 @@ def recorded_sources(directory: Path, service: Service) -> dict[tuple[str, str],
     }
 
 
-async def has_changed_values(context: Context, services: Iterable[ServiceSpec], sources: Sequence[ValueSource]) -> bool:
-    """Whether `store_values` would store a new value for these services. It keeps those that it cannot read."""
-    for source in _own_sources(services, sources):
-        with suppress(CommandFailed), read_value(source) as value:
-            labels = await _labels_to_store(context, source, value)
-            if not await value_store(context, source.kind).is_staged(source.name, value, labels=labels):
-                return True
-    return False
+def plan_value(context: Context, source: ValueSource, tables: Tables) -> Create | Update | None:
+    """Return the write that stores the source's value, or None if that is stored. Raises CommandFailed and Refused."""
+    from swarmtui.client.secrets import staging_operation  # slow to import
 
-
-async def has_older_values(context: Context, services: Iterable[Service]) -> bool:
-    """Whether one of the services has yet to get a value that was stored while only others were selected."""
-    newest = {one.id for one in newest_by_name((await fetch(context, *KINDS)).values).values()}
-    return any(
-        all(
-            any(one.id not in newest for _, one in service_references(spec))
-            for spec in (service.spec, service.file_spec)
-        )
-        for service in services
-    )
+    with read_value(source) as value:
+        labels = _labels_to_store(context, source, value, tables)
+        newest = newest_by_name(tables.values).get((source.kind, source.name.lower()))
+        return staging_operation(value_store(context, source.kind), newest, source.name, value, labels)
 
 
 async def stage_source(context: Context, source: ValueSource) -> Secret | Config | None:
     """Store the source's value, and return it if it is new. Raises CommandFailed."""
+    tables = await fetch(context, source.kind, "service", consistent=True)
     with read_value(source) as value:
-        labels = await _labels_to_store(context, source, value)
+        labels = _labels_to_store(context, source, value, tables)
         return await value_store(context, source.kind).stage(source.name, value, labels=labels)
 
 
-async def _labels_to_store(context: Context, source: ValueSource, value: bytearray) -> Mapping[str, str]:
+def _labels_to_store(context: Context, source: ValueSource, value: bytearray, tables: Tables) -> Mapping[str, str]:
     """Return the labels of the value's owner. Raises CommandFailed if it is another, with another file and value."""
-    tables = await fetch(context, source.kind, "service", consistent=True)
     found = newest_by_name(tables.values).get((source.kind, source.name.lower()))
     if found is None or _may_change(stack_of(source.labels), found, tables.services):
         return source.labels
     owners = [service for service in tables.services if stack_of(service.spec.labels) == stack_of(found.labels)]
     if not any(_reads_same_file(context.cluster.directory, service, source) for service in owners):
-        await require_same_value(context, found, value)
+        require_same_value(context, found, value)
     return found.labels
 
 
@@ -225,17 +176,19 @@ def _may_change(stack: str, found: Secret | Config, services: Iterable[Service])
     return not users or any(FILE_LABEL in spec.labels and not stack_of(spec.labels) for spec in users)
 
 
-async def require_same_value(context: Context, found: Secret | Config, value: bytes | bytearray) -> None:
+def require_same_value(context: Context, found: Secret | Config, value: bytes | bytearray) -> None:
     """Raise CommandFailed unless a secret or config of another owner has this value. It may be used, not changed."""
+    from swarmtui.client.secrets import staging_operation
+
     kind, stack = found.TABLE, stack_of(found.labels)
-    if not await value_store(context, kind).is_staged(found.name, value, labels=found.labels):
+    if staging_operation(value_store(context, kind), found, found.name, value, found.labels):
         raise CommandFailed(
             f"{kind} {found.name} belongs to {f'stack {stack}' if stack else 'no stack'} and has another value; "
             f"use another name, or change it for all its services with: swarmtui {kind} update {found.name} FILE"
         )
 
 
-def _own_sources(services: Iterable[ServiceSpec], sources: Sequence[ValueSource]) -> list[ValueSource]:
+def own_sources(services: Iterable[ServiceSpec], sources: Sequence[ValueSource]) -> list[ValueSource]:
     return [source for source in sources_used_by(services, sources) if not source.external]
 
 

@@ -40,11 +40,14 @@ async def with_chosen_ports(context: Context, wanted: Mapping[str, ServiceSpec])
     return chosen
 
 
-async def plan_ports(context: Context, wanted: Mapping[str, ServiceSpec]) -> tuple[dict[str, ServiceSpec], list[str]]:
+async def plan_ports(
+    context: Context, wanted: Mapping[str, ServiceSpec], existing: Sequence[Service] | None = None
+) -> tuple[dict[str, ServiceSpec], list[str]]:
     """Return the result of `choose_ports` for this cluster and machine. Nothing is written or shown."""
     if not any(port.published_range or _is_privileged(port) for port in _ports_of_specs(wanted.values())):
         return dict(wanted), []
-    existing = (await fetch(context, "service", consistent=True)).services
+    if existing is None:
+        existing = (await fetch(context, "service", consistent=True)).services
     published = (await context.cluster.host.report()).published
     lost = {one.port for one in published if one.trouble and not one.listening}
     return choose_ports(wanted, existing, lost, _bind_errno, random.randrange(PROCESS_PORTS_SPREAD))

@@ -12,17 +12,14 @@ from typing import Any
 
 import attrs
 
-from swarmtui.commands.deploy.apply_file import apply_file
+from swarmtui.commands.apply.carry_out import apply_project
+from swarmtui.commands.apply.inputs import Request, Verb
 from swarmtui.commands.deploy.apply_secrets import withhold_secret_variables
 from swarmtui.commands.deploy.cluster_files import Choice, ProjectTexts, read_project_files, read_project_texts
 from swarmtui.commands.deploy.data_rules import find_changed_volume_names, record_data_rules
 from swarmtui.commands.deploy.network_check import find_network_problem, with_cluster_networks
-from swarmtui.commands.deploy.orphan_writers import prevent_second_writers
-from swarmtui.commands.deploy.orphans import report_orphans
 from swarmtui.commands.deploy.port_choice import refuse_port_conflicts
 from swarmtui.commands.deploy.project import project_choice
-from swarmtui.commands.deploy.service_changes import find_orphans
-from swarmtui.commands.deploy.stack_removal import remove_services
 from swarmtui.commands.deploy.temporary_rules import refuse_project_files, refuse_shared_names
 from swarmtui.commands.deploy.volume_check import find_declared_volume_problems
 from swarmtui.commands.framework.command import Arguments, Context, ProjectOptions
@@ -36,7 +33,6 @@ from swarmtui.commands.selection.project import select
 from swarmtui.commands.selection.scopes import Scope
 from swarmtui.commands.selection.surroundings import Surroundings
 from swarmtui.commands.waiting.services import wait_for_services
-from swarmtui.commands.waiting.stop_start import report_stopped_services
 from swarmtui.datadir.layout import DIRECTORY_NAME
 from swarmtui.datadir.markers.kept_files import read_kept_files
 from swarmtui.health.troubles import find_rollback_since
@@ -56,7 +52,7 @@ from swarmtui.project.stated_name import NAME_VARIABLE, compose_name, read_state
 async def deploy(context: Context, arguments: Arguments) -> None:
     """Deploy the file. As in Docker, --prune runs first, which frees ports for the new services."""
     stack, began = arguments.get_text("stack"), context.wall()
-    file = await _read_stack_file(context, arguments, stack)
+    file, path = await _read_stack_file(context, arguments, stack)
     file = attrs.evolve(file, services=await with_cluster_networks(context, file.services, stack))
     specs, cluster = file.services.values(), context.cluster
     network = await find_network_problem(context, specs, cluster.manifest, stack)
@@ -66,16 +62,14 @@ async def deploy(context: Context, arguments: Arguments) -> None:
         raise CommandFailed("\n".join(filter(None, (network, *missing))))
     for warning in warnings:
         context.out.show(Note(warning))
-    record_data_rules(cluster.directory, file, stack)
-    if arguments.get_flag("prune"):
-        services = (await fetch(context, "service", consistent=True)).services
-        await remove_services(context, find_orphans(services, file.services, file.others, stack))
-    await prevent_second_writers(context, file, stack)
-    reset = tuple(file.services) if stack else ()
-    if await apply_file(context, file, reset, stack):
+
+    async def record_project() -> None:
+        record_data_rules(cluster.directory, file, stack)
+        withhold_secret_variables(cluster.directory, file.sources, path, stack)
+
+    request = Request(verb=Verb.DEPLOY, file=file, stack=stack, remove_orphans=arguments.get_flag("prune"))
+    if await apply_project(context, request, record_project=record_project):
         raise SomeFailed(1)
-    await report_orphans(context, file, (), stack)
-    await report_stopped_services(context, file.services)
     if not arguments.get_flag("detach"):
         await _wait_for_deploy(context, file, began, quiet=arguments.get_flag("quiet"))
 
@@ -91,7 +85,8 @@ async def _wait_for_deploy(context: Context, file: ClusterFile, started_at: floa
             raise CommandFailed(str(trouble))
 
 
-async def _read_stack_file(context: Context, arguments: Arguments, stack: str) -> ClusterFile:
+async def _read_stack_file(context: Context, arguments: Arguments, stack: str) -> tuple[ClusterFile, Path]:
+    """Return the project and the path of its first file."""
     place, cluster = context.place, context.cluster
     if not stack:
         refuse_project_files(cluster.manifest)
@@ -111,14 +106,15 @@ async def _read_stack_file(context: Context, arguments: Arguments, stack: str) -
     for note in file.notes:
         context.out.show(Note(note))
     file = await with_built_images(context, file, directory, rebuild=False)
-    withhold_secret_variables(cluster.directory, file.sources, paths[0], stack)
     if directory != project:
         moved = {name: rebase_paths(spec, directory, project) for name, spec in file.services.items()}
         file = attrs.evolve(file, services=moved)
-    if stack:
-        return _with_stack_names(file, stack)
     kept = read_kept_files(cluster.directory, cluster.manifest).names
-    return file if not kept or project / kept[0] in paths else _with_deployed_label(file, paths[0], project)
+    if stack:
+        file = _with_stack_names(file, stack)
+    elif kept and project / kept[0] not in paths:
+        file = _with_deployed_label(file, paths[0], project)
+    return file, paths[0]
 
 
 def _with_deployed_label(file: ClusterFile, path: Path, project: Path) -> ClusterFile:

@@ -56,7 +56,7 @@ async def update(kind: str, context: Context, request: Request) -> Response:
     if name != found.name:
         raise ApiError(f"a {kind} cannot be renamed")
     if data and stack_of(labels) not in ("", stack_of(found.labels)):
-        await require_same_value(context, found, data)
+        require_same_value(context, found, data)
     elif data and data != found.data:
         await values.stage(name, data, labels=labels)
         await values.roll_out(name)

@@ -13,7 +13,7 @@ from swarmtui.commands.query.status_text import format_status, status_json
 from swarmtui.docker_swarm.errors import NoLeader
 from swarmtui.health.assessment import Quorum
 from swarmtui.health.status import service_status
-from swarmtui.health.troubles import compute_standings, diagnose_services
+from swarmtui.health.verdict import find_troubles, judge_services
 from swarmtui.objects.counting import down_nodes, task_counts
 
 
@@ -28,10 +28,10 @@ async def show(context: Context, arguments: Arguments) -> None:
         )
     else:
         down = down_nodes(view.nodes)
-        standings = compute_standings(sorted(view.services, key=lambda one: one.name), view.tasks, view.nodes)
-        services = tuple(service_status(service, own, down) for service, own, _ in standings)
+        verdicts = judge_services(sorted(view.services, key=lambda one: one.name), view.tasks, view.nodes)
+        services = tuple(service_status(verdict.service, verdict.tasks, down) for verdict in verdicts)
         status = attrs.evolve(view.status, services=services, tasks=task_counts(view.tasks, down))
-        diagnosed = diagnose_services(standings, None, context.wall())
+        diagnosed = find_troubles(verdicts, None, context.wall())
         troubles = [replace(one, see=add_docker_flags(one.see, status.name)) for one in diagnosed]
         values, text = status_json(status, troubles), format_status(status, troubles=troubles, is_local=False)
     context.out.show(Document({**values, "term": None}, text))

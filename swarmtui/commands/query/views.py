@@ -26,6 +26,7 @@ if TYPE_CHECKING:
     from swarmtui import client
     from swarmtui.client.status import ClusterStatus
     from swarmtui.commands.framework.effects import View
+    from swarmtui.health.verdict import Verdict
 
 HOST_TIMEOUT_S = 0.3
 
@@ -57,6 +58,11 @@ class Tables(Struct, frozen=True):
         for task in self.tasks:
             found[task.service_id].append(task)
         return found
+
+    def verdicts(self) -> list[Verdict]:
+        from swarmtui.health.verdict import judge_services  # listings do not need it
+
+        return judge_services(self.services, self.tasks, self.nodes)
 
     def row_format(self, context: Context, arguments: Arguments) -> RowFormat:
         is_untruncated = bool(arguments.if_declared("no_trunc"))

@@ -16,10 +16,12 @@ from pathlib import Path
 import attrs
 import trio
 
-from swarmtui.commands.deploy.apply_secrets import has_changed_values, has_older_values
-from swarmtui.commands.deploy.port_choice import plan_ports
+from swarmtui.commands.apply.facts import read_snapshot, read_wanted
+from swarmtui.commands.apply.file_specs import is_written_from_file
+from swarmtui.commands.apply.inputs import Request, Verb
+from swarmtui.commands.apply.plan import decide_services
+from swarmtui.commands.apply.steps import Action, Decision
 from swarmtui.commands.deploy.project import LoadedProject
-from swarmtui.commands.deploy.service_changes import is_written_from_file
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.concurrently import gather
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith, SomeFailed
@@ -33,9 +35,8 @@ from swarmtui.commands.up.bring_up import bring_up
 from swarmtui.commands.waiting.polling import POLL_S, STALL_TIMEOUT_S, Poller
 from swarmtui.commands.waiting.stop_start import report_stopped
 from swarmtui.datadir.markers.for_run import run_marker
-from swarmtui.health.convergence import compute_convergence
 from swarmtui.health.obstacles import diagnose_unmet
-from swarmtui.health.troubles import diagnose_service
+from swarmtui.health.verdict import judge_service
 from swarmtui.objects.dependencies import describe_waiting, make_lookup, unmet_dependencies
 from swarmtui.objects.records import Service
 from swarmtui.objects.run_state import RunState
@@ -114,6 +115,13 @@ def _try_lock(path: Path, lock_mode: int, exit_stack: ExitStack) -> bool:
     return False
 
 
+def _is_outdated(decision: Decision) -> bool:
+    """`run` applies the plan to ready dependencies only if the file has changed, so a migration does not repeat."""
+    if decision.stored is None or decision.action is Action.UPDATE:
+        return True
+    return not is_written_from_file(decision.file, decision.stored.spec)
+
+
 class _Dependencies:
     """The dependencies of a service. Stopped ones stay stopped, because the user may be running them by hand."""
 
@@ -143,14 +151,11 @@ class _Dependencies:
             return True
         assert self._project.file is not None
         file = attrs.evolve(self._project.file, services={one.name: self._services[one.name] for one in services})
-        wanted = (await provide_images(self._context, file, self._project.env_file.parent, self._options)).services
+        file = await provide_images(self._context, file, self._project.env_file.parent, self._options)
         async with self._context.machine.connect(self._directory) as cluster:
             context = attrs.evolve(self._context, found=cluster)
-            chosen, _ = await plan_ports(context, wanted)
-            if not all(is_written_from_file(chosen[one.name], one.spec) for one in services):
-                return True
-            is_behind = bool(file.sources) and await has_older_values(context, services)
-            return is_behind or await has_changed_values(context, wanted.values(), file.sources)
+            facts = await read_wanted(context, file, await read_snapshot(context, file))
+        return any(map(_is_outdated, decide_services(Request(verb=Verb.RUN, file=file), facts)))
 
     async def start(self) -> None:
         names = tuple(one.service for one in self._direct)
@@ -190,9 +195,9 @@ class _Dependencies:
         for service in (one for one in tables.services if one.name in names):
             if service.name in missing and service.stopped:
                 return str(diagnose_unmet(service, lookup, tables.nodes))
-            standing = compute_convergence(service, tasks[service.id], tables.nodes)
-            if trouble := diagnose_service(service, tasks[service.id], standing, self._context.wall()):
+            verdict = judge_service(service, tasks[service.id], tables.nodes)
+            if trouble := verdict.trouble(self._context.wall()):
                 return str(trouble)
-            if service.name in missing and standing.is_over and not standing.running:
+            if service.name in missing and verdict.convergence.is_over and not verdict.convergence.running:
                 return f"{service.name} has exited and cannot become healthy"
         return ""

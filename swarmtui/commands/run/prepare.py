@@ -51,8 +51,6 @@ async def prepared_for_run(
         await prepare_cluster(
             quiet, attrs.evolve(options, names=(name,), for_run=True), survey.project, state, plan.prepare
         )
-    elif state.has_cluster and project.file is not None:
-        record_data_rules(project.directory, project.file)
     is_separate = bool(plan.prepare) or plan.starts_dependencies  # a copy has then become a cluster of its own
     prepared = attrs.evolve(project, copied=None) if is_separate else project
     async with AsyncExitStack() as stack:
@@ -60,6 +58,8 @@ async def prepared_for_run(
             await stack.enter_async_context(running_dependencies(context, options, name, project))
         if facts.needs_cluster_volumes and not stack.enter_context(try_lock(project.directory, alone=False)):
             raise TryLater(f"the cluster {survey.facts.name} is being deleted; try again when it is down")
+        if state.has_cluster and project.file is not None:
+            record_data_rules(project.directory, project.file)
         yield prepared
 
 

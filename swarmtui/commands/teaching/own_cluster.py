@@ -10,7 +10,8 @@ import attrs
 import trio
 
 from swarmtui.client.cluster import connect_to
-from swarmtui.commands.deploy.apply_file import apply_services
+from swarmtui.commands.apply.carry_out import apply_project
+from swarmtui.commands.apply.inputs import Request, Verb
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Failure, Item
@@ -58,7 +59,7 @@ async def _start_cluster(context: Context, directory: Path, lesson: Lesson, play
     context.machine.register(directory)
     async with connect_to(directory) as cluster:
         await player.play(Step(until=(Condition("leader", "!=", "none"), *ready)), cluster)
-        await apply_services(attrs.evolve(context, found=cluster), file.services)
+        await apply_project(attrs.evolve(context, found=cluster), Request(verb=Verb.DEPLOY, file=file))
         await player.play(
             Step(run=(f"raft transfer {first}",), until=(Condition("leader", "==", first), *running)), cluster
         )

@@ -22,6 +22,7 @@ from swarmtui.commands.framework.command import Context, ProjectOptions
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Failure, Note, Recorder
 from swarmtui.commands.options.up import UpOptions
+from swarmtui.commands.query.views import fetch
 from swarmtui.commands.selection.files import NO_PROJECT
 from swarmtui.commands.selection.project import select
 from swarmtui.commands.selection.scopes import Scope
@@ -31,15 +32,14 @@ from swarmtui.commands.temporary.old_ports import survey_old_ports
 from swarmtui.commands.temporary.ports import Reservations, fixed_ports, with_own_ports
 from swarmtui.commands.up.bring_up import prepare, start_host, up_detached
 from swarmtui.datadir.old_port_uses import OldPortReader
-from swarmtui.health.readiness import Snapshot, has_exited_before_healthy, why_server_exited
-from swarmtui.objects.records import Node, Service, Task
+from swarmtui.health.readiness import has_exited_before_healthy, names_to_complete, why_server_exited
+from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
 from swarmtui.platforms.ports import bind_error
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.naming import cluster_name_for
 from swarmtui.util import loopback
 from swarmtui.util.errors import ExpectedError
-from swarmtui.wire.node_calls import Consistency
 
 PORT_WAIT_S = 120.0  # default wait for another test to release a fixed port
 
@@ -118,17 +118,13 @@ async def _check_exits(context: Context, directory: Path) -> list[str]:
     `up` accepts any exit with code 0, but a test would take such a server for one that its fault has ended.
     """
     async with context.machine.connect(directory) as cluster:
-        read = await cluster.records(Service.TABLE, Task.TABLE, Node.TABLE, consistency=Consistency.LINEARIZABLE)
-    services = [one for one in read.records if isinstance(one, Service)]
-    nodes = {one.id: one for one in read.records if isinstance(one, Node)}
-    snapshot = Snapshot(nodes, [one for one in read.records if isinstance(one, Task)], (), time.time(), services)
-    if reasons := [why for service in services if (why := why_server_exited(service, snapshot))]:
+        tables = await fetch(attrs.evolve(context, found=cluster), "service", "task", "node", consistent=True)
+    one_shots = names_to_complete(tables.services)
+    verdicts = [verdict for verdict in tables.verdicts() if verdict.service.name not in one_shots]
+    if reasons := list(filter(None, map(why_server_exited, verdicts))):
         raise CommandFailed("\n".join(reasons))
-    return [
-        f"{service.name} exited with code 0 before its health check passed; if it is meant to exit, disable the check"
-        for service in services
-        if has_exited_before_healthy(service, snapshot)
-    ]
+    warning = "exited with code 0 before its health check passed; if it is meant to exit, disable the check"
+    return [f"{verdict.service.name} {warning}" for verdict in verdicts if has_exited_before_healthy(verdict)]
 
 
 async def _reserve_fixed_ports(

@@ -1,51 +1,47 @@
-"""Carries out the steps of `up` that need a leader (`plan.Apply`), and waits until the project is healthy."""
+"""The rest of `up`: waits for a leader, applies the project, and waits until it is healthy."""
 
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from functools import partial
 
 import trio
 
-from swarmtui.commands.deploy.apply_file import apply_file
-from swarmtui.commands.deploy.orphan_writers import prevent_second_writers
-from swarmtui.commands.deploy.orphans import remove_orphans, report_orphans, stop_removed_services
-from swarmtui.commands.deploy.spec_change import change_spec
+from swarmtui.commands.apply.carry_out import apply_project
+from swarmtui.commands.apply.facts import read_snapshot
+from swarmtui.commands.apply.inputs import Request, Verb
+from swarmtui.commands.deploy.orphans import may_remove_orphans
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Failure, Line, Note
-from swarmtui.commands.options.service import scaled_spec
 from swarmtui.commands.progress.starting import UpProgress
 from swarmtui.commands.query.quorum_advice import quorum_advice
-from swarmtui.commands.query.views import Tables, fetch
-from swarmtui.commands.up.changed_programs import find_changed_processes
-from swarmtui.commands.up.create import Deployment
+from swarmtui.commands.query.views import Tables
+from swarmtui.commands.up.create import Deployment, prepare_cluster
 from swarmtui.commands.up.differences import (
     describe_node_differences,
     describe_setting_differences,
     describe_tuning_differences,
 )
-from swarmtui.commands.up.dropped_mounts import with_dropped_mounts
 from swarmtui.commands.up.free_ports import apply_with_free_port
-from swarmtui.commands.up.plan import Apply
-from swarmtui.commands.up.recreate import find_recreations, renewal_for
+from swarmtui.commands.up.plan import State, UpPlan
 from swarmtui.commands.waiting.cluster import HealthWait, final_status_line
 from swarmtui.commands.waiting.startup import StartupWait, fail_if_cluster_stopped
 from swarmtui.commands.waiting.stop_start import (
     release_held_services,
-    report_stopped_services,
     start_lost_services,
-    start_with_file,
 )
-from swarmtui.objects.records import Service
+from swarmtui.datadir.markers.kept_files import read_kept_files
+from swarmtui.objects.renewal import NO_RENEWAL, Renewal
 from swarmtui.project.cluster_file import ClusterFile
+from swarmtui.project.file_text import is_yaml
 
 
 async def apply_and_wait(
     context: Context,
     deployment: Deployment,
-    steps: Sequence[Apply],
+    plan: UpPlan,
     health_timeout_s: float = math.inf,
     on_applied: Callable[[], None] = lambda: None,
 ) -> int:
@@ -74,10 +70,12 @@ async def apply_and_wait(
         awaited = file.services if file is not None else None
         # Set up the health wait before applying the file: a service can fail while others are still being written.
         health = HealthWait(context, project.env_file, deployment.options, progress, awaited, extend_deadline)
-        if file is not None:
-            read = partial(fetch, context, "node", "service", "cluster", consistent=not deployment.was_running)
-            refused = await _apply_steps(context, deployment, steps, file, await startup.retry_until_reachable(read))
-        await release_held_services(context)
+        if file is None:
+            await release_held_services(context)
+        else:
+            tables = await startup.retry_until_reachable(partial(read_snapshot, context, file))
+            refused = _compare_settings(context, deployment, file, tables)
+            refused += await _apply_file(context, deployment, plan, file, tables)
         applied = True
         on_applied()
         with trio.move_on_after(health_timeout_s):
@@ -105,33 +103,40 @@ async def apply_and_wait(
     )
 
 
-async def _apply_steps(
-    context: Context, deployment: Deployment, steps: Sequence[Apply], file: ClusterFile, tables: Tables
-) -> int:
-    """Carry out the steps, and return the number of settings and services that were rejected."""
-    rejected, selected = 0, [one for one in tables.services if one.name in file.services]
-    to_start: list[Service] = []
-    for step in steps:
-        match step:
-            case Apply.COMPARE_SETTINGS:
-                rejected += _compare_settings(context, deployment, file, tables)
-            case Apply.STOP_REMOVED_SERVICES:
-                await stop_removed_services(context, tables)
-            case Apply.REMOVE_ORPHANS:
-                await remove_orphans(context, file, deployment.project.identity)
-            case Apply.START_IF_ALL_STOPPED:
-                if all(one.stopped for one in selected):  # the user may be running a single stopped one by hand
-                    to_start = selected
-            case Apply.START_NAMED_SERVICES:
-                to_start = selected
-            case Apply.WRITE_SERVICES:
-                wanted = await _with_kept_mounts(context, deployment, file, selected)
-                await prevent_second_writers(context, wanted)
-                await start_with_file(context, to_start)  # only now, so that a refusal leaves them stopped
-                rejected += await _write_services(context, deployment, wanted)
-            case Apply.REPORT_STOPPED_SERVICES:
-                await report_stopped_services(context, file.services)
-    return rejected
+async def _apply_file(context: Context, deployment: Deployment, plan: UpPlan, file: ClusterFile, tables: Tables) -> int:
+    """Return the number of services and values that were rejected."""
+    options = deployment.options
+    project = deployment.project
+    recreate = NO_RENEWAL
+    if options.renew_anon_volumes or (options.force_recreate and deployment.was_running):  # or else all are new anyway
+        recreate = Renewal.of(options.names or file.services, with_volumes=options.renew_anon_volumes)
+    removes_orphans = options.remove_orphans and bool(project.paths)
+    request = Request(
+        verb=Verb.RUN if options.for_run else Verb.UP,
+        file=file,
+        names_services=bool(options.names),
+        is_compose=project.first_path is not None and is_yaml(project.first_path.name),
+        is_restore=project.is_restore,
+        was_running=deployment.was_running,
+        has_kept_files=_has_kept_files(deployment),
+        remove_orphans=removes_orphans and may_remove_orphans(context, file, project.identity, tables.services),
+        no_deps=options.no_deps,
+        reset=options.reset,
+        scale=dict(options.scale),
+        recreate=recreate,
+        previous_path=deployment.previous_path,
+    )
+    record_project = partial(prepare_cluster, context, options, project, State.RUNNING, plan.once_accepted)
+    apply = apply_with_free_port if project.is_packaged else apply_project
+    return await apply(context, request, tables, record_project)
+
+
+def _has_kept_files(deployment: Deployment) -> bool:
+    project = deployment.project
+    if project.selection is None or project.selection.files == project.selection.defaults:
+        return True
+    kept = [project.base / name for name in read_kept_files(project.directory, deployment.manifest).names]
+    return {path.resolve() for path in kept if path.exists()} <= {path.resolve() for path in project.paths}
 
 
 def _compare_settings(context: Context, deployment: Deployment, file: ClusterFile, tables: Tables) -> int:
@@ -149,37 +154,3 @@ def _compare_settings(context: Context, deployment: Deployment, file: ClusterFil
     for line in settings:
         context.out.show(Failure(line))
     return len(settings)
-
-
-async def _with_kept_mounts(
-    context: Context, deployment: Deployment, file: ClusterFile, stored: Sequence[Service]
-) -> ClusterFile:
-    renewed = (deployment.options.names or file.services) if deployment.options.renew_anon_volumes else ()
-    others = [one for one in stored if one.name not in renewed]
-    # As in Compose, `run` keeps none: tests whose files drop a volume must not work on its data.
-    may_keep = deployment.was_running and not deployment.options.for_run
-    return await with_dropped_mounts(context, file, others, may_keep=may_keep)
-
-
-async def _write_services(context: Context, deployment: Deployment, file: ClusterFile) -> int:
-    options, project = deployment.options, deployment.project
-    renewal = renewal_for(options, file.services, was_running=deployment.was_running)
-    recreations = {} if project.is_restore else await find_recreations(context, file.services, renewal)
-    if deployment.was_running:
-        recreations = await find_changed_processes(context, file.services, deployment.previous_path) | recreations
-    if project.is_packaged:
-        refused = await apply_with_free_port(context, file.services, options.reset, recreations)
-    else:
-        refused = await apply_file(
-            context,
-            file,
-            options.reset,
-            rerun=not project.is_restore,
-            renewal=renewal,
-            recreations=recreations,
-            no_deps=options.no_deps,
-        )
-    await report_orphans(context, file, project.paths)
-    for name, replicas in options.scale:  # also overrides a count that was set by hand
-        await change_spec(context, name, partial(scaled_spec, replicas=replicas))
-    return refused

@@ -91,9 +91,7 @@ async def _up_with_console(context: Context, deployment: Deployment, plan: UpPla
         from swarmtui.commands.up.apply import apply_and_wait
 
         async with context.machine.connect(directory) as cluster:
-            await apply_and_wait(
-                attrs.evolve(context, found=cluster), deployment, plan.apply, health_timeout_s, on_applied
-            )
+            await apply_and_wait(attrs.evolve(context, found=cluster), deployment, plan, health_timeout_s, on_applied)
 
     async def stop(context: Context) -> None:
         from swarmtui.commands.up.foreground import stop_project
@@ -122,7 +120,7 @@ async def _apply_project(context: Context, deployment: Deployment, plan: UpPlan,
     from swarmtui.commands.query.port_notes import show_assigned_ports
     from swarmtui.commands.up.apply import apply_and_wait  # slow to import, so it is preloaded during startup
 
-    failures = await apply_and_wait(context, deployment, plan.apply, on_applied=on_applied)
+    failures = await apply_and_wait(context, deployment, plan, on_applied=on_applied)
     if not failures:
         await show_assigned_ports(context)
     return failures

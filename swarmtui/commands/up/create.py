@@ -40,7 +40,7 @@ class Deployment(Struct, frozen=True):
 async def prepare_cluster(
     context: Context, options: UpOptions, project: LoadedProject, state: State, steps: Sequence[Prepare]
 ) -> Deployment:
-    path = None
+    path = with_saved_shell(project.directory, {}).get("PATH")
     for step in steps:
         match step:
             case Prepare.TAKE_BACK_VOLUMES:
@@ -53,7 +53,6 @@ async def prepare_cluster(
                 _create_cluster(context, project)
             case Prepare.RECORD_PROJECT:
                 _record_project(context, options, project, state)
-                path = _save_shell_path(context, project)
             case Prepare.CLAIM_NAMES:
                 from swarmtui.commands.up.taken_names import claim_names  # loads an HTTP client
 
@@ -77,6 +76,8 @@ def _record_project(context: Context, options: UpOptions, project: LoadedProject
         record_data_rules(directory, project.file)
         if project.first_path is not None:  # before the host starts, because stored services start at once
             withhold_secret_variables(directory, project.file.sources, project.first_path)
+    with suppress(OSError):  # the user has been told that the directory is not writable
+        save_shell_variables(directory, context.place.environment)
     engines = []
     if project.has_containers:
         with suppress(NoEngine):
@@ -138,11 +139,3 @@ def _describe_source_backup(project: LoadedProject) -> str:
     head = project.backup.head
     doubt = " (not confirmed by a quorum)" if head.stale else ""
     return f", from the state of {head.manifest.name} at index {head.index}{doubt}"
-
-
-def _save_shell_path(context: Context, project: LoadedProject) -> str | None:
-    """Save this shell's PATH for new tasks, and return the one that it replaces."""
-    before = with_saved_shell(project.directory, {}).get("PATH")
-    with suppress(OSError):  # the user has been told that the directory is not writable
-        save_shell_variables(project.directory, context.place.environment)
-    return before

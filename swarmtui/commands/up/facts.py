@@ -22,7 +22,7 @@ from swarmtui.commands.selection.links import earlier_cluster_beside_target
 from swarmtui.commands.selection.project import Selection
 from swarmtui.commands.up.checkouts import Checkout, gets_compose_volumes
 from swarmtui.commands.up.hints import hosts_hint, inactive_venv_note
-from swarmtui.commands.up.plan import DataFacts, Source, State, UpFacts
+from swarmtui.commands.up.plan import DataFacts, State, UpFacts
 from swarmtui.commands.up.shell_changes import changed_shell_note
 from swarmtui.commands.waiting.polling import POLL_S
 from swarmtui.datadir.cluster_records import former_clusters
@@ -35,7 +35,6 @@ from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.states import NodeRole
 from swarmtui.project.cluster_file import ClusterFile
-from swarmtui.project.file_text import is_yaml
 from swarmtui.project.stated_name import compose_name
 from swarmtui.util.errors import ExpectedError
 from swarmtui.util.git import in_main_worktree
@@ -61,7 +60,7 @@ async def read_up_facts(context: Context, project: LoadedProject) -> tuple[UpFac
     unwritable = "" if is_writable else f"{project.directory} is not writable: {permission_advice(project.directory)}"
     facts = UpFacts(
         data=survey.facts,
-        source=_source_of(project),
+        has_file=project.file_to_apply is not None,
         has_containers=project.has_containers,
         needs_images=project.file is not None and _needs_images(project.file),
         host_version=host_version,
@@ -187,14 +186,6 @@ def _name_in_main_worktree(context: Context, project: LoadedProject) -> str | No
     files = tuple(main / os.path.relpath(path, project.base) for path in project.paths)
     stated = stated_name(context, Selection(main / DIRECTORY_NAME, files))
     return compose_name(stated.name if stated is not None else main.name)
-
-
-def _source_of(project: LoadedProject) -> Source:
-    if project.file_to_apply is None:
-        return Source.NOTHING
-    if project.first_path is None:
-        return Source.BUILT_IN
-    return Source.COMPOSE_FILE if is_yaml(project.first_path.name) else Source.OTHER_FILE
 
 
 def _needs_images(file: ClusterFile) -> bool:

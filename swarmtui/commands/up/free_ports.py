@@ -5,47 +5,51 @@ Two commands may find the same port free at once, so a port is kept only once th
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
-
 import attrs
 import trio
+from msgspec.structs import replace
 
-from swarmtui.commands.deploy.apply_file import apply_services
-from swarmtui.commands.deploy.service_changes import Recreation
+from swarmtui.commands.apply.carry_out import RecordProject, apply_project
+from swarmtui.commands.apply.facts import read_snapshot
+from swarmtui.commands.apply.inputs import Request
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note
-from swarmtui.commands.query.views import fetch
+from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.commands.waiting.polling import Poller
-from swarmtui.objects.specs import EndpointSpec, ServiceSpec
+from swarmtui.objects.renewal import NO_RENEWAL
+from swarmtui.objects.specs import EndpointSpec
 
 PORTS_TRIED_MAX = 200
 LISTEN_LIMIT_S = 5.0  # time for the host to try to bind a port
 
 
 async def apply_with_free_port(
-    context: Context, services: Mapping[str, ServiceSpec], reset: Collection[str], recreations: Mapping[str, Recreation]
+    context: Context, request: Request, tables: Tables, record_project: RecordProject
 ) -> int:
     """Apply services that publish one port, moving to the next free port if needed. Return the number rejected.
 
     A port that an earlier `up` chose is kept as long as it is available.
     """
+    services = request.file.services
     spec = next((spec for spec in services.values() if spec.endpoint_spec.ports), None)
     if spec is None:
-        return await apply_services(context, services, reset=reset, recreations=recreations)
+        return await apply_project(context, request, tables, record_project)
     config = spec.endpoint_spec.ports[0]
     usual, last = config.published_port, config.published_port + PORTS_TRIED_MAX
-    same_name = (service for service in (await fetch(context, "service")).services if service.name == spec.name)
+    same_name = (service for service in tables.services if service.name == spec.name)
     before = [port.published_port for one in same_name for port in (one.file_spec or one.spec).endpoint_spec.ports]
     port = before[0] if before else await _next_free_port(context, usual, last)
     async for _ in Poller():
         moved = attrs.evolve(spec, endpoint_spec=EndpointSpec((attrs.evolve(config, published_port=port),)))
-        refused = await apply_services(context, {**services, spec.name: moved}, reset=reset, recreations=recreations)
-        recreations = {}
+        file = attrs.evolve(request.file, services={**services, spec.name: moved})
+        refused = await apply_project(context, replace(request, file=file), tables, record_project)
         if refused or port >= last:
             return refused
         if not await _is_port_taken(context, port):
             break
         port = await _next_free_port(context, port + 1, last)
+        request = replace(request, recreate=NO_RENEWAL)
+        tables = await read_snapshot(context, file)
     if port != usual:
         context.out.show(Note(f"port {usual} was taken: {spec.name} is at http://127.0.0.1:{port}"))
     return 0

@@ -1,6 +1,6 @@
-"""What `up` does. `plan_up` turns the facts into steps or a refusal. It does no I/O, so a refusal changes nothing.
+"""What `up` does until there is a leader. `plan_up` turns the facts into steps or a refusal, without I/O.
 
-    build and pull images -> `Prepare` -> start or upgrade the host -> `Apply` -> wait until the services are healthy
+    build and pull images -> `Prepare` -> start or upgrade the host -> `commands.apply.plan` -> wait for health
 
 The host is the cluster's background process, which runs its nodes. Every step can be repeated, or run by two commands
 at once: creation is atomic, the host holds a lock, and a service that the other command has created is reused.
@@ -37,15 +37,6 @@ class State(enum.Enum):
         return self in (State.STOPPED, State.STOPPING, State.RUNNING)
 
 
-class Source(enum.Enum):
-    """Where the services come from."""
-
-    NOTHING = enum.auto()  # the cluster starts with the services that it has
-    COMPOSE_FILE = enum.auto()
-    OTHER_FILE = enum.auto()  # a cluster.toml or a Procfile
-    BUILT_IN = enum.auto()  # the default cluster, or one that --managers and --workers describe
-
-
 @attrs.frozen(kw_only=True)
 class DataFacts:
     """Which cluster's volumes the command would use, and who else uses them. `run` decides by these facts too."""
@@ -59,7 +50,7 @@ class DataFacts:
 
 class UpFacts(Struct, frozen=True, kw_only=True):
     data: DataFacts
-    source: Source
+    has_file: bool = True  # otherwise the cluster starts with the services that it has
     has_containers: bool = False
     needs_images: bool = False  # some are built, or have a pull policy
     host_version: str | None = None  # None if no host has answered
@@ -76,35 +67,29 @@ class Prepare(enum.Enum):
     CLAIM_NAMES = enum.auto()  # creates the named volumes, and warns if a name that Compose would use is taken
 
 
-class Apply(enum.Enum):
-    """The steps once there is a leader, which `apply.py` carries out."""
-
-    COMPARE_SETTINGS = enum.auto()  # reports where the file's nodes and settings differ from the cluster's
-    STOP_REMOVED_SERVICES = enum.auto()  # services that have left the file must not come back with the cluster
-    REMOVE_ORPHANS = enum.auto()  # deletes those services, for --remove-orphans
-    START_IF_ALL_STOPPED = enum.auto()  # this and the next only choose services; WRITE_SERVICES starts them
-    START_NAMED_SERVICES = enum.auto()
-    WRITE_SERVICES = enum.auto()  # with --scale, and new tasks for --force-recreate, a newer image or another PATH
-    REPORT_STOPPED_SERVICES = enum.auto()
-
-
 class UpPlan(Struct, frozen=True):
     """The steps, in order."""
 
     provides_images: bool  # builds and pulls come first, so that a failed one creates nothing
     prepare: tuple[Prepare, ...]
     may_upgrade: bool  # the running host is restarted if it is older, unless the user declines
-    apply: tuple[Apply, ...]
+    once_accepted: tuple[Prepare, ...]  # these wait until the plan for the services can no longer refuse
 
 
 def plan_up(facts: UpFacts, options: UpOptions) -> UpPlan | Refusal:
     if refusal := data_refusal(facts.data) or _start_refusal(facts):
         return refusal
+    steps = creation_steps(facts.data.state)
+    if facts.has_containers:
+        steps += (Prepare.CLAIM_NAMES,)
+    is_running = facts.data.state is State.RUNNING
+    may_upgrade = is_running and facts.host_version != __version__
+    can_wait = facts.has_file and is_running and not may_upgrade  # a host reads the markers when it starts
     return UpPlan(
         provides_images=facts.needs_images or (bool(options.pull) and facts.has_containers),
-        prepare=(*creation_steps(facts.data.state), *([Prepare.CLAIM_NAMES] if facts.has_containers else [])),
-        may_upgrade=facts.data.state is State.RUNNING and facts.host_version != __version__,
-        apply=_apply_steps(facts, options),
+        prepare=() if can_wait else steps,
+        may_upgrade=may_upgrade,
+        once_accepted=steps if can_wait else (),
     )
 
 
@@ -149,22 +134,5 @@ def creation_steps(state: State) -> tuple[Prepare, ...]:
         Prepare.TAKE_BACK_VOLUMES: state is State.DELETED,
         Prepare.CREATE_CLUSTER: not state.has_cluster,
         Prepare.RECORD_PROJECT: True,
-    }
-    return tuple(step for step, is_needed in steps.items() if is_needed)
-
-
-def _apply_steps(facts: UpFacts, options: UpOptions) -> tuple[Apply, ...]:
-    if facts.source is Source.NOTHING:
-        return ()
-    was_running, is_compose = facts.data.state is State.RUNNING, facts.source is Source.COMPOSE_FILE
-    starts_named = bool(options.names) and not options.for_run  # `run` leaves a stopped dependency stopped
-    steps = {
-        Apply.COMPARE_SETTINGS: True,
-        Apply.STOP_REMOVED_SERVICES: not was_running,
-        Apply.REMOVE_ORPHANS: options.remove_orphans and facts.source is not Source.BUILT_IN,
-        Apply.START_IF_ALL_STOPPED: was_running and is_compose and not options.names,  # as after `docker compose stop`
-        Apply.START_NAMED_SERVICES: starts_named,
-        Apply.WRITE_SERVICES: True,
-        Apply.REPORT_STOPPED_SERVICES: not starts_named,
     }
     return tuple(step for step, is_needed in steps.items() if is_needed)

@@ -24,8 +24,7 @@ from swarmtui.commands.query.listing_options import (
 from swarmtui.commands.query.targets import resolve, tasks_of
 from swarmtui.commands.query.views import Tables, fetch_for_listing
 from swarmtui.commands.waiting.stop_start import report_stopped
-from swarmtui.health.convergence import compute_convergence
-from swarmtui.health.troubles import diagnose_service
+from swarmtui.health.verdict import find_troubles, judge_services
 from swarmtui.objects.states import TaskState
 
 
@@ -63,13 +62,9 @@ async def run_ps(context: Context, arguments: Arguments) -> None:
 
 def _explain_hidden_services(context: Context, tables: Tables, service_ids: Collection[str]) -> None:
     """Print the problem, if any, of each service whose tasks are hidden because they have all exited."""
-    by_service = tables.tasks_by_service()
-    for service in tables.services:
-        if service.id in service_ids:
-            own = by_service[service.id]
-            convergence = compute_convergence(service, own, tables.nodes)
-            if trouble := diagnose_service(service, own, convergence, context.wall()):
-                context.out.show(Note(str(trouble)))
+    hidden = [service for service in tables.services if service.id in service_ids]
+    for trouble in find_troubles(judge_services(hidden, tables.tasks, tables.nodes), None, context.wall()):
+        context.out.show(Note(str(trouble)))
 
 
 COMMANDS: tuple[Command, ...] = (

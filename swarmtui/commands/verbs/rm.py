@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from pathlib import Path
 
-from swarmtui.commands.deploy.service_changes import ended_service_tasks
 from swarmtui.commands.deploy.stack_removal import remove_in_order
 from swarmtui.commands.framework.command import Arguments, Command, Context, Risk, flag
 from swarmtui.commands.framework.errors import CommandFailed
@@ -25,11 +24,7 @@ async def run_rm(context: Context, arguments: Arguments) -> None:
     named = [find_service(word, tables.services) for word in arguments.repeated(SERVICES)]
     services = named or list(filter(is_from_project, tables.services))
     if not arguments.get_flag("stop"):
-        exited = {
-            name
-            for name, tasks in ended_service_tasks(tables).items()
-            if all(one.status.state.is_terminal for one in tasks)
-        }
+        exited = {verdict.service.name for verdict in tables.verdicts() if verdict.has_exited}
         services = [service for service in services if service.stopped or service.name in exited]
     if chosen := choose_services(context, arguments, context.cluster.directory, context.cluster.manifest, services):
         await remove_in_order(context, chosen, tables.services)

@@ -160,10 +160,9 @@ def _effective_spec(name: str, file_specs: dict[str, ServiceSpec], deployed: dic
     """Return the spec that `up` would apply: the file's spec merged with any manual changes."""
     wanted, stands = file_specs.get(name), deployed.get(name)
     if wanted is not None and stands is not None:
-        from swarmtui.commands.deploy.service_changes import plan_change
+        from swarmtui.commands.apply.file_specs import merge_with_file
 
-        change = plan_change(stands, wanted)
-        merged = change.wanted if change is not None else stands.spec
+        merged, _ = merge_with_file(stands, wanted)
         # After a rollback, the name of a built image stands for the version that was rejected.
         return (
             _with_image(merged, built_image(merged)) if built_image(merged) not in ("", built_image(wanted)) else merged

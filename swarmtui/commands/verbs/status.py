@@ -9,10 +9,10 @@ from swarmtui.commands.framework.command import Arguments, Command, Context
 from swarmtui.commands.framework.output import Document
 from swarmtui.commands.query.quorum_advice import quorum_advice
 from swarmtui.commands.query.status_text import format_status, status_json
-from swarmtui.commands.query.troubles import find_service_troubles
 from swarmtui.commands.query.views import Tables, tables_from_records
 from swarmtui.commands.selection.project import selecting_options
 from swarmtui.health.faults import faults_of_poll
+from swarmtui.health.verdict import find_troubles
 from swarmtui.objects.causes import cause_of
 from swarmtui.objects.dependencies import make_lookup, why_not_running
 from swarmtui.objects.run_state import RunState
@@ -27,7 +27,7 @@ async def run_status(context: Context, arguments: Arguments) -> None:
     status, records, host = await context.cluster.status_with_sources()
     advice = await quorum_advice(context.cluster, status)
     tables = tables_from_records(records) if records is not None else Tables(0, False)
-    troubles = find_service_troubles(tables, host, context.wall())
+    troubles = find_troubles(tables.verdicts(), host, context.wall())
     waiting = _describe_waiting_services(tables, context.wall()) if status.quorum.held else ()
     faults = faults_of_poll(host, tables.tasks, tables.nodes)
     text = format_status(status, advice, troubles, waiting, faults) + _upgrade_note(host)

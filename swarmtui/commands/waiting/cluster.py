@@ -10,7 +10,7 @@ cluster file count; problems of other services are shown as notes.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from pathlib import Path
 
 import attrs
@@ -39,19 +39,19 @@ from swarmtui.commands.waiting.startup import (
     try_fetch_status,
 )
 from swarmtui.datadir.markers.shell_variables import withheld_names
-from swarmtui.health.convergence import Convergence, compute_convergence
 from swarmtui.health.obstacles import diagnose_unmet
+from swarmtui.health.readiness import UP, describe_progress, is_fatal, why_not_ready
 from swarmtui.health.slot_progress import SlotMark
 from swarmtui.health.status import LIVE_MANAGER_STATES
 from swarmtui.health.troubles import (
     Kind,
     Trouble,
-    diagnose_service,
     explain_delay,
     find_rollback_since,
     port_troubles,
     worst_first,
 )
+from swarmtui.health.verdict import Verdict
 from swarmtui.objects.crashing import TaskExit, crash_loop, list_exits, unrequested_exit
 from swarmtui.objects.dependencies import RecordLookup, make_lookup, why_not_running
 from swarmtui.objects.health import HEALTHY_AFTER_S, enabled_health_check
@@ -63,9 +63,6 @@ from swarmtui.wire.host_calls import HostReport, NodePower
 
 PORT_TAKEN_TIMEOUT_S = 1.5  # the port's holder may be exiting, and the host retries every second
 PROGRAM_FINDS_PORT_TAKEN = "already in use"  # how the system, and so a program's last output, words EADDRINUSE
-
-
-_Exits = Mapping[str, Mapping[str, float]]  # service name -> task ID -> time of the exit
 
 
 class HealthOutcome(Struct, frozen=True):
@@ -80,44 +77,30 @@ class HealthOutcome(Struct, frozen=True):
 
 
 class _ServiceState(Struct, frozen=True):
-    service: Service
-    tasks: Sequence[Task]
-    convergence: Convergence
+    verdict: Verdict
     waits_for: str  # why a task is not running yet, or ""
     must_complete: bool = False  # other services are waiting for this one to complete
 
     @property
-    def is_still_converging(self) -> bool:
-        if self.must_complete and not (self.convergence.is_over and not self.convergence.running):
-            return not self.convergence.stuck
-        return not self.convergence.is_settled and self.convergence.running < self.convergence.wanted
+    def service(self) -> Service:
+        return self.verdict.service
+
+    @property
+    def tasks(self) -> Sequence[Task]:
+        return self.verdict.tasks
 
     @property
     def exits(self) -> list[TaskExit]:
         """The unrequested exits. Those of a job's failed run count only if other services are waiting for it."""
-        if self.service.is_job and self.must_complete and self.convergence.failures:
+        if self.service.is_job and self.must_complete and self.verdict.convergence.failures:
             own = (task for task in self.tasks if is_of_current_run(task, self.service))
             return [end for end in map(unrequested_exit, own) if end is not None]
         return list_exits(self.service, self.tasks)
 
-    def __str__(self) -> str:
-        why = self.waits_for or explain_delay(self.service, self.tasks, self.convergence)
-        one = self.convergence
-        if self.must_complete and one.running:
-            return f"{one.service} has not completed yet"
-        if one.updating:
-            serving = f"{one.service}: {one.running} of {one.wanted} tasks updated, {one.serving_count} serving"
-            return f"{serving}: {why}" if why else serving
-        return f"{one.service} has {one.running} of {one.wanted} tasks running{f': {why}' if why else ''}"
 
-
-def _service_state(
-    service: Service, tasks: Sequence[Task], tables: Tables, lookup: RecordLookup, one_shots: Collection[str]
-) -> _ServiceState:
-    waits_for = next(filter(None, (why_not_running(task, lookup) for task in tasks)), "")
-    return _ServiceState(
-        service, tasks, compute_convergence(service, tasks, tables.nodes), waits_for, service.name in one_shots
-    )
+def _service_state(verdict: Verdict, lookup: RecordLookup, one_shots: Collection[str]) -> _ServiceState:
+    waits_for = next(filter(None, (why_not_running(task, lookup) for task in verdict.tasks)), "")
+    return _ServiceState(verdict, waits_for, verdict.service.name in one_shots)
 
 
 @attrs.define
@@ -143,8 +126,7 @@ class HealthWait:
     _taken_since: dict[str, float] = attrs.field(factory=dict, init=False)
     _ports: Sequence[tuple[str, int]] = attrs.field(default=(), init=False)  # (service name, published port)
     _with_taken_port: frozenset[str] = attrs.field(default=frozenset(), init=False)  # service names
-    _exits: _Exits = attrs.field(factory=dict, init=False)
-    _earlier_exits: _Exits | None = attrs.field(default=None, init=False)  # the exits from before this wait
+    _earlier_exits: set[str] | None = attrs.field(default=None, init=False)  # the tasks that exited before this wait
 
     def __attrs_post_init__(self) -> None:
         self._poller = Poller(allows_slow_starts=self._options.allows_slow_starts)
@@ -193,7 +175,7 @@ class HealthWait:
         now, unready = context.wall(), {node.name for node in status.nodes if not _is_ready(node)}
         known = make_lookup(tables.services, tables.tasks, tables.nodes, now)
         one_shots = unfinished_one_shots(filter(self._is_awaited, tables.services), known)
-        every = [_service_state(one, by_service[one.id], tables, known, one_shots) for one in tables.services]
+        every = [_service_state(verdict, known, one_shots) for verdict in tables.verdicts()]
         states = [one for one in every if self._is_awaited(one.service)]
         all_tasks = [task for one in states for task in one.tasks]
         self._poller.observe(
@@ -206,7 +188,7 @@ class HealthWait:
         nodes = nodes_line(len(status.nodes) - len(unready), len(lost_nodes), len(status.nodes))
         stopped = (one.service for one in every if one.must_complete and one.service.stopped)
         incomplete = filter(None, (diagnose_unmet(one, known, tables.nodes) for one in stopped))
-        if fatal := (*filter(self._is_fatal, troubles), *incomplete):
+        if fatal := (*self._fatal_troubles(troubles, states), *incomplete):
             self._show_progress(nodes, states, fatal)
             return HealthOutcome(lost_nodes, fatal)
         waiting = self._reasons_to_wait(status, report, states, [name for name in unready if not away.get(name)])
@@ -233,7 +215,7 @@ class HealthWait:
         self._show_nonfatal_notes([one for one in every if not self._is_awaited(one.service)], report)
         for one in states:
             loop = crash_loop(list_exits(one.service, one.tasks), now)
-            if loop is not None and loop.failed and loop.ran and one.convergence.wanted:
+            if loop is not None and loop.failed and loop.ran and one.verdict.convergence.wanted:
                 context.out.show(Note(f"{one.service.name} crashed recently but is running now"))
         return HealthOutcome(lost_nodes, lasting)
 
@@ -248,22 +230,22 @@ class HealthWait:
         self, states: Sequence[_ServiceState], tables: Tables, report: HostReport
     ) -> tuple[Trouble, ...]:
         now = self._context.wall()
-        found = [diagnose_service(one.service, one.tasks, one.convergence, now) for one in states]
-        self._exits = {one.service.name: {end.task_id: end.at for end in one.exits} for one in states}
+        found = [one.verdict.trouble(now) for one in states]
         if self._earlier_exits is None:
-            self._earlier_exits = {
-                name: {task_id: at for task_id, at in ends.items() if at < self._began}
-                for name, ends in self._exits.items()
-            }
+            self._earlier_exits = {end.task_id for state in states for end in state.exits if end.at < self._began}
         found += [find_rollback_since(one.service, self._began) for one in states]
         return worst_first([*filter(None, found), *self._lasting_port_troubles(port_troubles(report, tables.services))])
 
-    def _is_fatal(self, trouble: Trouble) -> bool:
-        """Whether the problem ends the wait at once. Failures from before this `up` do not: it may have fixed them."""
-        if trouble.kind in (Kind.CRASHING, Kind.NOT_STARTING, Kind.FAILED):
-            earlier = (self._earlier_exits or {}).get(trouble.service, {})
-            return not self._exits[trouble.service].keys() <= earlier.keys()
-        return trouble.kind in (Kind.PAUSED, Kind.UNREACHABLE, Kind.UNHEALTHY)
+    def _fatal_troubles(self, troubles: Sequence[Trouble], states: Sequence[_ServiceState]) -> Iterator[Trouble]:
+        by_name = {state.service.name: state for state in states}
+        for trouble in troubles:
+            if trouble.kind is Kind.UNREACHABLE:
+                yield trouble
+                continue
+            state = by_name[trouble.service]
+            has_new_exit = any(end.task_id not in (self._earlier_exits or ()) for end in state.exits)
+            if is_fatal(trouble, state.verdict, UP, has_new_exit=has_new_exit):
+                yield trouble
 
     def _lasting_port_troubles(self, troubles: Sequence[Trouble]) -> list[Trouble]:
         now = trio.current_time()
@@ -278,8 +260,12 @@ class HealthWait:
         powers = {node.name: node for node in report.nodes}
         unready = (node for node in status.nodes if node.name in nodes)
         waiting = [f"{node.name} is {_why_not_ready(node, powers.get(node.name))}" for node in unready]
-        # While nodes are missing, a task that fits no node may still be placed, so keep waiting for it.
-        waiting += [str(one) for one in states if one.is_still_converging or (waiting and one.convergence.stuck)]
+        lacks_nodes = bool(waiting)  # a task that fits no node may then still be placed
+        for state in states:
+            verdict = state.verdict
+            is_ready = not why_not_ready(verdict, UP, self._context.wall(), must_complete=state.must_complete)
+            if not is_ready or (lacks_nodes and verdict.convergence.stuck):
+                waiting.append(describe_progress(verdict, state.waits_for, must_complete=state.must_complete))
         if waiting:  # also mention full disks, which block new services
             waiting += [node.disk for node in status.nodes if node.disk]
         waiting += [f"port {port} is not listening yet" for port in pending_ports(report)]
@@ -326,15 +312,20 @@ class HealthWait:
             return ProgressLine(
                 name, SlotMark.MOVING, "waiting", f"for it to listen on port {self._silent_ports[name]}"
             )
-        why = state.waits_for or explain_delay(state.service, state.tasks, state.convergence)
+        why = state.waits_for or explain_delay(state.service, state.tasks, state.verdict.convergence)
         return service_line(
-            state.service, state.tasks, state.convergence, why, must_complete=state.must_complete, quiet_pull=quiet
+            state.service,
+            state.tasks,
+            state.verdict.convergence,
+            why,
+            must_complete=state.must_complete,
+            quiet_pull=quiet,
         )
 
     def _show_nonfatal_notes(self, others: Sequence[_ServiceState], report: HostReport) -> None:
         """Show notes that do not fail `up`: other services' troubles, scheduled runs and waiting connections."""
         now = self._context.wall()
-        troubles = [diagnose_service(one.service, one.tasks, one.convergence, now) for one in others]
+        troubles = [one.verdict.trouble(now) for one in others]
         coming = [next_run_text(one.service) for one in others if job_status_of(one.service).next_at]
         for text in [*map(str, filter(None, troubles)), *coming, *port_problems(report)]:
             self._context.out.show(Note(text))

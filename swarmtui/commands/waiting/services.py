@@ -20,16 +20,16 @@ from swarmtui.commands.query.views import fetch
 from swarmtui.commands.waiting.dependencies import observe_with_dependencies, wait_for_one_shots
 from swarmtui.commands.waiting.jobs import wait_for_job
 from swarmtui.commands.waiting.polling import STALL_TIMEOUT_S, STUCK_S, Poller
-from swarmtui.health.convergence import Convergence, compute_convergence
+from swarmtui.health.convergence import Convergence
+from swarmtui.health.readiness import CHANGE, is_fatal, names_to_complete, why_not_ready
 from swarmtui.health.troubles import paused_update_trouble
-from swarmtui.objects.crashing import crash_loop, failure_hint, list_exits
-from swarmtui.objects.dependencies import Condition, make_lookup, why_not_running
-from swarmtui.objects.health import HEALTHY_AFTER_S, enabled_health_check, fails_health_check
-from swarmtui.objects.matching import matches_spec
+from swarmtui.health.verdict import Verdict, judge_service
+from swarmtui.objects.crashing import list_exits
+from swarmtui.objects.dependencies import make_lookup, why_not_running
+from swarmtui.objects.health import HEALTHY_AFTER_S, enabled_health_check
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.specs import ReplicatedMode
-from swarmtui.objects.states import TaskState
 from swarmtui.objects.updates import active_update_config, current_update, is_automatic_rollback, is_plain_restart
 
 EMPTY_GLOBAL_S = 2.0  # a global service that has no task after this long matches no node
@@ -81,14 +81,16 @@ async def wait_for_service(
         if only and service.spec.depends_on:  # the tasks of its dependencies are needed too
             only = ""
             tables = await fetch(context, "service", "task", "node")
-        own = [task for task in tables.tasks if task.service_id == service_id]
-        standing = compute_convergence(service, own, tables.nodes)
+        verdict = judge_service(service, tables.tasks, tables.nodes)
+        own = verdict.tasks
+        standing = verdict.convergence
         outcome.observe(service, own, standing)
         if slot:
-            of_slot = compute_convergence(service, (task for task in own if task.name == slot), tables.nodes)
-            standing = replace(standing, failures=of_slot.failures)
-        wait.fail_if_tasks_failed(service, own, standing, context.wall())
-        done = wait.is_done(service, standing, tables.stale)
+            of_slot = judge_service(service, (task for task in own if task.name == slot), tables.nodes)
+            standing = replace(standing, failures=of_slot.convergence.failures)
+            verdict = replace(verdict, convergence=standing)
+        wait.fail_if_tasks_failed(verdict, context.wall())
+        done = wait.is_done(service, standing, not tables.stale and not why_not_ready(verdict, CHANGE, context.wall()))
         known = make_lookup(tables.services, tables.tasks, tables.nodes, context.wall())
         waits = next(filter(None, (why_not_running(task, known) for task in own)), "")
         progress = _build_progress(service, standing, done, wait.has_converged, tables.why_stale, waits)
@@ -106,8 +108,7 @@ async def wait_for_service(
 
 async def _must_complete(context: Context, service: Service) -> bool:
     """Whether another service waits for this one to exit, so that running is not yet a success."""
-    needed = (one for other in (await fetch(context, "service")).services for one in other.spec.depends_on)
-    return any(one.service == service.name and one.condition is Condition.COMPLETED for one in needed)
+    return service.name in names_to_complete((await fetch(context, "service")).services)
 
 
 class UpdateOutcome:
@@ -156,31 +157,20 @@ class _ServiceWait:
     def _awaits_update(self) -> bool:
         return self._until_updated and self._outcome.is_open
 
-    def fail_if_tasks_failed(
-        self, service: Service, tasks: Sequence[Task], convergence: Convergence, now: float
-    ) -> None:
-        """Raise CommandFailed if the tasks cannot recover. Failures from before the wait are ignored."""
-        ends = list_exits(service, tasks)
-        ended = {end.task_id for end in ends}
-        self._ended_before = ended if self._ended_before is None else self._ended_before
-        if self._outcome.is_open:
-            return
-        wanted = (task for task in tasks if task.desired_state is TaskState.RUNNING and matches_spec(task, service))
-        if unhealthy := next(filter(fails_health_check, wanted), None):  # an unhealthy task that is not being replaced
-            raise CommandFailed(
-                f"{service.name} is {unhealthy.status.error}", advice=f"see: swarmtui logs {service.name}"
-            )
-        if not ended <= self._ended_before:
-            if (loop := crash_loop(ends, now)) is not None and loop.failed:
-                raise CommandFailed(f"{service.name} is {loop.text(now)}; {failure_hint(service, tasks)}")
-            if convergence.failures:
-                raise CommandFailed(f"{service.name}: {convergence.failure_summary}; {failure_hint(service, tasks)}")
+    def fail_if_tasks_failed(self, verdict: Verdict, now: float) -> None:
+        """Raise CommandFailed if the tasks cannot recover."""
+        ended = {end.task_id for end in list_exits(verdict.service, verdict.tasks)}
+        if self._ended_before is None:
+            self._ended_before = ended
+        trouble = verdict.trouble(now)
+        if trouble is not None and is_fatal(trouble, verdict, CHANGE, has_new_exit=bool(ended - self._ended_before)):
+            raise CommandFailed(trouble.text, advice=trouble.see)
 
-    def is_done(self, service: Service, convergence: Convergence, is_stale: bool) -> bool:
+    def is_done(self, service: Service, convergence: Convergence, is_ready: bool) -> bool:
         now = trio.current_time()
         is_empty_global = not (service.stopped or convergence.wanted or isinstance(service.mode, ReplicatedMode))
         has_begun = not is_empty_global or now - self._began > EMPTY_GLOBAL_S
-        if not (convergence.is_converged or convergence.is_over) or not has_begun or is_stale:
+        if not (is_ready and has_begun):
             self._steady_since = None
             return False
         self._steady_since = self._steady_since or now

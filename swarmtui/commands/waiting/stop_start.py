@@ -6,7 +6,7 @@ keeps its spec and replica count. Its published ports are released, so that the 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Collection, Iterable
 from functools import partial
 
 import trio
@@ -20,8 +20,6 @@ from swarmtui.commands.query.targets import has_process
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.waiting.polling import Poller
 from swarmtui.commands.waiting.services import UpdateOutcome, wait_for_service
-from swarmtui.datadir.markers.left_out import mark_left_out
-from swarmtui.health.convergence import compute_convergence
 from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.dependencies import dependency_graph, topological_groups
 from swarmtui.objects.records import Service, Task
@@ -98,24 +96,10 @@ async def wait_until_replaced(context: Context, task: Task) -> None:
             await wait_for_service(context, service.id, outcome, quiet=False, until_updated=True, slot=task.name)
 
 
-async def report_stopped_services(context: Context, names: Collection[str]) -> None:
-    report_stopped(context, (one for one in (await fetch(context, "service")).services if one.name in names))
-
-
-async def start_with_file(context: Context, services: Iterable[Service]) -> None:
-    """Have the stopped services start when the file is applied, like those that an earlier `up` left out.
-
-    Starting them sooner would run their old versions, and later is too late: nothing waits for a stopped dependency.
-    """
-    for service in services:
-        if service.run_state is RunState.STOPPED:
-            await _change_service(context, service, mark_left_out)
-
-
 async def release_held_services(context: Context) -> None:
     """Start the services that this or an earlier `up` held back until the project file was applied."""
     held = (one for one in (await fetch(context, "service")).services if one.run_state is RunState.HELD)
-    await gather(*(partial(_change_service, context, service, without_hold) for service in held))
+    await gather(*(partial(change_service, context.cluster, service, without_hold) for service in held))
 
 
 async def start_lost_services(context: Context, names: Collection[str]) -> set[str]:
@@ -124,17 +108,11 @@ async def start_lost_services(context: Context, names: Collection[str]) -> set[s
     After a power cut, a node may report such tasks only after `up` has applied the file.
     """
     tables = await fetch(context, "service", "task", "node")
-    tasks = tables.tasks_by_service()
-    lost = {
-        one.name: one
-        for one in tables.services
-        if one.name in names
-        and not (one.stopped or one.schedule)
-        and compute_convergence(one, tasks[one.id], tables.nodes).lost_in_restart
-    }
+    services = [verdict.service for verdict in tables.verdicts() if verdict.convergence.lost_in_restart]
+    lost = {service.name: service for service in services if service.name in names and not service.schedule}
     for group in topological_groups(lost, dependency_graph(one.spec for one in lost.values())):
         for name in group:
-            await _change_service(context, lost[name], apply_start)
+            await change_service(context.cluster, lost[name], apply_start)
             context.out.show(Line(f"started {name}"))
     return set(lost)
 
@@ -142,14 +120,14 @@ async def start_lost_services(context: Context, names: Collection[str]) -> set[s
 def report_stopped(context: Context, services: Iterable[Service]) -> None:
     for service in services:
         if service.stopped:
-            context.out.show(Note(f"{service.name} is stopped; start it with: swarmtui start {service.name}"))
+            context.out.show(Note(describe_stopped(service.name)))
+
+
+def describe_stopped(name: str) -> str:
+    return f"{name} is stopped; start it with: swarmtui start {name}"
 
 
 async def _has_live_tasks(context: Context, service_id: str) -> bool:
     tables = await fetch(context, "task", "node", service_id=service_id)
     down = down_nodes(tables.nodes)
     return any(not task.status.state.is_terminal and task.node_id not in down for task in tables.tasks if task.node_id)
-
-
-async def _change_service(context: Context, service: Service, change: Callable[[Service], Service]) -> Service:
-    return await change_service(context.cluster, service, change)

@@ -6,7 +6,6 @@ import attrs
 import pytest
 
 from swarmtui.client.secrets import Values
-from swarmtui.commands.deploy.apply_secrets import has_older_values
 from swarmtui.commands.deploy.restart import spec_for_restart
 from swarmtui.commands.framework.command import Context, Place
 from swarmtui.commands.framework.output import Recorder
@@ -70,15 +69,6 @@ async def test_a_new_value_waits_for_an_up_that_selects_the_service(
     (tmp_path / "compose.yaml").write_text(FILE + SEED)
     await run_command("up -d --profile tools")
     assert set(values().values()) == {"new"}
-
-
-async def test_run_sees_that_a_dependency_lacks_a_value_that_is_already_stored(run_command, empty, values, tmp_path):
-    (tmp_path / "compose.yaml").write_text(FILE)
-    await run_command("up -d")
-    await run_command("--env-file staging.env up -d web")
-    context = context_of(empty, tmp_path)
-    behind = [name for name in values() if await has_older_values(context, [empty.cluster.service(name)])]
-    assert behind == ["worker"]
 
 
 @pytest.mark.slow

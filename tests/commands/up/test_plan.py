@@ -11,7 +11,7 @@ from swarmtui.commands.framework.refusal import Reason, Refusal
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.run.plan import RunFacts, plan_run
 from swarmtui.commands.up.checkouts import Checkout, gets_compose_volumes
-from swarmtui.commands.up.plan import Apply, DataFacts, Prepare, Source, State, UpFacts, plan_up
+from swarmtui.commands.up.plan import DataFacts, Prepare, State, UpFacts, plan_up
 from swarmtui.engine.one_writer import DataUse, Relation, Run, Runner
 from swarmtui.version import __version__
 from tests.commands.down.test_plan import BOTH, identities
@@ -48,7 +48,6 @@ def test_up_refuses_exactly_if_a_rule_forbids_it() -> None:
         is_running = data.state is State.RUNNING
         facts = UpFacts(
             data=data,
-            source=Source.COMPOSE_FILE,
             host_version=version,
             permission_problem=permission,
             port_problem=port,
@@ -63,22 +62,7 @@ def test_up_refuses_exactly_if_a_rule_forbids_it() -> None:
             assert (Prepare.CREATE_CLUSTER in plan.prepare) == (data.state in WITHOUT_CLUSTER)
             assert (Prepare.TAKE_BACK_VOLUMES in plan.prepare) == (data.state is State.DELETED)
             assert plan.may_upgrade == (is_running and version != __version__)
-
-
-def test_up_starts_a_stopped_service_only_if_it_is_named_or_compose_stopped_them_all() -> None:
-    states = (*WITHOUT_CLUSTER, State.STOPPED, State.RUNNING)
-    for state, source, names, for_run, orphans in itertools.product(states, Source, ((), ("web",)), BOTH, BOTH):
-        facts = UpFacts(data=DataFacts(name="shop", state=state), source=source)
-        steps = plan_up(facts, UpOptions(names=names, for_run=for_run, remove_orphans=orphans)).apply
-        if source is Source.NOTHING:
-            assert steps == ()
-            continue
-        assert (Apply.START_NAMED_SERVICES in steps) == (bool(names) and not for_run)
-        is_composes_restart = state is State.RUNNING and source is Source.COMPOSE_FILE and not names
-        assert (Apply.START_IF_ALL_STOPPED in steps) == is_composes_restart
-        assert (Apply.REMOVE_ORPHANS in steps) == (orphans and source is not Source.BUILT_IN)
-        # A renamed service needs the ports and volumes of its old self.
-        assert not {Apply.REMOVE_ORPHANS, Apply.STOP_REMOVED_SERVICES} & set(steps[steps.index(Apply.WRITE_SERVICES) :])
+            assert bool(plan.once_accepted) == (not plan.prepare) == (is_running and not plan.may_upgrade)
 
 
 def test_run_refuses_like_up_and_creates_a_cluster_only_for_volumes() -> None:

@@ -104,7 +104,7 @@ async def test_a_service_is_recreated_before_its_dependent_starts(
     if dependent == "left out":
         await change_service(cluster, cluster.service("migrate"), mark_left_out)
     write("new")
-    monkeypatch.setattr("swarmtui.commands.up.recreate.newer_images", newer_images)
+    monkeypatch.setattr("swarmtui.commands.apply.facts.newer_images", newer_images)
     cluster.transactions.clear()
     await run_command(f"up -d {option}")
     assert [one.record.name for each in cluster.transactions for one in each.operations] == ["db", "migrate"]

@@ -7,7 +7,8 @@ from types import SimpleNamespace
 import attrs
 import pytest
 
-from swarmtui.commands.deploy.service_changes import Change, plan_change, with_digest_label
+from swarmtui.commands.apply.file_specs import with_file_digest
+from swarmtui.commands.apply.records import needs_write, operation_for
 from swarmtui.manager.orchestrator.update_status import pause_or_roll_back
 from swarmtui.objects.operations import Create, Update
 from swarmtui.objects.quantities import SECOND_NS
@@ -15,6 +16,7 @@ from swarmtui.objects.records import Service, Task, TaskStatus
 from swarmtui.objects.specs import ReplicatedMode, RestartPolicy, UpdateConfig
 from swarmtui.objects.states import FailureAction, RestartCondition, TaskCause, TaskState, UpdateOrder, UpdateState
 from swarmtui.objects.updates import apply_rollback, brief_update_message, with_spec
+from tests.commands.apply.planning import decide
 from tests.manager.minicluster import MiniCluster, Program, make_spec
 from tests.manager.orchestrator.update_helpers import (
     ROLL_BACK,
@@ -271,17 +273,17 @@ def test_two_quick_changes_still_roll_back_to_the_running_version(cluster: MiniC
 def test_what_was_rolled_back_does_not_count_as_changed_by_hand(cluster: MiniCluster, by_file: bool) -> None:
     """Otherwise the next `up` would keep the old command."""
     old, bad = (make_spec("web", 3, args=(version,), update=ROLL_BACK) for version in ("old", "bad"))
-    cluster.apply(Change(with_digest_label(old), old).operation)
+    cluster.apply(operation_for(decide(old)))
     cluster.run(1.0)
     cluster.programs["web bad"] = Program(ends=0.5, code=1)
     (service,) = cluster.store.all(Service)
-    by_hand = Update(with_spec(service, with_digest_label(bad)), version=service.version)
-    cluster.apply(plan_change(service, bad).operation if by_file else by_hand)
+    by_hand = Update(with_spec(service, with_file_digest(bad, bad)), version=service.version)
+    cluster.apply(operation_for(decide(bad, service)) if by_file else by_hand)
     cluster.run(20.0)
     (service,) = cluster.store.all(Service)
     assert service.update_status.state is UpdateState.ROLLBACK_COMPLETED
-    assert plan_change(service, bad).wanted.task_template == bad.task_template
-    assert plan_change(service, old) is None
+    assert decide(bad, service).spec.task_template == bad.task_template
+    assert not needs_write(decide(old, service))
 
 
 @pytest.mark.parametrize("order", list(UpdateOrder))

@@ -3,24 +3,23 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Collection
+from collections.abc import Iterable
 
 from swarmtui.agent.task.directory import TaskDirectory
 from swarmtui.agent.task.programs import find_changed_programs
 from swarmtui.client.targets import has_process
-from swarmtui.commands.deploy.service_changes import Recreation
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.query.views import fetch
+from swarmtui.commands.query.views import Tables
 from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.markers.shell_variables import with_saved_shell
 from swarmtui.objects.matching import matches_spec
-from swarmtui.objects.records import Task
+from swarmtui.objects.records import Service, Task
 
 
-async def find_changed_processes(
-    context: Context, names: Collection[str], previous_path: str | None
-) -> dict[str, Recreation]:
-    """Return those of the services whose program the saved PATH changes, unless they are already being updated.
+def find_changed_processes(
+    context: Context, services: Iterable[Service], tables: Tables, previous_path: str | None
+) -> dict[str, str]:
+    """Return the new program of each service for which this shell's PATH changes it, unless it is being updated.
 
     Each task's own PATH is compared, because an earlier `up` or `run` may have saved this one without restarting it.
     `previous_path` stands in for a task that has not recorded its PATH, as under 0.7.0.
@@ -28,19 +27,18 @@ async def find_changed_processes(
     if previous_path is None:
         return {}
     cluster, assumed = context.cluster, {"PATH": previous_path}
-    new_path = with_saved_shell(cluster.directory, assumed).get("PATH", os.defpath)
+    new_path = context.place.environment.get("PATH", os.defpath)
     nodes = {node.id: Layout(cluster.directory).node(node.name) for node in cluster.manifest.nodes}
 
     def path_of(task: Task) -> str:
         directory = TaskDirectory(nodes[task.node_id].tasks, task.id).path
         return with_saved_shell(directory, assumed).get("PATH", os.defpath)
 
-    tables = await fetch(context, "service", "task", consistent=True)
     by_service, found = tables.tasks_by_service(), {}
-    for service in (one for one in tables.services if one.name in names and not one.is_job):
+    for service in (service for service in services if not service.is_job):
         running = (task for task in by_service[service.id] if has_process(task) and matches_spec(task, service))
         for old_path in {path_of(task) for task in running if task.node_id in nodes} - {new_path}:
             if program := find_changed_programs({service.name: service.spec}, old_path, new_path).get(service.name):
-                found[service.name] = Recreation(f"restarted {service.name}: its command now resolves to {program}")
+                found[service.name] = program
                 break
     return found

@@ -4,12 +4,11 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from msgspec import Struct
-
 from swarmtui.agent.containers.data_uses import find_volume_files, read_mount_point
 from swarmtui.agent.containers.shared_directories import is_shared_directory, real_path
 from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.agent.task.volumes import volume_variable, writable_volumes
+from swarmtui.commands.apply.inputs import SecondWriter
 from swarmtui.commands.deploy.declared_volumes import ask_engine
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.interactive.one_off import Project
@@ -17,27 +16,19 @@ from swarmtui.datadir.markers.shared_volumes import SharedVolumes
 from swarmtui.engine.api import Engine
 from swarmtui.engine.database_signs import MountPoint, find_database_sign
 from swarmtui.engine.named_volumes import find_volume, is_named_volume
-from swarmtui.objects.specs import Mount, TaskSpec
+from swarmtui.objects.specs import Mount, ServiceSpec, TaskSpec
 from swarmtui.objects.states import MountType
 
 
-class CommonData(Struct, frozen=True):
-    """Data with two writers. Nothing shows what a process keeps in its volume, so that always counts as a database."""
-
-    kind: str  # "volume" or "directory"
-    source: str  # as the new writer spells it
-    is_database: bool
-
-    def __str__(self) -> str:
-        return f"{self.kind} {self.source}"
-
-
 async def find_common_data(
-    context: Context, shared: SharedVolumes, old: TaskSpec, new: TaskSpec, present: TaskSpec | None
-) -> list[CommonData]:
-    """Return what `new` would begin to share with `old`. `present` is how the new writer runs now, if it does."""
+    context: Context, shared: SharedVolumes, old: TaskSpec, service: ServiceSpec, present: TaskSpec | None
+) -> list[SecondWriter]:
+    """Return what the service would begin to share with `old`. `present` is how it runs now, if it does."""
+    new = service.task_template
     taken = _process_volumes(old).keys() - _process_volumes(present).keys() - {*map(volume_variable, shared.allowed)}
-    found = [CommonData("volume", name, True) for key, name in _process_volumes(new).items() if key in taken]
+    found = [
+        SecondWriter(service.name, "volume", name, True) for key, name in _process_volumes(new).items() if key in taken
+    ]
 
     cluster = context.cluster
     env = Project(cluster.directory.parent, "", cluster.manifest, {}).task_environment(context.place.environment)
@@ -50,7 +41,9 @@ async def find_common_data(
             continue
         writers = [(old.container_spec.image, old_mounts[place].target), (new.container_spec.image, mount.target)]
         kind = "directory" if isinstance(place, Path) else "volume"
-        found.append(CommonData(kind, mount.source, await _holds_database(context, env, mount, writers)))
+        found.append(
+            SecondWriter(service.name, kind, mount.source, await _holds_database(context, env, mount, writers))
+        )
     return found
 
 

@@ -10,36 +10,42 @@ from collections.abc import Iterable
 
 import attrs
 
+from swarmtui.commands.apply.inputs import Request, Verb
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note
 from swarmtui.engine.anonymous_volumes import has_anonymous_volume
 from swarmtui.engine.labels import normalize_target
 from swarmtui.objects.compose_containers import is_compose_container
 from swarmtui.objects.records import Service
-from swarmtui.objects.run_state import RunState
 from swarmtui.objects.specs import ContainerSpec, Mount, ServiceSpec
 from swarmtui.project.cluster_file import ClusterFile
 
 
-async def with_dropped_mounts(
-    context: Context, file: ClusterFile, stored: Iterable[Service], *, may_keep: bool
-) -> ClusterFile:
-    """Return the file with the mounts that these services keep, and report them. `down` ends that, as in Compose."""
-    services = dict(file.services)
+async def with_dropped_mounts(context: Context, request: Request, stored: Iterable[Service]) -> ClusterFile:
+    """Return the file with the mounts that its services keep, and report them. `down` and `up -V` end that.
+
+    As in Compose, `run` keeps none: tests whose files drop a volume must not work on its data.
+    """
+    if request.verb is Verb.DEPLOY:
+        return request.file
+    may_keep = request.was_running and request.verb is Verb.UP
+    services = dict(request.file.services)
     for service in stored:
         name = service.name
+        if name not in services or (request.recreate.with_volumes and name in request.recreate.names):
+            continue
         if service.file_spec is None or not is_compose_container(services[name].task_template):
             continue
         before, now = (spec.task_template.container_spec for spec in (service.file_spec, services[name]))
         for mount in await _replaced_by_anonymous_volumes(context, before, now):
             place = f"{mount.source} at {mount.target}"
-            if may_keep and service.run_state is not RunState.LEFT_OUT:
+            if may_keep and not service.left_out:
                 services[name] = _with_mount(services[name], mount)
                 text = f"{name} keeps {place} until `down`, as in Compose, although these files do not mount it"
             else:
                 text = f"{name} now has an anonymous volume at {mount.target}; its earlier data is in {mount.source}"
             context.out.show(Note(text))
-    return attrs.evolve(file, services=services)
+    return attrs.evolve(request.file, services=services)
 
 
 async def _replaced_by_anonymous_volumes(context: Context, before: ContainerSpec, now: ContainerSpec) -> list[Mount]:

@@ -1,0 +1,12 @@
+"""Applies a project to a cluster that has a leader, for `up`, `run` and `stack deploy`. Start with `plan`.
+
+inputs           the command's request, and the facts that the plan depends on
+facts            gathers those from one snapshot of the store, and changes nothing
+steps            what a plan consists of
+records          translates a decision to the service's stored fields
+carry_out        performs the steps, and plans again after a conflict
+file_specs       compares a stored service with the file
+notes            what the user is told afterwards
+
+changed_programs, common_data, dropped_mounts, orphan_writers and port_moves find one kind of fact each.
+"""

@@ -1,0 +1,172 @@
+"""Carries out the plan, and plans again if another client or the leader has changed a record meanwhile."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Awaitable, Callable, Iterable, Sequence
+
+from msgspec.structs import replace
+
+from swarmtui.agent.task.volumes import make_volumes
+from swarmtui.client.changes import change_service
+from swarmtui.commands.apply.dropped_mounts import with_dropped_mounts
+from swarmtui.commands.apply.facts import read_facts, read_snapshot
+from swarmtui.commands.apply.inputs import NewValue, OldTask, Request
+from swarmtui.commands.apply.notes import describe_rest, describe_write
+from swarmtui.commands.apply.plan import plan_apply
+from swarmtui.commands.apply.port_moves import PortMove
+from swarmtui.commands.apply.records import operation_for
+from swarmtui.commands.apply.steps import Action, Decision, LeaveOut, Plan, Record, RemoveOrphans, Step, WriteServices
+from swarmtui.commands.deploy.apply_secrets import remember_files, roll_out_values
+from swarmtui.commands.deploy.stack_removal import remove_in_order, remove_services
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.output import Failure, Line, Note
+from swarmtui.commands.framework.refusal import Refusal
+from swarmtui.commands.query.views import Tables
+from swarmtui.commands.waiting.stop_start import release_held_services, stops_in_time, wait_until_stopped
+from swarmtui.datadir.markers.left_out import mark_left_out
+from swarmtui.datadir.markers.recreate import record_container_token
+from swarmtui.objects.operations import Create, Transaction, Update
+from swarmtui.project.compose.secrets import ValueSource
+from swarmtui.util.errors import ExpectedError
+
+ATTEMPTS_MAX = 5  # to write one service or value; each conflict means that another writer has succeeded
+
+RecordProject = Callable[[], Awaitable[object]]
+
+
+async def apply_project(
+    context: Context, request: Request, tables: Tables | None = None, record_project: RecordProject | None = None
+) -> int:
+    """Apply the project, and return how many services and values were rejected. Raises CommandFailed for a refusal.
+
+    `tables` is the snapshot, if the caller has read it. `record_project` writes the command's markers.
+    """
+    tables = tables or await read_snapshot(context, request.file)
+    request = replace(request, file=await with_dropped_mounts(context, request, tables.services))
+    writer = _Writer(context, request, record_project)
+    is_prepared = False
+    while True:
+        facts = await read_facts(context, request, tables)
+        plan = plan_apply(request, facts, is_prepared=is_prepared, done=writer.done)
+        if isinstance(plan, Refusal):
+            raise plan.error
+        if await writer.perform(plan.preparation or plan.steps, plan, tables) and not plan.preparation:
+            break
+        is_prepared = True
+        tables = await read_snapshot(context, request.file)
+
+    await roll_out_values(context, list(facts.wanted.values()), writer.changed_values)
+    if plan.releases_holds:
+        await release_held_services(context)
+    for text in describe_rest(request, facts, plan.decisions):
+        context.out.show(Note(text))
+    rejected = [f"{one.name}: {one.reason}" for one in plan.decisions if one.action is Action.REJECT]
+    errors = [*facts.value_errors, *writer.errors, *rejected]
+    for text in errors:
+        context.out.show(Failure(text))
+    return len(errors)
+
+
+class _PlanAgain(Exception):
+    """The store has refused a write, perhaps because the snapshot is outdated."""
+
+
+class _Writer:
+    """Performs the steps of one command's plans, and remembers what must not happen twice."""
+
+    def __init__(self, context: Context, request: Request, record_project: RecordProject | None) -> None:
+        self._context = context
+        self._request = request
+        self._record_project = record_project
+        self._attempts = Counter[str]()
+        self.done: set[str] = set()  # the services and values that were written or rejected
+        self.errors: list[str] = []
+        self.changed_values: list[ValueSource] = []
+
+    async def perform(self, steps: Sequence[Step], plan: Plan, tables: Tables) -> bool:
+        """Return whether all steps were performed."""
+        try:
+            for step in steps:
+                await self._perform_step(step, plan, tables)
+        except _PlanAgain:
+            return False
+        return True
+
+    async def _perform_step(self, step: Step, plan: Plan, tables: Tables) -> None:
+        context = self._context
+        match step:
+            case Record.PROJECT if self._record_project is not None:
+                await self._record_project()
+                self._record_project = None
+            case Record.SERVICES:
+                self._record_services(plan.decisions)
+            case LeaveOut():
+                await change_service(context.cluster, step.service, mark_left_out)
+                if step.waits:
+                    await wait_until_stopped(context, step.service, hint_command="swarmtui ps")
+            case RemoveOrphans(waits=True):
+                await remove_in_order(context, step.services, tables.services)
+            case RemoveOrphans():
+                await remove_services(context, step.services)
+            case OldTask():
+                await stops_in_time(context, step.task.service_id, step.task.spec)
+            case NewValue():
+                await self._store_value(step)
+            case PortMove():
+                await change_service(context.cluster, step.owner, step.apply)
+                context.out.show(Note(str(step)))
+            case WriteServices():
+                await self._write_services(step)
+
+    def _record_services(self, decisions: Iterable[Decision]) -> None:
+        directory = self._context.cluster.directory
+        specs = [decision.file for decision in decisions if decision.action is not Action.REJECT]
+        processes = [spec.task_template.container_spec for spec in specs if not spec.task_template.is_container]
+        make_volumes(directory, processes)
+        for spec in specs:
+            remember_files(directory, spec, self._request.file.sources)
+
+    async def _store_value(self, value: NewValue) -> None:
+        name = f"{value.source.kind} {value.source.name}"
+        if not await self._transact([name], [value.operation]):
+            return
+        if value.replaces_another:
+            self.changed_values.append(value.source)
+            self._context.out.show(Line(f"updated {name}"))
+        elif isinstance(value.operation, Create):
+            self._context.out.show(Line(f"created {name}"))
+
+    async def _write_services(self, step: WriteServices) -> None:
+        names = [decision.name for decision in step.decisions]
+        if not await self._transact(names, map(operation_for, step.decisions), is_optional=step.is_optional):
+            return
+        for decision in step.decisions:
+            for item in describe_write(decision):
+                self._context.out.show(item)
+            renewal = decision.again.renewal
+            if decision.again.running and decision.name in renewal.names and decision.spec.task_template.is_container:
+                # A cluster that still runs 0.7.0 or older ignores the token in the record.
+                record_container_token(self._context.cluster.directory, decision.name, renewal.token)
+
+    async def _transact(
+        self, names: Sequence[str], operations: Iterable[Create | Update], *, is_optional: bool = False
+    ) -> bool:
+        """Write the named objects unless that is done, and return whether this call wrote them. Raises _PlanAgain."""
+        if self.done.issuperset(names):
+            return False
+        try:
+            await self._context.cluster.transact(Transaction(tuple(operations)))
+        except ExpectedError as error:
+            if not error.is_refusal:
+                raise
+            if is_optional:
+                return False
+            self._attempts.update(names)
+            if self._attempts[names[0]] < ATTEMPTS_MAX:
+                raise _PlanAgain from None
+            self.errors += [f"{name}: {error}" for name in names]
+            self.done.update(names)
+            return False
+        self.done.update(names)
+        return True

@@ -1,0 +1,85 @@
+"""Gathers the facts that the plan depends on, from one snapshot of the store. Nothing is changed."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+import attrs
+from msgspec.structs import replace
+
+from swarmtui.client.errors import Refused
+from swarmtui.commands.apply.changed_programs import find_changed_processes
+from swarmtui.commands.apply.inputs import Facts, NewValue, Request, Verb
+from swarmtui.commands.apply.orphan_writers import find_orphan_writers
+from swarmtui.commands.apply.port_moves import find_orphan_ports
+from swarmtui.commands.deploy.apply_secrets import collect_rejection, own_sources, plan_value
+from swarmtui.commands.deploy.port_choice import plan_ports
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.images.newer_images import newer_images
+from swarmtui.commands.query.views import Tables, fetch
+from swarmtui.datadir.markers.left_out import removed_services
+from swarmtui.objects.image_pins import built_image
+from swarmtui.objects.records import Service
+from swarmtui.objects.secret_references import KINDS, service_references
+from swarmtui.project.cluster_file import ClusterFile
+
+
+async def read_snapshot(context: Context, file: ClusterFile) -> Tables:
+    values = KINDS if file.sources else ()  # configs can be large
+    return await fetch(context, "service", "task", "node", "cluster", *values, consistent=True)
+
+
+async def read_facts(context: Context, request: Request, tables: Tables) -> Facts:
+    facts = await read_wanted(context, request.file, tables)
+    file = attrs.evolve(request.file, services=facts.wanted)
+    orphan_data, old_tasks = await find_orphan_writers(context, file, request.stack, tables)
+    facts = replace(facts, orphan_data=orphan_data, old_tasks=old_tasks)
+    if not request.stack:
+        facts = replace(facts, orphan_ports=await find_orphan_ports(context, file, tables.services))
+    selected = [service for service in tables.services if service.name in file.services]
+    if request.verb is not Verb.DEPLOY and not request.is_restore:
+        facts = replace(facts, newer_images=await _find_newer_images(context, selected))
+    if request.was_running:
+        return replace(facts, changed_programs=find_changed_processes(context, selected, tables, request.previous_path))
+    return replace(facts, left_while_down=removed_services(context.cluster.directory, tables.services))
+
+
+async def read_wanted(context: Context, file: ClusterFile, tables: Tables) -> Facts:
+    """Return only the facts about what the file asks for: its services, ports, secrets and configs."""
+    wanted, port_notes = await plan_ports(context, file.services, tables.services)
+    facts = Facts(tables=tables, wanted=wanted, port_notes=port_notes)
+    return _with_values(context, file, facts) if file.sources else facts
+
+
+def _with_values(context: Context, file: ClusterFile, facts: Facts) -> Facts:
+    from swarmtui.client.secrets import bind_references  # slow to import
+
+    sources = own_sources(file.services.values(), file.sources)
+    unavailable = {(source.kind, source.name) for source in sources}
+    errors: list[str] = []
+    new_values = []
+    for source in sources:
+        with collect_rejection(errors):
+            if operation := plan_value(context, source, facts.tables):
+                new_values.append(NewValue(source, operation))
+            unavailable.remove((source.kind, source.name))
+
+    values = [*facts.tables.values, *(value.operation.record for value in new_values)]
+    wanted = dict(facts.wanted)
+    lacking = {}
+    for name, spec in facts.wanted.items():
+        try:
+            wanted[name] = bind_references(values, spec)
+        except Refused as error:
+            lacking[name] = str(error)
+        for kind, reference in service_references(spec):
+            if (kind, reference.name) in unavailable:
+                lacking[name] = f"not applied: {kind} {reference.name} is unavailable"
+    return replace(facts, wanted=wanted, new_values=new_values, value_errors=errors, lacking_values=lacking)
+
+
+async def _find_newer_images(context: Context, services: Sequence[Service]) -> dict[str, str]:
+    """Skip the images that the project builds, because a new one of those changes the spec."""
+    pulled = [service for service in services if service.image_id != built_image(service.spec)]
+    by_id = await newer_images(context, pulled)
+    return {service.name: by_id[service.id] for service in services if service.id in by_id}

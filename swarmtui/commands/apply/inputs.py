@@ -1,0 +1,106 @@
+"""What a plan is made from."""
+
+from __future__ import annotations
+
+import enum
+from collections.abc import Collection, Mapping, Sequence
+
+from msgspec import Struct
+
+from swarmtui.commands.query.views import Tables
+from swarmtui.objects.operations import Create, Update
+from swarmtui.objects.records import Config, Secret, Service, Task
+from swarmtui.objects.renewal import NO_RENEWAL, Renewal
+from swarmtui.objects.specs import ServiceSpec
+from swarmtui.project.cluster_file import ClusterFile
+from swarmtui.project.compose.secrets import ValueSource
+
+
+class Verb(enum.Enum):
+    UP = enum.auto()
+    RUN = enum.auto()  # which applies only the dependencies of its service
+    DEPLOY = enum.auto()
+
+
+class Request(Struct, frozen=True, kw_only=True):
+    """The project and the options. `file.services` has only the services that the command selects."""
+
+    verb: Verb
+    file: ClusterFile
+    stack: str = ""
+    names_services: bool = False  # as in `up web`
+    is_compose: bool = False
+    is_restore: bool = False
+    was_running: bool = True  # the cluster, before this command
+    has_kept_files: bool = True  # the command reads all the files that the cluster keeps
+    remove_orphans: bool = False
+    no_deps: bool = False
+    reset: Collection[str] = ()
+    scale: Mapping[str, int] = {}
+    recreate: Renewal = NO_RENEWAL  # for --force-recreate and -V
+    previous_path: str | None = None  # the PATH of the last `up`
+
+
+class NewValue(Struct, frozen=True):
+    """A secret or config whose source differs from the stored value."""
+
+    source: ValueSource
+    operation: Create | Update  # an update completes a secret that was restored without its value
+
+    @property
+    def replaces_another(self) -> bool:
+        assert isinstance(self.operation.record, Secret | Config)
+        return isinstance(self.operation, Create) and self.operation.record.generation > 1
+
+
+class SecondWriter(Struct, frozen=True):
+    """A service of the file that would begin to write to another's data. A process's volume counts as a database."""
+
+    name: str
+    kind: str  # "volume" or "directory"
+    source: str
+    is_database: bool
+
+    @property
+    def data(self) -> str:
+        return f"{self.kind} {self.source}"
+
+
+class OrphanData(Struct, frozen=True):
+    orphan: Service
+    is_running: bool  # or will be without a command
+    writer: SecondWriter
+
+
+class OldTask(Struct, frozen=True):
+    """A task of an orphan or a removed service that may still write to the database of `writer`."""
+
+    task: Task
+    node: str
+    is_node_down: bool
+    writer: SecondWriter
+
+
+class OrphanPort(Struct, frozen=True):
+    """A `PORT` on which a deleted Procfile line listens, and which the server `taker` would get."""
+
+    orphan: Service
+    port: int
+    taker: str
+
+
+class Facts(Struct, frozen=True, kw_only=True):
+    """One snapshot of the store, and what this machine adds to it. Mappings are keyed by service name."""
+
+    tables: Tables
+    wanted: Mapping[str, ServiceSpec]  # the file's services, with free ports and the IDs of their newest values
+    new_values: Sequence[NewValue] = ()
+    value_errors: Sequence[str] = ()
+    lacking_values: Mapping[str, str] = {}  # why a service cannot get one of its secrets or configs
+    newer_images: Mapping[str, str] = {}
+    changed_programs: Mapping[str, str] = {}
+    left_while_down: Sequence[Service] = ()  # the orphans of a cluster that this command has started
+    orphan_data: Sequence[OrphanData] = ()
+    old_tasks: Sequence[OldTask] = ()
+    orphan_ports: Sequence[OrphanPort] = ()
+    port_notes: Sequence[str] = ()

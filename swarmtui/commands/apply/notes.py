@@ -1,0 +1,63 @@
+"""What the user is told about a plan that was carried out."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from swarmtui.commands.apply.file_specs import find_orphans
+from swarmtui.commands.apply.inputs import Facts, Request
+from swarmtui.commands.apply.steps import Action, Decision
+from swarmtui.commands.framework.output import Item, Line, Note
+from swarmtui.commands.waiting.stop_start import describe_stopped
+from swarmtui.health.verdict import Verdict
+from swarmtui.objects.run_state import RunState
+from swarmtui.objects.spec_merging import differing_keys
+from swarmtui.objects.specs import ReplicatedMode
+
+
+def describe_write(decision: Decision) -> Iterator[Item]:
+    action = decision.action
+    if decision.stored is not None and decision.stored.schedule and action is not Action.UPDATE:
+        action = Action.UPDATE if decision.again.image_id else Action.LEAVE  # nothing runs until its next time
+    if action is Action.RESTART:
+        yield Line(f"{action.value} {decision.name}: {decision.reason}")
+    elif action is not Action.LEAVE:
+        yield Line(f"{action.value} {decision.name}")
+    if decision.overridden:
+        yield Note(f"{decision.name}: the file overrides manual changes to: {', '.join(decision.overridden)}")
+
+
+def describe_rest(request: Request, facts: Facts, decisions: Sequence[Decision]) -> Iterator[str]:
+    """Tell where the cluster still differs from the file, and how to end that."""
+    yield from facts.port_notes
+    for shared in facts.orphan_data:
+        if shared.is_running:
+            yield f"{shared.writer.name} and {shared.orphan.name} both write to {shared.writer.data}"
+    verdicts = {verdict.service.name: verdict for verdict in facts.tables.verdicts()}
+    for decision in decisions:
+        name = decision.name
+        if changes := _manual_changes(decision):
+            yield f"{name} differs from the file: {', '.join(changes)}; revert with: swarmtui up --reset {name}"
+        if decision.action is Action.LEAVE and verdicts[name].has_completed:
+            yield f"{name} has already completed; to run it again: swarmtui start {name}"
+        if decision.stored is not None and decision.stored.run_state is RunState.STOPPED:
+            yield describe_stopped(name)
+    if request.has_kept_files:  # otherwise they may be the services of those files
+        for orphan in find_orphans(facts.tables.services, request.file, request.stack):
+            problem = f"{orphan.name} is no longer in the file and {_describe_state(verdicts[orphan.name])}"
+            yield f"{problem}; remove it with: swarmtui service rm {orphan.name}"
+
+
+def _manual_changes(decision: Decision) -> list[str]:
+    changes = list(differing_keys(decision.file, decision.spec))
+    mode = decision.spec.mode
+    written = decision.file.mode
+    if "replicas" in changes and isinstance(mode, ReplicatedMode) and isinstance(written, ReplicatedMode):
+        changes[changes.index("replicas")] = f"replicas {mode.replicas} (the file says {written.replicas})"
+    return changes
+
+
+def _describe_state(verdict: Verdict) -> str:
+    if verdict.service.stopped:
+        return "is stopped"
+    return "has ended" if verdict.has_exited else "keeps running"

@@ -1,0 +1,87 @@
+"""Finds the data that a renamed service would share with its old self, which is now an orphan or has been removed."""
+
+from __future__ import annotations
+
+import trio
+
+from swarmtui.agent.task.directory import TaskDirectory
+from swarmtui.commands.apply.file_specs import find_orphans
+from swarmtui.commands.apply.inputs import OldTask, OrphanData, SecondWriter
+from swarmtui.commands.deploy.data_rules import shared_volumes_of
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.query.views import Tables
+from swarmtui.commands.waiting.polling import POLL_S
+from swarmtui.commands.waiting.stop_start import STOP_MARGIN_S, nodes_with_process
+from swarmtui.datadir.layout import Layout
+from swarmtui.objects.counting import down_nodes
+from swarmtui.objects.file_labels import is_from
+from swarmtui.objects.records import Service, Task
+from swarmtui.objects.specs import TaskSpec
+from swarmtui.objects.stacks import stack_of
+from swarmtui.objects.states import TaskState
+from swarmtui.project.cluster_file import ClusterFile
+
+
+async def find_orphan_writers(
+    context: Context, file: ClusterFile, stack: str, tables: Tables
+) -> tuple[list[OrphanData], list[OldTask]]:
+    # A file outside the project cannot remove the project's services, but shares their volumes.
+    of_project = [
+        one for one in tables.services if is_from(one, stack, "") and one.name not in (*file.services, *file.others)
+    ]
+    orphans = {service.id: service for service in (*find_orphans(tables.services, file, stack), *of_project)}
+    shared = []
+    for orphan in orphans.values():
+        if not orphan.left_out:
+            writers = await _find_second_writers(context, file, tables, orphan.spec.task_template)
+            shared += [OrphanData(orphan, _may_write(orphan, tables), writer) for writer in writers]
+
+    staying = {service.id for service in tables.services} - set(orphans)
+    old_tasks = []
+    for task in tables.tasks:
+        is_old = task.service_id not in staying and task.service_name not in file.services
+        may_run = bool(task.node_id) and not task.status.state.is_terminal
+        if is_old and may_run and stack_of(task.spec.container_spec.labels) == stack:
+            databases = [one for one in await _find_second_writers(context, file, tables, task.spec) if one.is_database]
+            is_down = task.node_id in down_nodes(tables.nodes)
+            if databases and (node := await _node_that_runs(context, task, STOP_MARGIN_S if is_down else 0)):
+                old_tasks.append(OldTask(task, node, is_down, databases[0]))
+    return shared, old_tasks
+
+
+async def _node_that_runs(context: Context, task: Task, wait_s: float) -> str:
+    """Return the name of the task's node, or "" if the task has ended, which a node that is cut off cannot report.
+
+    `up` may have just started a node that was down, which needs a moment to end its old tasks.
+    """
+    deadline = trio.current_time() + wait_s
+    while node := (await nodes_with_process(context)).get(task.node_id):
+        saved = TaskDirectory(Layout(context.cluster.directory).node(node).tasks, task.id).load_status()
+        if saved is not None and saved.state.is_terminal:
+            break
+        if trio.current_time() >= deadline:
+            return node
+        await trio.sleep(POLL_S)
+    return ""
+
+
+def _may_write(service: Service, tables: Tables) -> bool:
+    """Whether the service has a task, or will get one without a command."""
+    down = down_nodes(tables.nodes)
+    live = (task for task in tables.tasks if task.service_id == service.id and not task.status.state.is_terminal)
+    has_task = any(task.desired_state <= TaskState.RUNNING or task.node_id not in down for task in live)
+    return has_task or (bool(service.schedule) and not service.stopped)
+
+
+async def _find_second_writers(
+    context: Context, file: ClusterFile, tables: Tables, old: TaskSpec
+) -> list[SecondWriter]:
+    """Return one service for each volume or directory of `old` to which the file's services would begin to write."""
+    from swarmtui.commands.apply.common_data import find_common_data  # only a cluster with orphans needs it
+
+    running = {service.name: service.spec.task_template for service in tables.services if _may_write(service, tables)}
+    writers: dict[tuple[str, bool], SecondWriter] = {}
+    for name, spec in file.services.items():
+        for writer in await find_common_data(context, shared_volumes_of(file), old, spec, running.get(name)):
+            writers.setdefault((writer.data, writer.is_database), writer)
+    return list(writers.values())

@@ -1,0 +1,233 @@
+"""What `up`, `run` and `stack deploy` do to a cluster's services. This does no I/O, so a refusal changes nothing.
+
+Each service that the command selects gets the first action that applies:
+
+    REJECT      it lacks a secret, or cannot become what the file says; the other services are still applied
+    CREATE      the cluster does not have it
+    UPDATE      its entry in the file has changed, or the value of one of its secrets or configs has
+    RUN_AGAIN   it has finished or failed for good, an earlier `up` left it out, or it is stopped and is to start
+    RECREATE    its image's tag names a newer image, or --force-recreate was given
+    RESTART     this shell's PATH leads to another program
+    LEAVE       otherwise
+
+An update also runs the service again if that applies. A stopped service that is not to start stays stopped, whatever
+its action. What the user has changed by hand, such as the number of replicas, stays until the file changes the same
+key. A service is never written before its dependencies, because their old tasks would satisfy its `depends_on`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+
+import attrs
+from msgspec.structs import replace
+
+from swarmtui.commands.apply.file_specs import find_orphans, merge_with_file, reset_to_file, without_file_labels
+from swarmtui.commands.apply.inputs import Facts, Request, Verb
+from swarmtui.commands.apply.port_moves import find_port_moves, published_ports
+from swarmtui.commands.apply.records import needs_write
+from swarmtui.commands.apply.steps import (
+    Action,
+    Decision,
+    LeaveOut,
+    Plan,
+    Record,
+    RemoveOrphans,
+    RunAgain,
+    Step,
+    WriteServices,
+)
+from swarmtui.commands.framework.refusal import Reason, Refusal
+from swarmtui.engine.one_writer import how_to_allow
+from swarmtui.health.verdict import Verdict
+from swarmtui.objects.dependencies import dependency_graph, starting_order, topological_groups
+from swarmtui.objects.fixed_ports import why_limited_to_one_task
+from swarmtui.objects.records import Service
+from swarmtui.objects.run_state import RunState
+from swarmtui.objects.specs import ServiceSpec
+from swarmtui.objects.stacks import stack_of
+from swarmtui.project.compose.modes import with_setting
+
+
+def plan_apply(
+    request: Request, facts: Facts, *, is_prepared: bool = False, done: Collection[str] = ()
+) -> Plan | Refusal:
+    """An earlier plan of the same command may have made the preparation, and written the services that are `done`."""
+    services = facts.tables.services
+    removed = find_orphans(services, request.file, request.stack) if request.remove_orphans else []
+    if refusal := _refusal(facts, [*removed, *facts.left_while_down], is_prepared):
+        return refusal
+    decisions = decide_services(request, facts)
+    preparation = [] if is_prepared else _preparation(request, facts, removed)
+    steps: list[Step] = [Record.PROJECT, *facts.new_values, Record.SERVICES]
+    if not request.stack:
+        steps += find_port_moves(services, facts.wanted)
+    steps += _transactions([decision for decision in decisions if needs_write(decision) and decision.name not in done])
+    releases_holds = request.verb is not Verb.DEPLOY and any(service.held for service in services)
+    return Plan(decisions=decisions, preparation=preparation, steps=steps, releases_holds=releases_holds)
+
+
+# ---- each service ----
+
+
+def decide_services(request: Request, facts: Facts) -> list[Decision]:
+    """Return a decision for each selected service, dependencies first."""
+    verdicts = {verdict.service.name: verdict for verdict in facts.tables.verdicts()}
+    to_start = {service.name for service in _stopped_services_to_start(request, facts)}
+    groups = topological_groups(facts.wanted, dependency_graph(facts.wanted.values()))
+    names = [name for group in groups for name in group]
+    return [_decide(request, facts, facts.wanted[name], verdicts.get(name), name in to_start) for name in names]
+
+
+def _stopped_services_to_start(request: Request, facts: Facts) -> list[Service]:
+    """The user may be running a stopped service by hand, so it starts only for one of two reasons.
+
+    Either `up` names it or a service that depends on it, or all services of a running Compose project are stopped,
+    as after `docker compose stop`.
+    """
+    selected = [service for service in facts.tables.services if service.name in facts.wanted]
+    are_all_stopped = request.is_compose and request.was_running and all(service.stopped for service in selected)
+    if request.verb is Verb.UP and (request.names_services or are_all_stopped):
+        return [service for service in selected if service.run_state is RunState.STOPPED]
+    return []
+
+
+def _decide(request: Request, facts: Facts, file: ServiceSpec, verdict: Verdict | None, starts: bool) -> Decision:
+    stored = verdict.service if verdict else None
+    decision = Decision(action=Action.CREATE, reason="it is new", file=file, spec=file, stored=stored)
+    if request.no_deps:
+        skipped = tuple(dependency.service for dependency in file.depends_on if dependency.service not in facts.wanted)
+        decision = replace(decision, skipped=skipped)
+    if reason := facts.lacking_values.get(file.name):
+        return replace(decision, action=Action.REJECT, reason=reason)
+    if verdict is None or stored is None:
+        return decision
+
+    if reason := _why_incompatible(stored, file):
+        return replace(decision, action=Action.REJECT, reason=reason)
+    spec, overridden = _with_manual_changes(request, stored, file)
+    if (limit := why_limited_to_one_task(spec)) and not why_limited_to_one_task(stored.spec):
+        return replace(decision, action=Action.REJECT, reason=f"the file conflicts with a change made by hand: {limit}")
+
+    action, reason, again = _run_again(request, facts, verdict, starts)
+    if spec != without_file_labels(stored.spec):  # a new value of a secret has a new ID, which is part of the spec
+        action = Action.UPDATE
+        reason = "the file, a secret or a config has changed"
+    return replace(decision, action=action, reason=reason, spec=spec, again=again, overridden=overridden)
+
+
+def _why_incompatible(stored: Service, file: ServiceSpec) -> str:
+    stack = stack_of(stored.spec.labels)
+    if stack != stack_of(file.labels):
+        owner = f"the stack {stack}" if stack else "no stack"
+        return f"a service with that name already exists and belongs to {owner}"
+    if type(stored.spec.mode) is not type(file.mode):
+        advice = f"remove it first, which leaves it only its named volumes: swarmtui service rm {file.name}"
+        return f"cannot change the mode of a service; {advice}"
+    return ""
+
+
+def _with_manual_changes(request: Request, stored: Service, file: ServiceSpec) -> tuple[ServiceSpec, tuple[str, ...]]:
+    """Return the spec to write, and the keys of the manual changes that end. As in Docker, a stack keeps none."""
+    if request.stack or file.name in request.reset:
+        return reset_to_file(stored, file)
+    spec, overridden = merge_with_file(stored, file)
+    if file.name in request.scale:
+        spec = attrs.evolve(spec, mode=with_setting(spec.mode, "replicas", request.scale[file.name]))
+    return spec, overridden
+
+
+def _run_again(request: Request, facts: Facts, verdict: Verdict, starts: bool) -> tuple[Action, str, RunAgain]:
+    """Decide which tasks the service gets again even if its spec stays the same, and why."""
+    service = verdict.service
+    again = RunAgain(image_id=facts.newer_images.get(service.name, ""), renewal=request.recreate)
+    if starts or service.left_out:
+        if not service.schedule:  # a scheduled job only resumes its schedule
+            again = replace(again, ended=verdict.tasks)
+        return Action.RUN_AGAIN, "it is stopped", again
+
+    action = Action.LEAVE
+    reason = "it is up to date"
+    if again.image_id:
+        action = Action.RECREATE
+        reason = "there is a newer image"
+    elif service.name in request.recreate.names and not request.is_restore:
+        action = Action.RECREATE
+        reason = "an option asks for new containers"
+    elif program := facts.changed_programs.get(service.name):
+        action = Action.RESTART
+        reason = f"its command now resolves to {program}"
+    again = replace(again, running=action is not Action.LEAVE)
+
+    # As in Compose, a finished migration runs again. A backup, however, is restored as it was saved.
+    if verdict.has_ended and not (request.is_restore and verdict.has_completed):
+        return Action.RUN_AGAIN, "it has ended", replace(again, ended=verdict.tasks)
+    return action, reason, again
+
+
+# ---- the whole project ----
+
+
+def _refusal(facts: Facts, ending: Collection[Service], is_prepared: bool) -> Refusal | None:
+    """Refuse to start a service on the database or the port of an orphan, unless this command ends that orphan."""
+    for shared in facts.orphan_data:
+        writer = shared.writer
+        if writer.is_database and shared.is_running and shared.orphan not in ending:
+            name = shared.orphan.name
+            problem = (
+                f"{name} is not in the file, but still writes to {writer.data}, on which {writer.name} would start"
+            )
+            advice = f"that may be a database, so first stop {name} with: swarmtui stop {name}"
+            return Refusal(Reason.IN_USE, f"{problem}; {advice}; {how_to_allow(writer.source)}")
+    for old in facts.old_tasks:
+        if old.is_node_down or is_prepared:  # waiting will not end it, or has not
+            problem = f"the old {old.task.name_on(old.node)} on {old.node} may still write to {old.writer.data}"
+            advice = f"end that node with all its tasks, and then repeat this command: swarmtui kill {old.node}"
+            return Refusal(Reason.IN_USE, f"{problem}, on which {old.writer.name} would start; {advice}")
+    for taken in facts.orphan_ports:
+        if taken.orphan not in ending:
+            name = taken.orphan.name
+            problem = (
+                f"{taken.taker} would get PORT {taken.port}, on which {name} listens although it has left the file"
+            )
+            return Refusal(Reason.PORT_TAKEN, f"{problem}; stop it first: swarmtui stop {name}")
+    return None
+
+
+def _preparation(request: Request, facts: Facts, removed: Sequence[Service]) -> list[Step]:
+    """Return the steps that free the orphans' ports and data, and that note which stopped services are to start."""
+    steps: list[Step] = []
+    for group in reversed(starting_order(facts.left_while_down, facts.tables.services)):
+        steps += [LeaveOut(service, waits=True) for service in group if not service.stopped]
+    if removed:
+        steps.append(RemoveOrphans(removed, waits=request.verb is not Verb.DEPLOY))  # as in Compose and in Docker
+    steps += facts.old_tasks
+    # A `start` of all services must not bring an orphan back on a database that has a new writer.
+    for shared in facts.orphan_data:
+        if shared.writer.is_database and not shared.is_running and shared.orphan not in removed:
+            steps.append(LeaveOut(shared.orphan))
+    # If this command is interrupted after it has started some of them, the next `up` starts the rest.
+    steps += map(LeaveOut, _stopped_services_to_start(request, facts))
+    return steps
+
+
+def _transactions(decisions: Sequence[Decision]) -> list[WriteServices]:
+    """Write each service separately, so that a rejected one does not block the rest. Ports need two exceptions."""
+    groups: list[list[Decision]] = []
+    for decision in decisions:
+        # A port can move between two services only in one transaction. Those between them join it, to keep the order.
+        group = [decision]
+        ports = _ports(decision)
+        while ports and any(ports & _ports(earlier) for others in groups for earlier in others):
+            group = groups.pop() + group
+        groups.append(group)
+    transactions = list(map(WriteServices, groups))
+    if len(groups) > 1 and any(map(_ports, decisions)):  # so that tasks start with all addresses known
+        transactions.insert(0, WriteServices(decisions, is_optional=True))
+    return transactions
+
+
+def _ports(decision: Decision) -> set[tuple[int, str]]:
+    """Return the published ports before and after the write."""
+    before = published_ports(decision.stored.spec) if decision.stored else []
+    return {*before, *published_ports(decision.spec)}

@@ -1,0 +1,66 @@
+"""Finds the ports that the project's file moves from one service to another."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+
+import attrs
+from msgspec import Struct
+
+from swarmtui.commands.apply.file_specs import find_orphans
+from swarmtui.commands.apply.inputs import OrphanPort
+from swarmtui.commands.framework.command import Context
+from swarmtui.objects.addresses import slot_ports
+from swarmtui.objects.file_labels import is_from_project
+from swarmtui.objects.records import Service
+from swarmtui.objects.specs import ServiceSpec
+from swarmtui.project.cluster_file import ClusterFile
+
+Port = tuple[int, str]  # number and protocol
+
+
+class PortMove(Struct, frozen=True):
+    """The store assigns a published port to one service, so a stopped `owner` has to give it up for the `taker`."""
+
+    port: Port
+    owner: Service
+    taker: str
+
+    def apply(self, owner: Service) -> Service:
+        """Remove the port from `file_spec` too, so that `up` does not see a manual change."""
+        file_spec = owner.file_spec and self._without_port(owner.file_spec)
+        return attrs.evolve(owner, spec=self._without_port(owner.spec), file_spec=file_spec)
+
+    def _without_port(self, spec: ServiceSpec) -> ServiceSpec:
+        kept = tuple(port for port in spec.endpoint_spec.ports if (port.published_port, port.protocol) != self.port)
+        return attrs.evolve(spec, endpoint_spec=attrs.evolve(spec.endpoint_spec, ports=kept))
+
+    def __str__(self) -> str:
+        return f"port {self.port[0]} moves from {self.owner.name}, which is stopped, to {self.taker}"
+
+
+def find_port_moves(services: Collection[Service], wanted: Mapping[str, ServiceSpec]) -> list[PortMove]:
+    takers = {port: name for name, spec in wanted.items() for port in published_ports(spec)}
+    moves = []
+    for service in services:
+        if service.stopped and service.name not in wanted and is_from_project(service):
+            moves += [PortMove(port, service, takers[port]) for port in published_ports(service.spec) if port in takers]
+    return moves
+
+
+async def find_orphan_ports(context: Context, file: ClusterFile, services: Collection[Service]) -> list[OrphanPort]:
+    """Deleting a Procfile's line renumbers those below it. That harms only programs that use their `PORT`."""
+    takers = {port: name for name, spec in file.services.items() for port in slot_ports(spec)}
+    ports = {service.name: slot_ports(service.spec) for service in services if not service.stopped}
+    is_open = context.machine.is_port_open
+    found = []
+    for orphan in find_orphans(services, file):
+        for port in ports.get(orphan.name, ()):
+            present = ports.get(takers.get(port, ""), [])
+            if present and port not in present and await is_open(port) and await is_open(present[0]):
+                found.append(OrphanPort(orphan, port, takers[port]))
+    return found
+
+
+def published_ports(spec: ServiceSpec) -> list[Port]:
+    return [(port.published_port, port.protocol) for port in spec.endpoint_spec.ports]

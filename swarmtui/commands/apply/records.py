@@ -1,0 +1,89 @@
+"""Translates a decision to the stored fields. Each kind of `RunAgain` has its own, which all releases read:
+
+the tasks that have ended run again    `revived` if the others can stay as they are, or else `force_update`
+the running tasks are replaced         `force_update` and `restarted`; with a newer image, `image_id` and an update
+new containers or anonymous volumes    `container_token` and `volumes_token`
+a service that was left out starts     `run_state`
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+import attrs
+
+from swarmtui.commands.apply.file_specs import with_file_digest, without_file_labels
+from swarmtui.commands.apply.steps import Action, Decision, RunAgain
+from swarmtui.objects.identifiers import new_id
+from swarmtui.objects.image_pins import with_current_image
+from swarmtui.objects.matching import with_slots_revived
+from swarmtui.objects.operations import Create, Update
+from swarmtui.objects.records import Service, Task
+from swarmtui.objects.run_state import RunState
+from swarmtui.objects.specs import ServiceSpec, with_forced_update
+from swarmtui.objects.states import TaskState
+from swarmtui.objects.updates import apply_recreate, apply_resume, with_newer_image, with_spec
+
+
+def needs_write(decision: Decision) -> bool:
+    """A service that is left alone may still need a newer copy of its entry in the file."""
+    if decision.action is Action.LEAVE:
+        return operation_for(decision).record != decision.stored
+    return decision.action is not Action.REJECT
+
+
+def operation_for(decision: Decision) -> Create | Update:
+    stored = decision.stored
+    spec = with_file_digest(decision.file, decision.spec)
+    if stored is None:
+        return Create(Service(id=new_id(), spec=spec, file_spec=decision.file, skipped_dependencies=decision.skipped))
+    service = attrs.evolve(stored, file_spec=decision.file, skipped_dependencies=decision.skipped)
+    return Update(_changed(service, spec, decision.again), version=stored.version)
+
+
+def _changed(service: Service, spec: ServiceSpec, again: RunAgain) -> Service:
+    if service.left_out and again.image_id:
+        service = with_newer_image(service, again.image_id, service.spec)
+        if not service.schedule:
+            spec = with_forced_update(spec)  # as that has done to the stored spec
+    before = service
+    if before.left_out:
+        service = again.renewal.apply(attrs.evolve(service, run_state=RunState.RUNNING))
+    if again.ended and _can_revive(before, again.ended):
+        service = with_slots_revived(service, again.ended)
+    elif again.ended is not None:
+        spec = with_forced_update(spec)
+
+    service = _with_new_spec(service, spec)
+    if spec.task_template != before.spec.task_template:  # this replaces every task
+        return again.renewal.apply(with_current_image(service))
+    if not again.running:
+        return service
+    if spec.endpoint_spec.ports != before.spec.endpoint_spec.ports:  # a restart would leave that update unmonitored
+        service = attrs.evolve(service, image_id=again.image_id or service.image_id)
+    elif again.image_id:
+        service = with_newer_image(service, again.image_id, spec)
+    else:
+        service = apply_recreate(service)
+    return again.renewal.apply(service)
+
+
+def _with_new_spec(service: Service, spec: ServiceSpec) -> Service:
+    """Apply the spec. That resumes a paused update, unless only the number of replicas changes."""
+    old = without_file_labels(service.spec)
+    new = without_file_labels(spec)
+    if new != old:
+        service = with_spec(service, spec)
+    if new != attrs.evolve(old, mode=new.mode):
+        service = apply_resume(service)
+    return attrs.evolve(service, spec=spec)
+
+
+def _can_revive(service: Service, tasks: Sequence[Task]) -> bool:
+    """Whether some replicas must keep running, or the service was left out and all its tasks have ended."""
+    if service.is_job:
+        return False
+    is_any_wanted = any(task.desired_state <= TaskState.RUNNING for task in tasks)
+    if service.left_out:
+        return not is_any_wanted and all(task.status.state.is_terminal for task in tasks)
+    return is_any_wanted

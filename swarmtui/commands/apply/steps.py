@@ -1,0 +1,91 @@
+"""What a plan consists of: a decision for each service, and the steps that carry them out."""
+
+from __future__ import annotations
+
+import enum
+from collections.abc import Sequence
+
+from msgspec import Struct
+
+from swarmtui.commands.apply.inputs import NewValue, OldTask
+from swarmtui.commands.apply.port_moves import PortMove
+from swarmtui.objects.records import Service, Task
+from swarmtui.objects.renewal import NO_RENEWAL, Renewal
+from swarmtui.objects.specs import ServiceSpec
+
+
+class Action(enum.Enum):
+    """What happens to a service. The value reports it."""
+
+    CREATE = "created"
+    UPDATE = "updated"
+    RUN_AGAIN = "started"
+    RECREATE = "recreated"
+    RESTART = "restarted"
+    LEAVE = "left"
+    REJECT = "rejected"
+
+
+class RunAgain(Struct, frozen=True, kw_only=True):
+    """Which tasks a service gets again, whether or not its spec changes. The default is none."""
+
+    ended: Sequence[Task] | None = None  # all its tasks, if those that have ended run again
+    running: bool = False  # whether those that run are replaced
+    image_id: str = ""  # a newer image for them
+    renewal: Renewal = NO_RENEWAL  # whether they get new containers and anonymous volumes
+
+
+class Decision(Struct, frozen=True, kw_only=True):
+    """`file` is the service as the file has it, and `spec` is that with the manual changes that stay."""
+
+    action: Action
+    reason: str
+    file: ServiceSpec
+    spec: ServiceSpec
+    stored: Service | None = None
+    again: RunAgain = RunAgain()
+    overridden: tuple[str, ...] = ()  # the keys of the manual changes that end
+    skipped: tuple[str, ...] = ()  # the dependencies that it does not wait for
+
+    @property
+    def name(self) -> str:
+        return self.file.name
+
+
+class LeaveOut(Struct, frozen=True):
+    """Stop the service until an `up` selects it."""
+
+    service: Service
+    waits: bool = False
+
+
+class RemoveOrphans(Struct, frozen=True):
+    services: Sequence[Service]
+    waits: bool
+
+
+class WriteServices(Struct, frozen=True):
+    """One transaction. If the store rejects it, and it `is_optional`, later steps write the services separately."""
+
+    decisions: Sequence[Decision]
+    is_optional: bool = False
+
+
+class Record(enum.Enum):
+    """The files that are written in `.swarmtui/`."""
+
+    PROJECT = enum.auto()  # the command's markers, such as its files, its PATH and the variables of its secrets
+    SERVICES = enum.auto()  # the directories of the volumes, and which file each secret or config came from
+
+
+Step = Record | LeaveOut | RemoveOrphans | OldTask | NewValue | PortMove | WriteServices
+"""An `OldTask` is waited for, a `NewValue` is stored, and a `PortMove` takes the port from its stopped owner."""
+
+
+class Plan(Struct, frozen=True, kw_only=True):
+    """If there is a `preparation`, the `steps` are planned again after it, because it changes the records."""
+
+    decisions: Sequence[Decision]
+    preparation: Sequence[Step]
+    steps: Sequence[Step]
+    releases_holds: bool  # as the very last write

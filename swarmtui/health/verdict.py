@@ -1,0 +1,99 @@
+"""The verdict on a service: how far it is from what it should be, and what is wrong with it.
+
+Commands, the Python API, the pytest plugin and the console all judge a service here. `readiness` says which verdicts
+each of them waits for. A verdict does not depend on the time, so the console can keep it.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Sequence
+
+from msgspec import Struct
+
+from swarmtui.health.convergence import Convergence, compute_convergence
+from swarmtui.health.troubles import Kind, Trouble, diagnose_service, port_troubles, worst_first
+from swarmtui.objects.counting import down_nodes
+from swarmtui.objects.records import Node, Service, Task
+from swarmtui.objects.states import TaskState
+from swarmtui.wire.host_calls import HostReport
+
+
+class Verdict(Struct, frozen=True):
+    service: Service
+    tasks: Sequence[Task]
+    nodes: Sequence[Node]
+    convergence: Convergence
+    frozen: Sequence[Task] = ()
+
+    def trouble(self, now: float) -> Trouble | None:
+        """Return the worst problem, if any. `now` is in seconds since the epoch."""
+        name = self.service.name
+        trouble = diagnose_service(self.service, self.tasks, self.convergence, now)
+        if trouble is None and self.frozen:
+            text = f"{self.frozen[0].name} was paused by another program"
+            return Trouble(name, Kind.TASK_PAUSED, text, f"resume it with: swarmtui resume {name}")
+        return trouble
+
+    @property
+    def has_ended(self) -> bool:
+        """Whether all its tasks have ended for good, or some have failed for good and the rest just go on."""
+        slots = self.convergence
+        if self.service.schedule or not slots.ended:
+            return False
+        return slots.ended >= slots.wanted or (slots.is_over and bool(slots.failures) and not self.service.is_job)
+
+    @property
+    def has_completed(self) -> bool:
+        return self.has_ended and self.convergence.wanted > 0 and not self.convergence.failures
+
+    @property
+    def has_exited(self) -> bool:
+        """Whether it has ended and no task runs."""
+        return self.has_ended and all(task.status.state.is_terminal for task in self.tasks)
+
+    @property
+    def completed_tasks(self) -> list[Task]:
+        """The tasks that have exited with code 0 and will not be restarted."""
+        if self.convergence.ended == len(self.convergence.failures):
+            return []
+        return [task for task in newest_tasks(self.tasks) if task.status.state is TaskState.COMPLETE]
+
+
+def newest_tasks(tasks: Iterable[Task]) -> Iterable[Task]:
+    """Return the last task of each slot."""
+    return {task.name: task for task in sorted(tasks, key=lambda task: task.spec_version)}.values()
+
+
+def judge_service(
+    service: Service,
+    tasks: Iterable[Task],
+    nodes: Sequence[Node],
+    off: Collection[str] = (),
+    frozen: Collection[str] = (),
+) -> Verdict:
+    """Judge the service by the records, and by what the caller knows sooner than the managers do.
+
+    `off` has the IDs of the nodes that do not run, and `frozen` those of the tasks that another program has paused.
+    """
+    unnoticed = set(off) - down_nodes(nodes)
+    own = [task for task in tasks if task.service_id == service.id]
+    own = [task for task in own if task.node_id not in unnoticed or task.status.state.is_terminal]
+    convergence = compute_convergence(service, own, nodes)  # finds the tasks that a down node has lost for good
+    own = [task for task in own if task.node_id not in off or task.status.state.is_terminal]
+    return Verdict(service, own, nodes, convergence, [task for task in own if task.id in frozen])
+
+
+def judge_services(services: Iterable[Service], tasks: Iterable[Task], nodes: Sequence[Node]) -> list[Verdict]:
+    by_service: defaultdict[str, list[Task]] = defaultdict(list)
+    for task in tasks:
+        by_service[task.service_id].append(task)
+    return [judge_service(service, by_service[service.id], nodes) for service in services]
+
+
+def find_troubles(verdicts: Sequence[Verdict], host: HostReport | None, now: float) -> tuple[Trouble, ...]:
+    """Return the troubles of all services, worst first. Those of their ports need the `host`."""
+    troubles = [trouble for verdict in verdicts if (trouble := verdict.trouble(now))]
+    if host is not None:
+        troubles += port_troubles(host, (verdict.service for verdict in verdicts))
+    return worst_first(troubles)
