@@ -17,23 +17,19 @@ from __future__ import annotations
 
 import enum
 import re
-from collections import defaultdict
 from collections.abc import Iterable, Sequence
 
 from msgspec import Struct
 
-from swarmtui.health.convergence import Convergence, compute_convergence, paused_update_advice
+from swarmtui.health.convergence import Convergence, paused_update_advice
 from swarmtui.objects.crashing import failure_hint, find_crash_loop, list_exits
 from swarmtui.objects.health import is_paused, is_unhealthy
-from swarmtui.objects.records import Node, Service, Task
+from swarmtui.objects.records import Service, Task
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.updates import current_update, is_automatic_rollback
 from swarmtui.wire.host_calls import HostReport, PublishedPort
 
 _ENDS_WITH_TASK_ID = re.compile(r"of task \w{25}$")  # a Docker message that names a failed task but no cause
-
-Standing = tuple[Service, Sequence[Task], Convergence]
-"""A service with its tasks and its convergence."""
 
 
 class Kind(enum.Enum):
@@ -136,22 +132,6 @@ def port_troubles(report: HostReport, services: Iterable[Service]) -> list[Troub
         for one in report.published
         if one.trouble and not one.listening and (one.service, one.port) in forwarded
     ]
-
-
-def compute_standings(services: Iterable[Service], tasks: Iterable[Task], nodes: Sequence[Node]) -> list[Standing]:
-    """Compute each service's convergence. This is costly but independent of time, so the console caches it."""
-    own: defaultdict[str, list[Task]] = defaultdict(list)
-    for task in tasks:
-        own[task.service_id].append(task)
-    return [(one, own[one.id], compute_convergence(one, own[one.id], nodes)) for one in services]
-
-
-def diagnose_services(standings: Sequence[Standing], host: HostReport | None, now: float) -> tuple[Trouble, ...]:
-    """Return the troubles of all services, worst first. Port problems are included only if `host` is given."""
-    troubles = [trouble for standing in standings if (trouble := diagnose_service(*standing, now))]
-    if host is not None:
-        troubles += port_troubles(host, (service for service, _, _ in standings))
-    return worst_first(troubles)
 
 
 def worst_first(troubles: Iterable[Trouble]) -> tuple[Trouble, ...]:

@@ -188,12 +188,13 @@ def replace_file(
     *,
     durable: bool = True,
     set_access: Callable[[Path], None] = lambda new: None,
+    suffix: str = ".tmp",
 ) -> None:
     """Replace a small file atomically. Only its owner can read it, unless `set_access` changes the new file.
 
-    Without `durable`, a power loss may leave the old content or none.
+    Without `durable`, a power loss may leave the old content or none. Concurrent writers each need a `suffix`.
     """
-    temporary = path.with_name(path.name + ".tmp")
+    temporary = path.with_name(path.name + suffix)
     file = files.create(temporary, 0)
     try:
         file.write_at(data, 0)

@@ -25,7 +25,7 @@ class VersionedHost(FakeHost):
 
     version = __version__
 
-    async def report(self) -> HostReport:
+    async def report(self, timeout_s=None) -> HostReport:
         return attrs.evolve(await super().report(), version=self.version)
 
 

@@ -18,6 +18,8 @@ import pytest
 from ruamel.yaml import YAML
 
 from swarmtui.commands.deploy.cluster_files import Choice, read_project_files
+from swarmtui.commands.selection.resolved import ResolvedProject
+from swarmtui.commands.selection.variables import EnvFiles
 from swarmtui.objects.project_paths import rewrite_service
 from swarmtui.objects.secret_references import service_references, target_path
 from swarmtui.project.compose.watch import watch_rules
@@ -42,7 +44,8 @@ def flatten(directory: Path, files: list[str], shell: dict[str, str]) -> str:
 
 def observe(directory: Path, files: list[str], shell: dict[str, str]) -> dict[str, Any]:
     """Return what swarmtui would run, with absolute paths and with unordered lists sorted."""
-    file = read_project_files([directory / name for name in files], Choice(profiles=("*",)), directory, shell, PROJECT)
+    project = ResolvedProject(tuple(directory / name for name in files), EnvFiles((), directory, shell), ("*",))
+    file = read_project_files(project, Choice(), PROJECT)
 
     def absolute(path: str) -> str:
         return os.path.normpath(directory / os.path.expanduser(path))

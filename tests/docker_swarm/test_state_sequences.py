@@ -14,7 +14,8 @@ import pytest
 import trio
 
 from swarmtui.docker_swarm.client import connect
-from swarmtui.health.troubles import Kind, compute_standings, diagnose_service
+from swarmtui.health.troubles import Kind, diagnose_service
+from swarmtui.health.verdict import judge_services
 from swarmtui.objects.crashing import EXITS_MIN
 from tests.commands.docker_swarm.conftest import Shell
 from tests.container_engine import why_unavailable
@@ -120,7 +121,8 @@ class Sequence:
     async def _standings(self):
         async with connect(self.swarm.context) as swarm:
             snapshot = await swarm.snapshot()
-        return compute_standings(snapshot.services, snapshot.tasks, snapshot.nodes)
+        verdicts = judge_services(snapshot.services, snapshot.tasks, snapshot.nodes)
+        return [(verdict.service, verdict.tasks, verdict.convergence) for verdict in verdicts]
 
     def run(self, seed, length):
         choices = random.Random(seed)

@@ -11,6 +11,8 @@ import pytest
 
 from swarmtui.commands.deploy.cluster_files import Choice, read_project_files, read_project_texts
 from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.selection.resolved import ResolvedProject
+from swarmtui.commands.selection.variables import EnvFiles
 from swarmtui.commands.teaching.catalogue import packaged_lessons
 from swarmtui.console.theming import BrokenTheme, parse_theme
 from swarmtui.lessons.lesson_file import parse_lesson
@@ -42,10 +44,12 @@ def read(path: Path, text: str) -> None:
     """Load the file as `up` does, and as the export for Docker does."""
     path.write_text(text)
     with contextlib.suppress(CommandFailed):
-        for spec in read_project_files([path], Choice(), path.parent, {}, "shop").services.values():
+        for spec in read_project_files(
+            ResolvedProject((path,), EnvFiles((), path.parent, {})), Choice(), "shop"
+        ).services.values():
             encode(spec)
     with contextlib.suppress(InvalidClusterFile):
-        texts = read_project_texts([path], Choice(), path.parent, {})
+        texts = read_project_texts(ResolvedProject((path,), EnvFiles((), path.parent, {})))
         build_swarm_file(texts.files, texts.surroundings, name="shop", directory=str(path.parent))
 
 

@@ -176,3 +176,14 @@ async def test_the_neighbour_of_a_refused_command_succeeds(world: World, before,
 
 async def _end_jobs(program: Program, task: TaskProcess) -> int:
     return 0 if task.service == "job" else await program(task)
+
+
+@simulated
+async def test_run_gives_a_dependency_the_value_that_an_earlier_up_has_stored(world: World) -> None:
+    uses_key = {"configs": ["key"]}
+    compose(world, top={"configs": {"key": {"file": "key"}}}, web=uses_key, db=uses_key, tests={"depends_on": ["db"]})
+    for text, line in (("old", "up -d"), ("new", "up -d web")):
+        world.write("key", text)
+        await world.must(line)
+    assert "updated db" in await warnings_of(world, "run tests true")
+    assert await warnings_of(world, "run tests true") == ""

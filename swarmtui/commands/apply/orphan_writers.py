@@ -9,7 +9,7 @@ from swarmtui.commands.apply.file_specs import find_orphans
 from swarmtui.commands.apply.inputs import OldTask, OrphanData, SecondWriter
 from swarmtui.commands.deploy.data_rules import shared_volumes_of
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.query.views import Tables
+from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.commands.waiting.polling import POLL_S
 from swarmtui.commands.waiting.stop_start import STOP_MARGIN_S, nodes_with_process
 from swarmtui.datadir.layout import Layout
@@ -62,6 +62,9 @@ async def _node_that_runs(context: Context, task: Task, wait_s: float) -> str:
         if trio.current_time() >= deadline:
             return node
         await trio.sleep(POLL_S)
+        stored = (await fetch(context, "task", service_id=task.service_id)).tasks
+        if all(other.id != task.id or other.status.state.is_terminal for other in stored):
+            break
     return ""
 
 

@@ -11,7 +11,7 @@ import attrs
 from msgspec import Struct
 
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
-from swarmtui.commands.selection.variables import EnvFiles
+from swarmtui.commands.selection.resolved import ResolvedProject
 from swarmtui.objects.compose_containers import is_compose_container
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.project_paths import relative_if_inside, rewrite_service
@@ -34,17 +34,11 @@ from swarmtui.project.selection import select_services
 class Choice:
     """The command-line options that select parts of a project. With `alone`, no dependencies are selected."""
 
-    env_files: tuple[str, ...] = ()
-    profiles: tuple[str, ...] = ()
     services: tuple[str, ...] = ()
     alone: bool = False
     is_stack: bool = False
-    project_name: str = ""
     awaited: str = ""  # the service of --exit-code-from; its profiles are enabled too
     may_be_empty: bool = False  # whether every service may be in an inactive profile
-    entered: Path | None = None  # the project's directory, if it was reached through a link
-    piped: Mapping[Path, str] = {}  # the text from stdin, keyed by its placeholder path
-    outer_dot_envs: tuple[Path, ...] = ()  # the directories whose `.env` is read before the project's
 
 
 class ProjectTexts(Struct, frozen=True):
@@ -64,10 +58,11 @@ class ProjectTexts(Struct, frozen=True):
         return to_command_error(error, "" if error.file else f"{self.files[0].name}: ")
 
 
-def read_project_texts(paths: Sequence[Path], choice: Choice, start: Path, shell: Mapping[str, str]) -> ProjectTexts:
+def read_project_texts(project: ResolvedProject) -> ProjectTexts:
     """Read the files and the `.env` beside the first one. The shell's variables override `.env`, as in Compose."""
-    directory = paths[0].parent
-    env_files, is_compose = EnvFiles(choice.env_files, start, shell, choice.outer_dot_envs), is_yaml(paths[0].name)
+    directory = project.paths[0].parent
+    env_files = project.variables
+    is_compose = is_yaml(project.paths[0].name)
     named = env_files.variables_replacing_dot_env(is_compose=is_compose)
     read = env_files.paths(is_compose=is_compose)
     dot_envs = [one / ".env" for one in (*env_files.outer, directory)] if named is None else []
@@ -79,31 +74,29 @@ def read_project_texts(paths: Sequence[Path], choice: Choice, start: Path, shell
         read.append(Path(os.path.normpath(path)))
         return text
 
-    environment = {**beside, **shell}
+    environment = {**beside, **env_files.shell}
     files = [
-        FileText(path.name, choice.piped[path]) if path in choice.piped else _read_file(path, directory)
-        for path in paths
+        FileText(path.name, project.piped[path]) if path in project.piped else _read_file(path, directory)
+        for path in project.paths
     ]
     listed = (name.strip() for name in environment.get("COMPOSE_PROFILES", "").split(","))
-    profiles = choice.profiles or tuple(filter(None, listed))
+    profiles = project.profiles or tuple(filter(None, listed))
     return ProjectTexts(files, ServiceInputs(environment, read_file, named), profiles, notes, read)
 
 
 def read_project_files(
-    paths: Sequence[Path],
+    project: ResolvedProject,
     choice: Choice,
-    start: Path,
-    shell: Mapping[str, str],
     name: str,
     managers: int | None = None,
     workers: int | None = None,
     existing: Manifest | None = None,
 ) -> ClusterFile:
     """Parse the project's files. `name` is the default cluster name, and `existing` the project's cluster, if any."""
-    directory, texts = paths[0].parent, read_project_texts(paths, choice, start, shell)
-    environment, entered = texts.surroundings.environment, choice.entered or directory
+    directory, texts = project.paths[0].parent, read_project_texts(project)
+    environment, entered = texts.surroundings.environment, project.entered or directory
     try:
-        naming = choose_project_name(texts.files, environment, choice.project_name, entered.name, existing)
+        naming = choose_project_name(texts.files, environment, project.name, entered.name, existing)
     except ValueError as error:
         raise CommandFailed(str(error)) from None
     try:
@@ -131,7 +124,7 @@ def read_project_files(
     file = _with_mounted_directories(file, directory)
     if entered != directory:
         file = _with_paths_beside_link(file, directory, entered)
-    notes = (*texts.notes, *file.notes, *_unknown_profiles(choice, file))
+    notes = (*texts.notes, *file.notes, *_unknown_profiles(project, file))
     return _select_services(attrs.evolve(file, notes=notes), choice)
 
 
@@ -155,8 +148,8 @@ def _with_paths_beside_link(file: ClusterFile, directory: Path, entered: Path) -
     return attrs.evolve(file, services=services, notes=(*file.notes, *notes.values()))
 
 
-def _unknown_profiles(choice: Choice, file: ClusterFile) -> list[str]:
-    unknown = [name for name in choice.profiles if name not in (ALL_PROFILES, *file.service_profiles)]
+def _unknown_profiles(project: ResolvedProject, file: ClusterFile) -> list[str]:
+    unknown = [name for name in project.profiles if name not in (ALL_PROFILES, *file.service_profiles)]
     timings = '; timings are set by profile = "{}" in [cluster]'
     return [f"no service has the profile {name}{timings.format(name) if name in PROFILES else ''}" for name in unknown]
 

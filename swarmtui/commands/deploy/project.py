@@ -26,8 +26,8 @@ from swarmtui.commands.selection.former_cluster import find_former_cluster
 from swarmtui.commands.selection.identity import Identity, read_identity, stated_name
 from swarmtui.commands.selection.links import entered_project
 from swarmtui.commands.selection.project import Selection, select
+from swarmtui.commands.selection.resolved import resolve_project
 from swarmtui.commands.selection.scopes import Scope
-from swarmtui.commands.selection.surroundings import outer_dot_envs
 from swarmtui.datadir.cluster_records import ClusterRecord, is_remainder
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.specs import ServiceSpec
@@ -238,30 +238,12 @@ def _with_files(
 ) -> LoadedProject:
     place, selection = context.place, project.selection
     assert selection is not None
-    choice = attrs.evolve(
-        project_choice(context, selection),
-        profiles=options.profile,
-        services=options.names,
-        alone=options.no_deps,
-        awaited=options.exit_code_from,
-    )
-    file = read_project_files(
-        selection.files, choice, place.start, place.environment, name, options.managers, options.workers, cluster
-    )
+    choice = Choice(services=options.names, alone=options.no_deps, awaited=options.exit_code_from)
+    resolved = resolve_project(context, selection, options.profile)
+    file = read_project_files(resolved, choice, name, options.managers, options.workers, cluster)
     is_resumed = place.selector is not None and not selection.is_named
     introduction = "" if is_resumed else f"using {describe_files(selection.files, place.start)}"
     return attrs.evolve(project, file=file, paths=selection.files, introduction=introduction)
-
-
-def project_choice(context: Context, selection: Selection) -> Choice:
-    """Return the variables, name and directory with which `up` reads the selected files."""
-    return Choice(
-        env_files=context.place.project.env_files,
-        project_name=context.place.project.name,
-        entered=entered_project(context, selection.files[0].parent),
-        piped=selection.piped,
-        outer_dot_envs=outer_dot_envs(context, selection.files[0]),
-    )
 
 
 def describe_files(paths: Sequence[Path], start: Path) -> str:
@@ -295,12 +277,5 @@ def _existing_manifest(context: Context, base: Path) -> Manifest | None:
 
 def read_cluster_project(context: Context, selection: Selection, cluster: Manifest) -> ClusterFile:
     """Read a cluster's selected files with the command's profiles and variables. Raises CommandFailed."""
-    place = context.place
-    choice = Choice(
-        env_files=place.project.env_files,
-        profiles=place.project.profiles,
-        may_be_empty=True,
-        piped=selection.piped,
-        outer_dot_envs=outer_dot_envs(context, selection.files[0]),
-    )
-    return read_project_files(selection.files, choice, place.start, place.environment, cluster.name, existing=cluster)
+    resolved = resolve_project(context, selection)
+    return read_project_files(resolved, Choice(may_be_empty=True), cluster.name, existing=cluster)

@@ -19,7 +19,6 @@ from swarmtui.commands.deploy.cluster_files import Choice, ProjectTexts, read_pr
 from swarmtui.commands.deploy.data_rules import find_changed_volume_names, record_data_rules
 from swarmtui.commands.deploy.network_check import find_network_problem, with_cluster_networks
 from swarmtui.commands.deploy.port_choice import refuse_port_conflicts
-from swarmtui.commands.deploy.project import project_choice
 from swarmtui.commands.deploy.temporary_rules import refuse_project_files, refuse_shared_names
 from swarmtui.commands.deploy.volume_check import find_declared_volume_problems
 from swarmtui.commands.framework.command import Arguments, Context, ProjectOptions
@@ -30,6 +29,7 @@ from swarmtui.commands.query.views import fetch
 from swarmtui.commands.selection.files import COMPOSE_FILE, NO_PROJECT, OVERRIDE_FILES
 from swarmtui.commands.selection.links import entered_path, entered_project
 from swarmtui.commands.selection.project import select
+from swarmtui.commands.selection.resolved import ResolvedProject, resolve_project
 from swarmtui.commands.selection.scopes import Scope
 from swarmtui.commands.selection.surroundings import Surroundings
 from swarmtui.commands.waiting.services import wait_for_services
@@ -87,18 +87,17 @@ async def _wait_for_deploy(context: Context, file: ClusterFile, started_at: floa
 
 async def _read_stack_file(context: Context, arguments: Arguments, stack: str) -> tuple[ClusterFile, Path]:
     """Return the project and the path of its first file."""
-    place, cluster = context.place, context.cluster
+    cluster = context.cluster
     if not stack:
         refuse_project_files(cluster.manifest)
     own = None if stack else _select_own_files(context, arguments)
-    paths, choice = own or _select_files(context, arguments)
+    resolved = own or _select_files(context, arguments)
+    paths = resolved.paths
     directory = paths[0].parent
-    choice = attrs.evolve(choice, is_stack=bool(stack))
+    name = cluster_name_for(directory.resolve().name)
     project = (cluster.directory / cluster.manifest.base_directory).resolve()
     existing = cluster.manifest if directory == project and not stack else None
-    file = read_project_files(
-        paths, choice, place.start, place.environment, cluster_name_for(directory.resolve().name), existing=existing
-    )
+    file = read_project_files(resolved, Choice(is_stack=bool(stack)), name, existing=existing)
     if not file.services:
         raise CommandFailed(f"{paths[0].name}: no services defined")
     refuse_port_conflicts(file.services)
@@ -160,9 +159,10 @@ def show_docker_stack_file(context: Context, arguments: Arguments) -> None:
 
 
 def translate_project(context: Context, arguments: Arguments, *, to_deploy: bool = False) -> Translated:
-    paths, choice = _select_files(context, arguments)
+    resolved = _select_files(context, arguments)
+    paths = resolved.paths
     directory = paths[0].parent
-    texts = read_project_texts(paths, choice, context.place.start, context.place.environment)
+    texts = read_project_texts(resolved)
     typed = _directory_as_typed(context, arguments)
     is_same = Path(os.path.realpath(typed)) == directory
     variables, entered = texts.surroundings.environment, entered_project(context, directory).name
@@ -236,7 +236,7 @@ def _implicit_override_notes(paths: Sequence[Path], requested_files: Sequence[st
             yield f"{path.name} is merged although it was not asked for; to leave it out, use: -c {base.name}"
 
 
-def _select_own_files(context: Context, arguments: Arguments) -> tuple[tuple[Path, ...], Choice] | None:
+def _select_own_files(context: Context, arguments: Arguments) -> ResolvedProject | None:
     """Return what `up` would read for this cluster, or None if -c or the working directory means other files."""
     options, directory = context.place.project, context.cluster.directory
     if arguments.get_texts("compose_file"):
@@ -246,10 +246,10 @@ def _select_own_files(context: Context, arguments: Arguments) -> tuple[tuple[Pat
     selection = select(context, Scope.PROJECT)
     if not selection.files:
         return None
-    return selection.files, attrs.evolve(project_choice(context, selection), profiles=_profiles(context, arguments))
+    return resolve_project(context, selection, arguments.get_texts("profile"))
 
 
-def _select_files(context: Context, arguments: Arguments) -> tuple[tuple[Path, ...], Choice]:
+def _select_files(context: Context, arguments: Arguments) -> ResolvedProject:
     """Return the files given with -c, or else with -f, or else the default files of the nearest project."""
     options = context.place.project
     names = arguments.get_texts("compose_file") or options.paths
@@ -259,11 +259,7 @@ def _select_files(context: Context, arguments: Arguments) -> tuple[tuple[Path, .
     selection = select(context, Scope.FILES, ProjectOptions(files=files, env_files=options.env_files))
     if not selection.files:
         raise CommandFailed(f"{NO_PROJECT}; specify one with -c")
-    return selection.files, Choice(options.env_files, _profiles(context, arguments), piped=selection.piped)
-
-
-def _profiles(context: Context, arguments: Arguments) -> tuple[str, ...]:
-    return (*context.place.project.profiles, *arguments.get_texts("profile"))
+    return resolve_project(context, selection, arguments.get_texts("profile"), is_standalone=True)
 
 
 def _link_target(name: str, start: Path) -> str:

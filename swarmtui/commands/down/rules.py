@@ -10,8 +10,8 @@ import attrs
 from msgspec.structs import replace
 
 from swarmtui.agent.task.volumes import used_volumes
-from swarmtui.commands.deploy.cluster_files import ProjectTexts, read_project_texts
-from swarmtui.commands.deploy.project import project_choice, read_cluster_project
+from swarmtui.commands.deploy.cluster_files import read_project_texts
+from swarmtui.commands.deploy.project import read_cluster_project
 from swarmtui.commands.down.plan import Rules
 from swarmtui.commands.down.volumes import volume_directories
 from swarmtui.commands.framework.command import Context
@@ -19,6 +19,7 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.selection.identity import files_in_compose
 from swarmtui.commands.selection.project import Selection, explicit_selector
+from swarmtui.commands.selection.resolved import resolve_project
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.states import MountType
@@ -82,7 +83,7 @@ def read_file_rules(context: Context, selection: Selection, cluster: Manifest) -
 
 def _with_required_variables(context: Context, selection: Selection) -> Context:
     """Give a value to each unset `${VAR:?}`. A volume whose name depends on it then counts as unused, and is kept."""
-    texts = _read_texts(context, selection)
+    texts = read_project_texts(resolve_project(context, selection))
     required = [name for file in texts.files for name in _REQUIRED_VARIABLE.findall(file.text)]
     unset = [name for name in required if not texts.surroundings.environment.get(name)]
     environment = {**context.place.environment, **dict.fromkeys(unset, ANY_VALUE)}
@@ -91,15 +92,10 @@ def _with_required_variables(context: Context, selection: Selection) -> Context:
 
 def _may_name_another_project(context: Context, selection: Selection) -> bool:
     try:
-        texts = _read_texts(context, selection)
+        texts = read_project_texts(resolve_project(context, selection))
     except CommandFailed:  # a missing env file may have set the name
         return True
     return may_hide_name(texts.files, texts.surroundings.environment)
-
-
-def _read_texts(context: Context, selection: Selection) -> ProjectTexts:
-    place = context.place
-    return read_project_texts(selection.files, project_choice(context, selection), place.start, place.environment)
 
 
 def rules_of_services(services: Mapping[str, ServiceSpec], directory: Path) -> Rules:

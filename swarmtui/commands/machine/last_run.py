@@ -21,10 +21,10 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note
 from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.markers.exited import EXITED_NAME
-from swarmtui.objects.codec import MalformedObject, decode, encode
+from swarmtui.datadir.markers.marker import Marker
+from swarmtui.objects.codec import decode, encode
 from swarmtui.objects.records import AnyRecord, Node, Task, TaskStatus
 from swarmtui.objects.states import TaskState
-from swarmtui.storage.files import replace_file
 from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.node_calls import Consistency, Records
 from swarmtui.wire.task_calls import OutputLines, TaskOutput
@@ -55,9 +55,13 @@ async def save_run(context: Context, directory: Path) -> None:
     context.out.show(Note(f"logs and containers will not be kept: {why}"))
 
 
+def _marker(directory: Path) -> Marker[SavedRun]:
+    return Marker(directory / EXITED_NAME, encode, lambda data: decode(data, SavedRun))
+
+
 def _write_saved_run(directory: Path, saved: SavedRun) -> None:
     try:
-        replace_file(directory / EXITED_NAME, encode(saved), durable=False)
+        _marker(directory).write(saved, durable=False)
     except OSError as error:
         raise CommandFailed(f"cannot write to {directory}: {error.strerror}") from None
 
@@ -72,10 +76,8 @@ class LastRun:
 
     @classmethod
     def load(cls, directory: Path) -> LastRun | None:
-        try:
-            return cls(directory, decode((directory / EXITED_NAME).read_bytes(), SavedRun))
-        except (OSError, MalformedObject):
-            return None
+        saved = _marker(directory).read()
+        return None if saved is None else cls(directory, saved)
 
     async def status(self) -> ClusterStatus:
         return self._saved.status

@@ -58,7 +58,7 @@ async def prepared_for_run(
             await stack.enter_async_context(running_dependencies(context, options, name, project))
         if facts.needs_cluster_volumes and not stack.enter_context(try_lock(project.directory, alone=False)):
             raise TryLater(f"the cluster {survey.facts.name} is being deleted; try again when it is down")
-        if state.has_cluster and project.file is not None:
+        if state.has_cluster and project.file is not None and service is not None:
             record_data_rules(project.directory, project.file)
         yield prepared
 

@@ -1,6 +1,7 @@
 """Selects the project, files and cluster that a command acts on, for both the shell and the console.
 
 project         `select`, which makes that decision: start here
+resolved        puts the selected files together with the command's name, profiles and variables
 identity        refuses a command that names another project than the selected cluster's
 former_cluster  finds the deleted cluster whose volumes a project takes back
 scopes          what each command may select

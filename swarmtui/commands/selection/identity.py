@@ -26,9 +26,9 @@ from swarmtui.commands.framework.refusal import Reason, Refusal
 from swarmtui.commands.selection.files import COMPOSE_FILE
 from swarmtui.commands.selection.links import entered_project
 from swarmtui.commands.selection.project import Selection, explicit_selector, select, select_files_of
+from swarmtui.commands.selection.resolved import resolve_project
 from swarmtui.commands.selection.scopes import Scope, command_scope
-from swarmtui.commands.selection.surroundings import Surroundings, outer_dot_envs
-from swarmtui.commands.selection.variables import EnvFiles
+from swarmtui.commands.selection.surroundings import Surroundings
 from swarmtui.datadir.cluster_records import read_remainder
 from swarmtui.datadir.layout import DIRECTORY_NAME
 from swarmtui.datadir.markers.kept_files import read_kept_files
@@ -204,8 +204,7 @@ def stated_name(context: Context, selection: Selection, cluster: Manifest | None
     variables = {}
     for first in selection.files[:1]:
         with suppress(CommandFailed):  # a missing env file must not keep the cluster from stopping
-            env_files = EnvFiles(options.env_files, context.place.start, shell, outer_dot_envs(context, first))
-            variables = env_files.project_variables(first)
+            variables = resolve_project(context, selection).variables.project_variables(first)
     if cluster is not None and is_yaml(cluster.cluster_file) and not cluster.compose_project:
         variables.pop(NAME_VARIABLE, None)  # swarmtui 0.5.0 created the cluster, and ignored this line of `.env`
     stated = read_stated_name(files, {**variables, **shell}, options.name)

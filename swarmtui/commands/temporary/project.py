@@ -25,6 +25,7 @@ from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.selection.files import NO_PROJECT
 from swarmtui.commands.selection.project import select
+from swarmtui.commands.selection.resolved import resolve_project
 from swarmtui.commands.selection.scopes import Scope
 from swarmtui.commands.selection.variables import read_dot_env
 from swarmtui.commands.temporary.isolation import isolate_project
@@ -59,14 +60,14 @@ class IsolatedProject:
 
 def read_isolated_project(context: Context, request: StartRequest) -> IsolatedProject:
     """Read the project, ignoring its existing cluster. Raises CommandFailed."""
-    place = context.place
-    paths = select(context, Scope.FILES, ProjectOptions(request.files)).files
+    selection = select(context, Scope.FILES, ProjectOptions(request.files))
+    paths = selection.files
     if not paths:
         raise CommandFailed(f"{NO_PROJECT}; pass its path to swarmtui.start")
-    project, choice = paths[0].parent, Choice(profiles=request.profiles, services=request.services)
-    file = read_project_files(
-        paths, choice, place.start, place.environment, cluster_name_for(project.name), request.managers, request.workers
-    )
+    project = paths[0].parent
+    resolved = resolve_project(context, selection, request.profiles, is_standalone=True)
+    choice = Choice(services=request.services)
+    file = read_project_files(resolved, choice, cluster_name_for(project.name), request.managers, request.workers)
     file = isolate_project(file, project, request.allow_volumes)
     refuse_port_conflicts(file.services)
     return IsolatedProject(file, paths)

@@ -17,7 +17,7 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Failure, Line, Note
 from swarmtui.commands.progress.starting import UpProgress
 from swarmtui.commands.query.quorum_advice import quorum_advice
-from swarmtui.commands.query.views import Tables
+from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.commands.up.create import Deployment, prepare_cluster
 from swarmtui.commands.up.differences import (
     describe_node_differences,
@@ -70,16 +70,18 @@ async def apply_and_wait(
         awaited = file.services if file is not None else None
         # Set up the health wait before applying the file: a service can fail while others are still being written.
         health = HealthWait(context, project.env_file, deployment.options, progress, awaited, extend_deadline)
+        has_written = True
         if file is None:
             await release_held_services(context)
         else:
             tables = await startup.retry_until_reachable(partial(read_snapshot, context, file))
             refused = _compare_settings(context, deployment, file, tables)
             refused += await _apply_file(context, deployment, plan, file, tables)
+            has_written = not deployment.was_running or (await fetch(context, "cluster")).index != tables.index
         applied = True
         on_applied()
         with trio.move_on_after(health_timeout_s):
-            outcome = await health.wait()
+            outcome = await health.wait(has_written=has_written)
             untried = set(awaited or ())
             while outcome.troubles and (lost := await start_lost_services(context, untried)):
                 untried -= lost

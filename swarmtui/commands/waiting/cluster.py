@@ -131,9 +131,11 @@ class HealthWait:
     def __attrs_post_init__(self) -> None:
         self._poller = Poller(allows_slow_starts=self._options.allows_slow_starts)
 
-    async def wait(self) -> HealthOutcome:
+    async def wait(self, *, has_written: bool = True) -> HealthOutcome:
+        """Without `has_written`, the first poll is at once. A service that was just written has no tasks yet."""
+        if has_written:
+            await self._poller.pause()
         while True:
-            await self._poller.pause()  # also before the first poll: a new service has no tasks yet
             try:
                 outcome = await self._poll()
             except ExpectedError as error:
@@ -143,6 +145,7 @@ class HealthWait:
             if outcome is not None:
                 self._report_port_holders(outcome.troubles)
                 return outcome
+            await self._poller.pause()
 
     def _report_port_holders(self, troubles: Sequence[Trouble]) -> None:
         """Report which process holds the port of each service for which the host or the program found it taken."""

@@ -25,11 +25,9 @@ from swarmtui.health.faults import ActiveFault, list_faults
 from swarmtui.health.headline import Replicas
 from swarmtui.health.troubles import (
     Kind,
-    Standing,
     Trouble,
-    compute_standings,
-    diagnose_services,
 )
+from swarmtui.health.verdict import Verdict, find_troubles, judge_service
 from swarmtui.objects.causes import brief_error
 from swarmtui.objects.counting import completed_slot_count, count_replicas, down_nodes
 from swarmtui.objects.crashing import TaskExit, crash_loop, find_crash_loop, list_exits
@@ -75,17 +73,20 @@ class _Entry:
         return tuple(filter(is_paused, self.tasks))
 
     @cached_property
-    def _standing(self) -> Standing:
+    def _verdict(self) -> Verdict:
         assert self.service is not None
-        return compute_standings([self.service], self.tasks, self.context.nodes)[0]
+        return judge_service(self.service, self.tasks, self.context.nodes)
 
     @cached_property
     def _task_exits(self) -> list[TaskExit]:
-        return list_exits(*self._standing[:2])
+        return list_exits(self._verdict.service, self._verdict.tasks)
 
     @cached_property
     def _base_row(self) -> ServiceRow:
-        (service, own, _), nodes, outages = self._standing, self.context.nodes, self.context.outages
+        service = self._verdict.service
+        own = self._verdict.tasks
+        nodes = self.context.nodes
+        outages = self.context.outages
         halted = {node.id for node in nodes if node.name in outages.died or node.name in outages.paused}
         running, wanted = count_replicas(service, own, down_nodes(nodes), halted)
         completed = 0 if service.is_job else completed_slot_count(own)
@@ -101,8 +102,8 @@ class _Entry:
         return self._diagnosed_row(None, math.inf)
 
     def _diagnosed_row(self, host: HostReport | None, now: float) -> ServiceRow:
-        worst = next(iter(diagnose_services([self._standing], host, now)), None)
-        return _add_trouble_to_row(self._base_row, *self._standing[:2], worst, now)
+        worst = next(iter(find_troubles([self._verdict], host, now)), None)
+        return _add_trouble_to_row(self._base_row, self._verdict.service, self._verdict.tasks, worst, now)
 
     def row(self, host: HostReport | None, now: float) -> ServiceRow:
         if self.context.outages.is_down:

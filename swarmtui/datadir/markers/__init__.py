@@ -1,7 +1,7 @@
 """The files in `.swarmtui/` that carry a decision from one process to another, outside Raft.
 
 They hold what is true only on this machine, or what must be known while there is no leader. Their names and contents
-are part of the data format. All of them go with the directory, at `down --volumes`.
+are part of the data format. All of them go with the directory, at `down --volumes`. `marker` reads and writes them.
 
 module           file                  written by             read by                 goes earlier
 ---------------  --------------------  ---------------------  ----------------------  -----------------------------
@@ -12,7 +12,7 @@ for_run          for-run               run                    run               
 exited           exited                a foreground up        host, agents, ps, logs  at down, or the next start
 shell_variables  shell.json            up                     agents, run             at the next up
                  withheld/NAME         up, stack deploy       agents, run, up         once no file has the secret
-value_files      value-files/SERVICE   up, a restart          a restart or start      never
+value_files      value-files/SERVICE   up, deploy, a restart  a restart, deploy       never
 synced_files     synced/SERVICE.json   watch                  agents, watch           when the cluster stops
 recreate         recreate/SERVICE      agents, --force        agents                  at the next forced update
                  renewed-volumes/…     agents, after up -V    agents                  at the next up -V

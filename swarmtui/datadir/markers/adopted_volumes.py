@@ -8,15 +8,14 @@ from __future__ import annotations
 import contextlib
 from pathlib import Path
 
-from swarmtui.storage.files import replace_file
+from swarmtui.datadir.markers.marker import text_marker
 
 DIRECTORY_NAME = "adopted-volumes"
 
 
 def record_adopted_volume(directory: Path, key: str, name: str) -> None:
     """Record the volume of the slot and mount path that `key` stands for. Raises OSError."""
-    (directory / DIRECTORY_NAME).mkdir(exist_ok=True)
-    replace_file(directory / DIRECTORY_NAME / key, name.encode())
+    text_marker(directory / DIRECTORY_NAME / key).write_with_parent(name)
 
 
 def claim_volume(directory: Path, key: str, name: str) -> str:

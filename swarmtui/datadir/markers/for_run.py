@@ -5,6 +5,8 @@ from __future__ import annotations
 from contextlib import suppress
 from pathlib import Path
 
+from swarmtui.datadir.markers.marker import text_marker
+
 
 def run_marker(directory: Path) -> Path:
     return directory / "for-run"
@@ -14,6 +16,6 @@ def update_run_marker(directory: Path, *, for_run: bool, is_new: bool) -> None:
     """Set the marker if `run` is starting the cluster, and delete it for `up`."""
     with suppress(OSError):  # `up` reports a directory that is not writable
         if not for_run:
-            run_marker(directory).unlink()
+            text_marker(run_marker(directory)).write(None)
         elif is_new:
-            run_marker(directory).touch()
+            text_marker(run_marker(directory)).append("")  # not replaced, because another `run` may have locked it

@@ -14,9 +14,8 @@ import attrs
 
 from swarmtui.datadir.directory_id import DirectoryId, directory_id
 from swarmtui.datadir.files import PRIVATE_DIRECTORY
+from swarmtui.datadir.markers.marker import record_marker
 from swarmtui.datadir.user_state import state_directory
-from swarmtui.objects.codec import MalformedObject, decode_json, encode_json
-from swarmtui.storage.files import replace_file
 
 FILE_NAME = "home.json"
 MOVED_NAME, COPIED_NAME = "moved", "copied"  # the user creates one of these if swarmtui cannot tell
@@ -30,17 +29,13 @@ class Home:
 
 def read_home(directory: Path) -> Home | None:
     """Return the record, or None for a cluster that has not started since an earlier release."""
-    try:
-        return decode_json((directory / FILE_NAME).read_bytes(), Home)
-    except (OSError, MalformedObject):
-        return None
+    return record_marker(directory / FILE_NAME, Home).read()
 
 
 def record_home(directory: Path, cluster_id: str) -> None:
     """Record this `.swarmtui/` as the cluster's own. Raises OSError."""
     home, link = Home(directory_id(directory), directory_id(directory.parent)), _link_path(cluster_id)
-    if read_home(directory) != home:
-        replace_file(directory / FILE_NAME, encode_json(home).encode())
+    record_marker(directory / FILE_NAME, Home).write(home)
     (directory / MOVED_NAME).unlink(missing_ok=True)
     with suppress(OSError):
         link.unlink(missing_ok=True)

@@ -10,9 +10,8 @@ from pathlib import Path
 
 import attrs
 
-from swarmtui.objects.codec import MalformedObject, decode_json, encode_json
+from swarmtui.datadir.markers.marker import record_marker
 from swarmtui.objects.manifest import Manifest
-from swarmtui.storage.files import replace_file
 
 FILE_NAME = "project-files.json"
 
@@ -27,12 +26,10 @@ class KeptFiles:
 
 
 def read_kept_files(directory: Path, manifest: Manifest) -> KeptFiles:
-    try:
-        return decode_json((directory / FILE_NAME).read_bytes(), KeptFiles)
-    except (OSError, MalformedObject):
-        return KeptFiles((manifest.cluster_file, *manifest.later_files) if manifest.cluster_file else ())
+    first = (manifest.cluster_file, *manifest.later_files) if manifest.cluster_file else ()
+    return record_marker(directory / FILE_NAME, KeptFiles).read() or KeptFiles(first)
 
 
 def write_kept_files(directory: Path, files: KeptFiles) -> None:
     """Replace `project-files.json`. Raises OSError."""
-    replace_file(directory / FILE_NAME, encode_json(files).encode())
+    record_marker(directory / FILE_NAME, KeptFiles).write(files)

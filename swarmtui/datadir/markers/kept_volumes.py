@@ -9,8 +9,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from swarmtui.datadir.files import read_text_or_empty
-from swarmtui.storage.files import replace_file
+from swarmtui.datadir.markers.marker import text_marker
 
 DIRECTORY_NAME = "kept-volumes"
 
@@ -18,19 +17,16 @@ DIRECTORY_NAME = "kept-volumes"
 def keep_volume(directory: Path, name: str) -> None:
     """Record that `down --volumes` must not remove this volume. Raises OSError."""
     if name not in kept_volumes(directory):
-        (directory / DIRECTORY_NAME).mkdir(exist_ok=True)
-        replace_file(directory / DIRECTORY_NAME / name, b"")
+        record_volume_name(directory, name, "")
 
 
 def record_volume_name(directory: Path, key: str, name: str) -> None:
     """Keep the volume, and record its `name`. Raises OSError."""
-    keep_volume(directory, key)
-    if name != recorded_volume_name(directory, key):
-        replace_file(directory / DIRECTORY_NAME / key, name.encode())
+    text_marker(directory / DIRECTORY_NAME / key).write_with_parent(name)
 
 
 def recorded_volume_name(directory: Path, key: str) -> str:
-    return read_text_or_empty(directory / DIRECTORY_NAME / key)
+    return text_marker(directory / DIRECTORY_NAME / key).read() or ""
 
 
 def kept_volumes(directory: Path) -> set[str]:

@@ -18,12 +18,12 @@ from pathlib import Path
 
 import attrs
 
+from swarmtui.datadir.markers.marker import lines_marker
 from swarmtui.objects.file_labels import is_from_project
 from swarmtui.objects.operations import Transaction, Update
 from swarmtui.objects.records import Service
 from swarmtui.objects.run_state import RunState
 from swarmtui.objects.updates import apply_stop, with_hold
-from swarmtui.storage.files import replace_file
 
 # These files are in the cluster's directory and have one item per line.
 LEFT_OUT_NAME, IN_PROJECT_NAME = "left-out", "in-project"
@@ -62,13 +62,14 @@ def transactions_to_hold(directory: Path, services: Collection[Service]) -> list
 
 def _unwanted_services(directory: Path, services: Collection[Service]) -> list[Service]:
     """Return the services that must stay stopped: those that `up` did not select or that left the project's files."""
-    names = {*(_read(directory / LEFT_OUT_NAME) or ()), *(one.name for one in removed_services(directory, services))}
+    left_out = lines_marker(directory / LEFT_OUT_NAME).read() or ()
+    names = {*left_out, *(one.name for one in removed_services(directory, services))}
     return [service for service in services if service.name in names]
 
 
 def removed_services(directory: Path, services: Iterable[Service]) -> list[Service]:
     """Return the project's services that were no longer in its files when `up` started the cluster."""
-    names = _read(directory / IN_PROJECT_NAME)
+    names = lines_marker(directory / IN_PROJECT_NAME).read()
     return [] if names is None else [one for one in services if is_from_project(one) and one.name not in names]
 
 
@@ -78,14 +79,4 @@ def mark_left_out(service: Service) -> Service:
 
 def _write(path: Path, names: Collection[str] | None) -> None:
     with suppress(OSError):  # `up` reports a directory that is not writable
-        if names is None:
-            path.unlink()
-        else:
-            replace_file(path, "\n".join(names).encode(), durable=False)
-
-
-def _read(path: Path) -> list[str] | None:
-    try:
-        return path.read_text(encoding="utf-8").split()
-    except (OSError, ValueError):
-        return None
+        lines_marker(path).write(names, durable=False)

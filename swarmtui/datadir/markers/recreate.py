@@ -9,9 +9,8 @@ from __future__ import annotations
 from contextlib import suppress
 from pathlib import Path
 
-from swarmtui.datadir.files import read_text_or_empty
+from swarmtui.datadir.markers.marker import text_marker
 from swarmtui.objects.records import Task
-from swarmtui.storage.files import replace_file
 
 DIRECTORY_NAME = "recreate"
 VOLUMES_DIRECTORY_NAME = "renewed-volumes"
@@ -32,9 +31,7 @@ def record_container_token(directory: Path, service: str, token: str) -> None:
 
 
 def _current_token(file: Path, token: str) -> str:
-    recorded = read_text_or_empty(file)
-    if token and token != recorded:
-        with suppress(OSError):  # The token is safe in the store, and another node may be writing it too.
-            file.parent.mkdir(exist_ok=True)
-            replace_file(file, token.encode())
-    return token or recorded
+    if token:
+        with suppress(OSError):  # The token is safe in the store.
+            text_marker(file).write_with_parent(token)
+    return token or text_marker(file).read() or ""

@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-from contextlib import suppress
 from pathlib import Path
 
 import attrs
 
-from swarmtui.objects.codec import MalformedObject, decode_json, encode_json
-from swarmtui.storage.files import replace_file
+from swarmtui.datadir.markers.marker import record_marker
 
 DIRECTORY_NAME = "shared-volumes"  # has one file for the project, and one for each stack
 
@@ -23,19 +21,16 @@ class SharedVolumes:
 
 def record_shared_volumes(directory: Path, shared: SharedVolumes, stack: str = "") -> None:
     """Raises OSError."""
-    path = directory / DIRECTORY_NAME / f"{stack or '-'}.json"
+    marker = record_marker(directory / DIRECTORY_NAME / f"{stack or '-'}.json", SharedVolumes)
     if shared == SharedVolumes():
-        path.unlink(missing_ok=True)
+        marker.write(None)
     else:
-        path.parent.mkdir(exist_ok=True)
-        replace_file(path, encode_json(shared).encode(), durable=False)
+        marker.write_with_parent(shared, durable=False)
 
 
 def read_shared_volumes(directory: Path) -> SharedVolumes:
-    found = []
-    for path in (directory / DIRECTORY_NAME).glob("*.json"):
-        with suppress(OSError, MalformedObject):
-            found.append(decode_json(path.read_bytes(), SharedVolumes))
+    paths = (directory / DIRECTORY_NAME).glob("*.json")
+    found = [record_marker(path, SharedVolumes).read() or SharedVolumes() for path in paths]
     return SharedVolumes(
         tuple(name for one in found for name in one.allowed),
         tuple(path for one in found for path in one.build_contexts),

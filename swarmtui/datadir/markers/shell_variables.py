@@ -15,32 +15,27 @@ import re
 from collections.abc import Callable, Collection, Mapping
 from pathlib import Path
 
+from swarmtui.datadir.markers.marker import json_marker, lines_marker
+
 NAMES = ("PATH", "VIRTUAL_ENV")
 FILE_NAME = "shell.json"
 WITHHELD_NAME = "withheld"
-FILE_BYTES_MAX = 1024 * 1024
 _WORD = re.compile(r"[\w.+-]+")
 
 
 def save_shell_variables(directory: Path, environment: Mapping[str, str]) -> None:
     """Save the variables in the `directory` of the cluster or of a task. Raises OSError."""
-    text = json.dumps({name: environment.get(name) for name in NAMES})  # ASCII, even if a path is not UTF-8
-    temporary = directory / f".{FILE_NAME}.{os.getpid()}"
-    with open(os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w", encoding="ascii") as file:
-        file.write(text)
-    os.replace(temporary, directory / FILE_NAME)
+    json_marker(directory / FILE_NAME).write({name: environment.get(name) for name in NAMES}, durable=False)
 
 
 def with_saved_shell(directory: Path, environment: Mapping[str, str]) -> dict[str, str]:
     """Return `environment` with the saved variables applied, or unchanged if they cannot be read."""
     found = dict(environment)
-    try:
-        with open(directory / FILE_NAME, encoding="utf-8") as file:
-            saved = json.loads(file.read(FILE_BYTES_MAX))
-        values = {name: saved[name] for name in NAMES}
-    except (OSError, ValueError, KeyError, TypeError):
+    saved = json_marker(directory / FILE_NAME).read()
+    if not isinstance(saved, dict) or not saved.keys() >= {*NAMES}:
         return found
-    for name, value in values.items():
+    for name in NAMES:
+        value = saved[name]
         if isinstance(value, str):
             found[name] = value
         else:
@@ -55,10 +50,10 @@ def record_withheld_names(directory: Path, names: Collection[str], file: Path, s
     """
     owner = f"{stack} {json.dumps(os.path.relpath(file, directory.parent))}"
     for name in filter(_WORD.fullmatch, names):
-        path = directory / WITHHELD_NAME / name
-        path.parent.mkdir(mode=0o700, exist_ok=True)
-        if owner not in (owners := _read_owners(path)):
-            _write_owners(path, [*owners, owner])
+        marker = lines_marker(directory / WITHHELD_NAME / name)
+        owners = marker.read() or ()
+        if owner not in owners:
+            marker.write_with_parent([*owners, owner])
     _release(directory, withheld_names(directory).difference(names), owner.__eq__)
 
 
@@ -68,25 +63,11 @@ def release_withheld_names(directory: Path, stack: str) -> None:
 
 
 def _release(directory: Path, names: Collection[str], is_released: Callable[[str], bool]) -> None:
-    for path in (directory / WITHHELD_NAME / name for name in names):
-        owners = _read_owners(path)
+    for name in names:
+        marker = lines_marker(directory / WITHHELD_NAME / name)
+        owners = marker.read() or ()
         if any(map(is_released, owners)):
-            _write_owners(path, [owner for owner in owners if not is_released(owner)])
-
-
-def _read_owners(path: Path) -> list[str]:
-    try:
-        return path.read_text("utf-8", "replace").splitlines()
-    except FileNotFoundError:
-        return []
-
-
-def _write_owners(path: Path, owners: list[str]) -> None:
-    if owners:
-        path.touch(mode=0o600)
-        path.write_text("\n".join(owners), "utf-8")
-    else:
-        path.unlink(missing_ok=True)
+            marker.write([owner for owner in owners if not is_released(owner)] or None)
 
 
 def withheld_names(directory: Path) -> set[str]:

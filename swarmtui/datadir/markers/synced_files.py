@@ -5,9 +5,10 @@ The list is `synced/SERVICE.json` in the cluster's directory. It is valid for on
 
 from __future__ import annotations
 
-import json
 from collections.abc import Mapping
 from pathlib import Path
+
+from swarmtui.datadir.markers.marker import json_marker
 
 SYNCED_NAME = "synced"
 
@@ -17,18 +18,14 @@ SyncedFiles = Mapping[str, str]
 
 def load_sync_list(directory: Path, service: str, image_id: str) -> SyncedFiles:
     try:
-        return dict(json.loads(_synced_list_path(directory, service).read_bytes())[_digest(image_id)])
-    except (OSError, ValueError, KeyError, TypeError):
+        return dict((json_marker(_synced_list_path(directory, service)).read() or {})[_digest(image_id)])
+    except (ValueError, KeyError, TypeError):
         return {}
 
 
 def save_sync_list(directory: Path, service: str, image_id: str, files: SyncedFiles) -> None:
     """Save the service's list of synced files. Raises OSError."""
-    file = _synced_list_path(directory, service)
-    file.parent.mkdir(exist_ok=True)
-    temporary = file.with_suffix(".tmp")
-    temporary.write_text(json.dumps({_digest(image_id): files}), encoding="utf-8")
-    temporary.replace(file)
+    json_marker(_synced_list_path(directory, service)).write_with_parent({_digest(image_id): files}, durable=False)
 
 
 def _synced_list_path(directory: Path, service: str) -> Path:

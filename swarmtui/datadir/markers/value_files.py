@@ -11,8 +11,7 @@ from pathlib import Path
 
 import attrs
 
-from swarmtui.objects.codec import MalformedObject, decode_json, encode_json
-from swarmtui.storage.files import replace_file
+from swarmtui.datadir.markers.marker import Marker, record_marker
 
 DIRECTORY_NAME = "value-files"
 
@@ -29,20 +28,16 @@ class _ValueFiles:
 
 
 def read_value_files(directory: Path, service: str) -> Mapping[str, ValueFile]:
-    try:
-        return decode_json(_path(directory, service).read_bytes(), _ValueFiles).by_id
-    except (OSError, MalformedObject):
-        return {}
+    return (_marker(directory, service).read() or _ValueFiles()).by_id
 
 
 def record_value_files(directory: Path, service: str, files: Mapping[str, ValueFile | None]) -> None:
     """Add to the service's record. None stands for a value that does not come from a file. Raises OSError."""
-    before, path = read_value_files(directory, service), _path(directory, service)
+    before = read_value_files(directory, service)
     after = {key: file for key, file in {**before, **files}.items() if file is not None}
     if after != before:
-        path.parent.mkdir(exist_ok=True)
-        replace_file(path, encode_json(_ValueFiles(after)).encode())
+        _marker(directory, service).write_with_parent(_ValueFiles(after))
 
 
-def _path(directory: Path, service: str) -> Path:
-    return directory / DIRECTORY_NAME / f"{service}.json"
+def _marker(directory: Path, service: str) -> Marker[_ValueFiles]:
+    return record_marker(directory / DIRECTORY_NAME / f"{service}.json", _ValueFiles)

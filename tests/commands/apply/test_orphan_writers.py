@@ -91,10 +91,10 @@ async def test_an_old_task_on_a_node_that_is_cut_off_still_writes(
     cluster.write(Advance(task.id, task.status, TaskState.SHUTDOWN))
     if first:
         await run_command(first)
-    for option in ("" if first else "--prune", "--prune", ""):
+    for option in ("", "--prune") if first else ("--prune",):
         with pytest.raises(CommandFailed, match=r"the old shop_db.1 on n1 may still write .*: swarmtui kill n1"):
             await deploy(f"stack deploy -d {option} shop", "postgres", keys)
-    assert await deploy("stack deploy -d blog", "postgres", PROCESS) == ["blog_postgres"]
+    assert await deploy("stack deploy -d blog", "postgres", PROCESS) == ["blog_postgres"] + ["shop_db"] * (not first)
     if first:
         cluster.turn_off("n1")
     else:  # `up` starts a killed node again, which is then still cut off

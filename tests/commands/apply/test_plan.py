@@ -82,7 +82,7 @@ def test_an_ended_service_runs_again_unless_a_backup_has_it_as_completed(state, 
 
 
 def test_up_starts_a_stopped_service_only_if_it_is_named_or_compose_stopped_them_all() -> None:
-    files = [ServiceSpec("web"), ServiceSpec("db")]
+    files = [web(), attrs.evolve(web(), name="db")]
     for verb, is_named, is_compose, was_running, other in itertools.product(Verb, BOTH, BOTH, BOTH, RunState):
         stored = [applied(files[0], run_state=RunState.STOPPED), applied(files[1], run_state=other)]
         made = plan(files, stored, verb=verb, names_services=is_named, is_compose=is_compose, was_running=was_running)

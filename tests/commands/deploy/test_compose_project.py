@@ -9,6 +9,8 @@ import pytest
 
 from swarmtui.commands.deploy.cluster_files import Choice, read_project_files
 from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.selection.resolved import ResolvedProject
+from swarmtui.commands.selection.variables import EnvFiles
 from swarmtui.objects.compose_containers import is_compose_container
 from swarmtui.objects.manifest import Manifest
 from swarmtui.project.cluster_file import ClusterFile
@@ -17,13 +19,20 @@ WEB = {"build": ".", "environment": {"P": "${COMPOSE_PROJECT_NAME:-unset}"}}
 
 
 def read(
-    root: Path, choice: Choice, variable: str = "", existing: Manifest | None = None, **top: object
+    root: Path,
+    choice: Choice,
+    variable: str = "",
+    existing: Manifest | None = None,
+    option="",
+    env_files=(),
+    **top: object,
 ) -> ClusterFile:
     path = root / "shop" / "compose.yaml"
     path.parent.mkdir(exist_ok=True)
     path.write_text(json.dumps({"services": {"web": WEB}, **top}))
     path.with_name(".env").write_text(f"COMPOSE_PROJECT_NAME={variable}")
-    return read_project_files([path], choice, root, {}, "shop", existing=existing)
+    project = ResolvedProject((path,), EnvFiles(env_files, root, {}), name=option)
+    return read_project_files(project, choice, "shop", existing=existing)
 
 
 def cluster(compose_project: str) -> Manifest:
@@ -45,7 +54,7 @@ def cluster(compose_project: str) -> Manifest:
 def test_the_name_comes_from_option_variable_file_then_directory(
     tmp_path: Path, option: str, variable: str, top: dict[str, str], name: str
 ) -> None:
-    file = read(tmp_path, Choice(project_name=option), variable, None, **top)
+    file = read(tmp_path, Choice(), variable, None, option, **top)
     spec = file.services["web"].task_template.container_spec
     assert (file.name, file.compose_project, spec.image, spec.env) == (name, name, f"{name}-web", (f"P={name}",))
 
@@ -84,4 +93,4 @@ def test_modes_follow_the_source_file(tmp_path: Path, source: int, secret: int |
 def test_a_later_env_file_sees_its_own_values_before_those_of_an_earlier_one(tmp_path: Path) -> None:
     (tmp_path / "a.env").write_text("A=a\nB=a\n")
     (tmp_path / "b.env").write_text("B=b\nNAME=$A$B\n")
-    assert read(tmp_path, Choice(env_files=("a.env", "b.env")), name="$NAME").name == "ab"
+    assert read(tmp_path, Choice(), env_files=("a.env", "b.env"), name="$NAME").name == "ab"

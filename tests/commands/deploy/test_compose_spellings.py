@@ -7,6 +7,8 @@ from pathlib import Path
 import pytest
 
 from swarmtui.commands.deploy.cluster_files import Choice, read_project_files
+from swarmtui.commands.selection.resolved import ResolvedProject
+from swarmtui.commands.selection.variables import EnvFiles
 from swarmtui.objects.manifest import Manifest
 from swarmtui.project.compose.service import ServiceInputs
 from swarmtui.project.export.stack_file import build_swarm_file
@@ -22,7 +24,12 @@ def test_only_a_new_cluster_names_images_as_compose_does(tmp_path: Path, existin
     path = tmp_path / "My_app.v2" / "compose.yaml"
     path.parent.mkdir()
     path.write_text("services: {web: {build: .}}")
-    file = read_project_files([path], Choice(), path.parent, {}, cluster_name_for(path.parent.name), existing=existing)
+    file = read_project_files(
+        ResolvedProject((path,), EnvFiles((), path.parent, {})),
+        Choice(),
+        cluster_name_for(path.parent.name),
+        existing=existing,
+    )
     assert (file.name, file.builds["web"].image) == ("My-app-v2", image)
 
 

@@ -5,6 +5,8 @@ from __future__ import annotations
 from pathlib import Path
 
 from swarmtui.commands.deploy.cluster_files import Choice, read_project_files
+from swarmtui.commands.selection.resolved import ResolvedProject
+from swarmtui.commands.selection.variables import EnvFiles
 
 COMPOSE = """
 services:
@@ -20,7 +22,7 @@ def test_directories_are_mounted_read_only_and_files_are_stored(tmp_path: Path) 
     (project / "keys/token").write_text("secret")
     (tmp_path / "site").mkdir()
     (project / "compose.yaml").write_text(COMPOSE)
-    file = read_project_files([project / "compose.yaml"], Choice(), project, {}, "shop")
+    file = read_project_files(ResolvedProject((project / "compose.yaml",), EnvFiles((), project, {})), Choice(), "shop")
     web = file.services["web"].task_template.container_spec
     assert {one.target: (project / one.source).resolve() for one in web.mounts} == {
         "/run/secrets/keys": project / "keys",
