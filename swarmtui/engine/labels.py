@@ -110,6 +110,11 @@ def slot_volume_key(slot: str, target: str) -> str:
     return f"{slot}.{zlib.crc32(target.encode()):08x}"
 
 
+def slot_volume_name(key: str, service_id: str, token: str, manifest: Manifest) -> str:
+    """Return the name of an anonymous volume. `token` is that of the service's last `up -V`, if any."""
+    return name_with_id(f"{key}.{service_id[:8]}", manifest) + (f".{token[:8]}" if token else "")
+
+
 class SlotVolume(NamedTuple):
     service: str
     key: str  # as `slot_volume_key` returns it

@@ -106,3 +106,17 @@ def test_down_of_a_service_deletes_its_volumes_after_run(run: Run, engine: OwnEn
     run("down db --volumes")
     assert containers(engine, "--all") == set()
     assert not volumes(engine) & {"anonymous", "data"}
+
+
+@pytest.mark.soak
+def test_down_of_a_service_keeps_its_earlier_anonymous_volume(run: Run, engine: OwnEngine) -> None:
+    def names() -> set[str]:
+        return set(engine.docker("volume", "ls", "--quiet").stdout.decode().split()) - {"shop_data", "shop_shared"}
+
+    run("up -d db")
+    (earlier,) = names()
+    run("up -d --renew-anon-volumes db")
+    assert len(names()) == 2
+    run("down db --volumes")
+    assert names() == {earlier}
+    engine.docker("volume", "rm", earlier)

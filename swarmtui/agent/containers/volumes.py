@@ -38,6 +38,7 @@ from swarmtui.engine.labels import (
     normalize_target,
     slot_name,
     slot_volume_key,
+    slot_volume_name,
 )
 from swarmtui.engine.named_volumes import NamedVolume, find_volume, is_named_volume, volume_labels
 from swarmtui.engine.one_writer import refusal_text
@@ -123,7 +124,7 @@ def add_slot_volumes(config: Json, task: Task, env: TaskEnvironment, image: Mapp
     token = volumes_token(env.state_directory, task)
     for mount in anonymous:
         key = slot_volume_key(slot_name(task), normalize_target(mount["Target"]))
-        name = name_with_id(f"{key}.{task.service_id[:8]}", env.manifest) + (f".{token[:8]}" if token else "")
+        name = slot_volume_name(key, task.service_id, token, env.manifest)
         try:
             adopted = "" if token else claim_volume(env.state_directory, key, name)
         except OSError as error:

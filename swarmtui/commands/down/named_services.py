@@ -1,7 +1,7 @@
 """`down SERVICE`: removes the named services, and leaves the cluster and its other services as they are.
 
 With --volumes, it deletes those of their volumes that a whole `down --volumes` would delete and that no other service
-uses, whether that runs or not. The files say which these are, so an interrupted command can be repeated.
+uses, whether that runs or not. The files name these volumes, so an interrupted command can be repeated.
 """
 
 from __future__ import annotations
@@ -37,8 +37,10 @@ from swarmtui.commands.selection.project import select_files_of
 from swarmtui.commands.waiting.stop_start import nodes_with_process, stops_in_time
 from swarmtui.commands.waiting.stop_timeout import stop_with_timeout
 from swarmtui.datadir.volume_lock import try_lock
+from swarmtui.engine.labels import slot_volume_name
 from swarmtui.objects.dependencies import starting_order
 from swarmtui.objects.engine_options import volume_owners
+from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.parsing.tables import typo_hint
@@ -56,7 +58,9 @@ async def bring_down_services(context: Context, found: Found, options: DownOptio
         facts = await read_down_facts(context, found, options)
         facts = attrs.evolve(facts, is_busy=not is_free, names_services=True)
         if options.volumes:
-            every = [*file.services.values(), *await _stored_specs(context, found)]
+            stored = await _stored_services(context, found)
+            every = [*file.services.values(), *(service.spec for service in stored)]
+            facts = _without_earlier_anonymous_volumes(facts, stored, found.record.manifest)
             facts = attrs.evolve(facts, rules=only_of_services(facts.rules, named, every, found.directory))
         if refusal := down_refusal(facts, options):
             raise refusal.error
@@ -93,6 +97,22 @@ def only_of_services(
     return rules
 
 
+def _without_earlier_anonymous_volumes(facts: DownFacts, stored: Sequence[Service], manifest: Manifest) -> DownFacts:
+    """Keep the anonymous volumes that `up -V` or a removal left behind, as Compose does."""
+    anonymous = [volume for volume in facts.volumes if volume.service]
+    current = {
+        slot_volume_name(volume.slot_key, service.id, service.volumes_token, manifest)
+        for volume in anonymous
+        for service in stored
+    }
+    earlier = frozenset(volume.name for volume in anonymous) - current
+    return attrs.evolve(
+        facts,
+        volumes=tuple(volume for volume in facts.volumes if volume.name not in earlier),
+        rules=facts.rules.without(Rules(mounted_by_name=earlier)),
+    )
+
+
 def _read_file(context: Context, found: Found, names: Collection[str]) -> ClusterFile:
     """Read the command's files. Raises CommandFailed unless they have these services."""
     manifest = found.record.manifest
@@ -111,13 +131,13 @@ def _read_file(context: Context, found: Found, names: Collection[str]) -> Cluste
     return file
 
 
-async def _stored_specs(context: Context, found: Found) -> list[ServiceSpec]:
+async def _stored_services(context: Context, found: Found) -> list[Service]:
     if found.target is not Target.CLUSTER:
         return []
     records = await read_records(context, found.directory)
     if records is None:
         raise TryLater("cannot read which volumes the cluster's other services use, so nothing was removed")
-    return [record.spec for record in records if isinstance(record, Service)]
+    return [record for record in records if isinstance(record, Service)]
 
 
 async def _remove_from_running(
