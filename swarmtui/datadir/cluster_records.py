@@ -143,9 +143,13 @@ def is_remainder(directory: Path) -> bool:
 
 
 def former_clusters(project: Path) -> list[ClusterRecord]:
-    """Return the deleted clusters of a project's directory, the most recent first."""
+    """Return the deleted clusters of a project's directory, the most recent first.
+
+    A `.swarmtui/` in the trash counts as deleted. One that has started elsewhere has recorded its new project.
+    """
     own, remainder = directory_id(project), read_remainder(project / DIRECTORY_NAME)
-    found = [one for one in _deleted_clusters() if one.project == own] if own is not None and own.is_proof else []
+    records = _deleted_clusters() if has_manifest(project / DIRECTORY_NAME) else _read_records()
+    found = [record for record in records if record.project == own] if own is not None and own.is_proof else []
     if remainder is None:
         return found
     return [remainder, *(one for one in found if one.manifest.id != remainder.manifest.id)]
@@ -158,9 +162,12 @@ def abandoned_clusters() -> list[ClusterRecord]:
 
 def _deleted_clusters() -> list[ClusterRecord]:
     """Return the records of the clusters whose `.swarmtui/` is not known to exist."""
+    return [record for record in _read_records() if not exists_elsewhere(record.manifest.id)]
+
+
+def _read_records() -> list[ClusterRecord]:
     records = filter(None, map(_read, islice(_record_path("").parent.glob("*.json"), RECORDS_MAX)))
-    deleted = (one for one in records if not exists_elsewhere(one.manifest.id))
-    return sorted(deleted, key=lambda one: one.manifest.created_at, reverse=True)
+    return sorted(records, key=lambda record: record.manifest.created_at, reverse=True)
 
 
 def _record_path(cluster_id: str) -> Path:

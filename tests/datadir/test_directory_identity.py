@@ -16,6 +16,7 @@ import attrs
 import pytest
 from msgspec.structs import replace
 
+from swarmtui.datadir.cluster_records import former_clusters, remember_cluster
 from swarmtui.datadir.directory_id import directory_id
 from swarmtui.datadir.directory_identity import CREATION_S_MAX, Origin, OriginFacts, judge_origin, read_origin_facts
 from swarmtui.datadir.host_info import HostInfo, lock_inode, served_directory, write_info
@@ -276,3 +277,18 @@ def test_a_directory_that_was_put_back_readable_is_private_again_at_its_start(pl
     places["a"].chmod(0o755)
     places.up("a")
     assert places["a"].stat().st_mode & 0o777 == 0o700
+
+
+def test_a_cluster_in_the_trash_is_the_projects_former_one_unless_it_has_started_there(tmp_path: Path) -> None:
+    directories = Directories(tmp_path)
+    directories.up("shop")
+    if not directory_id(tmp_path).is_proof:
+        pytest.skip("the file system does not record when a directory was created")
+    manifest = read_manifest(directories["shop"])
+    remember_cluster(directories["shop"], manifest)
+    assert former_clusters(tmp_path / "shop") == []
+    (tmp_path / "trash").mkdir()
+    directories["shop"].rename(directories["trash"])
+    assert [record.manifest.id for record in former_clusters(tmp_path / "shop")] == [manifest.id]
+    remember_cluster(directories["trash"], manifest)
+    assert former_clusters(tmp_path / "shop") == []
