@@ -2,6 +2,7 @@
 
 address, registry_login             settings from the environment and Docker's config.json
 api, responses                      the Engine API's requests and responses
+virtual_machine                     what differs for an engine in a VM
 image_platform, image_pull          an image's platform, and the progress of a pull
 pin_tags                            the tags that keep a cluster's pinned images
 labels                              the labels and names of a cluster's containers, networks and volumes

@@ -17,6 +17,7 @@ from typing import IO, Any
 from urllib.parse import quote, urlencode, urlsplit
 
 import httpcore
+import outcome
 import trio
 
 from swarmtui.engine.image_platform import parse_platform
@@ -36,11 +37,14 @@ from swarmtui.engine.responses import (
     read_lines,
     read_link_target,
 )
+from swarmtui.util.exception_groups import open_unwrapping_nursery
 
 __all__ = ["Attachment", "Engine", "EngineAway", "EngineRefused", "Output", "Signals"]
 
 API_MINOR = 41
 IMAGE_PLATFORM_MINOR = 49  # from this version on, an image can be inspected for a platform
+CONNECT_MAC_MINOR = 54  # before this version, connecting to a network ignores the MAC address
+PODMAN_WAIT_INTERVAL = "250ms"  # Podman's own default
 _TOO_OLD = re.compile(r"Minimum supported API version is 1\.(\d+)")  # the error of an engine that rejects our version
 RESPONSE_TIMEOUT_S = 60.0  # for ordinary requests; generous, because a removal from a slow disk takes long
 CONNECT_LIMIT_S = 5.0
@@ -85,14 +89,16 @@ class Engine:
             self._minor = max(self._minor, minor)
         return self._minor >= minor
 
+    async def version(self) -> Json:
+        return await self._request("GET", "/version")
+
     async def newest_version(self) -> int:
         """Return the minor number of the engine's newest API version, or 0 if it names none."""
-        newest = str((await self._request("GET", "/version")).get("ApiVersion", "")).partition(".")[2]
+        newest = str((await self.version()).get("ApiVersion", "")).partition(".")[2]
         return int(newest) if newest.isdecimal() else 0
 
     async def is_podman(self) -> bool:
-        components = (await self._request("GET", "/version")).get("Components") or ()
-        return any("Podman" in one.get("Name", "") for one in components)
+        return _is_podman(await self.version())
 
     # --------------------------------------------------------------------------------------------------------- images
 
@@ -182,6 +188,36 @@ class Engine:
     @asynccontextmanager
     async def begin_wait(self, id: str) -> AsyncIterator[Callable[[], Awaitable[int]]]:
         """Start waiting for a container. Yield a function that returns its exit code, even after its removal."""
+        begin = self._begin_podman_wait if _spins_on_wait(await self.version()) else self._begin_docker_wait
+        async with begin(id) as exit_code:
+            yield exit_code
+
+    @asynccontextmanager
+    async def _begin_podman_wait(self, id: str) -> AsyncIterator[Callable[[], Awaitable[int]]]:
+        """Use Podman's own request. It runs in a task, because even the response's head comes only after the exit."""
+        sender, receiver = trio.open_memory_channel[outcome.Outcome[int]](1)
+
+        async def send_result() -> None:
+            await sender.send(await outcome.acapture(self._wait_with_podman, id))
+
+        async def exit_code() -> int:
+            return (await receiver.receive()).unwrap()
+
+        async with open_unwrapping_nursery() as nursery:
+            nursery.start_soon(send_result)
+            yield exit_code
+            nursery.cancel_scope.cancel()
+
+    async def _wait_with_podman(self, id: str) -> int:
+        query = {"interval": PODMAN_WAIT_INTERVAL}
+        async with self._open_response("POST", f"/libpod/containers/{id}/wait", query, may_block=True) as response:
+            try:
+                return int(await read_body(response))
+            except ValueError:
+                raise EngineAway("connection lost") from None
+
+    @asynccontextmanager
+    async def _begin_docker_wait(self, id: str) -> AsyncIterator[Callable[[], Awaitable[int]]]:
         async with self._open_response("POST", f"/containers/{id}/wait", may_block=True) as response:
 
             async def exit_code() -> int:
@@ -324,7 +360,13 @@ class Engine:
 
     async def connect_network(self, name: str, container: str, endpoint: Mapping[str, Any]) -> None:
         request_body = {"Container": container, "EndpointConfig": endpoint}
-        await self._request("POST", f"/networks/{name}/connect", None, request_body)
+        # Only this request gets the newer version, in which `create` no longer has the container's `MacAddress`.
+        minor = CONNECT_MAC_MINOR if "MacAddress" in endpoint and await self.can_connect_with_mac() else 0
+        response = await self._send("POST", f"/networks/{name}/connect", None, request_body, minor=minor)
+        await response.aclose()
+
+    async def can_connect_with_mac(self) -> bool:
+        return await self.newest_version() >= CONNECT_MAC_MINOR
 
     async def disconnect_network(self, name: str, container: str) -> None:
         await self._request("POST", f"/networks/{name}/disconnect", None, {"Container": container})
@@ -432,14 +474,18 @@ class Engine:
         *,
         headers: Mapping[str, str] | None = None,
         may_block: bool = False,
+        minor: int = 0,
     ) -> httpcore.Response:
         """Send a request and return the successful response, which the caller must close.
 
-        `may_block` disables the read timeout, for responses that arrive only when something has finished.
+        `may_block` disables the read timeout, for responses that arrive only when something has finished. `minor` is
+        the oldest API version that this request can use.
         """
         content, length, kind = _encode_body(body)
-        minor = self._minor
-        url = f"{self._base}/v1.{minor}{quote(path, safe='/:@')}" + (f"?{urlencode(query)}" if query else "")
+        minor = max(minor, self._minor)
+        # Docker Desktop rejects `/version` under an old prefix without naming the oldest one that it accepts.
+        prefix = "" if path == "/version" else f"/v1.{minor}"
+        url = f"{self._base}{prefix}{quote(path, safe='/:@')}" + (f"?{urlencode(query)}" if query else "")
         heads: list[tuple[bytes | str, bytes | str]] = [
             ("Host", "engine"),
             ("Content-Type", kind),
@@ -464,7 +510,23 @@ class Engine:
         if response.status == 400 and (oldest := _TOO_OLD.search(text)) and int(oldest[1]) > minor:
             self._minor = int(oldest[1])
             return await self._send(method, path, query, body, headers=headers, may_block=may_block)
+        # Docker Desktop answers by itself while its engine is away. An engine's own errors have a message.
+        if response.status >= 500:
+            is_bare = method != "HEAD" and not result.get("message")
+            if is_bare or path == "/_ping":
+                raise EngineAway(f"{self.address}: {text}")
+            if method == "HEAD" or response.status in (502, 503):
+                await self.ping()  # Either of them may have sent this.
         raise EngineRefused(response.status, text)
+
+
+def _is_podman(version: Json) -> bool:
+    return any("Podman" in component.get("Name", "") for component in version.get("Components") or ())
+
+
+def _spins_on_wait(version: Json) -> bool:
+    """Whether the engine may serve Docker's `wait` with a busy loop, as Podman did until some release of version 4."""
+    return _is_podman(version) and str(version.get("Version")).startswith(("3.", "4."))
 
 
 def _encode_body(body: Mapping[str, Any] | IO[bytes] | None) -> tuple[bytes | AsyncIterator[bytes], int, str]:

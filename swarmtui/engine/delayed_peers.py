@@ -86,6 +86,7 @@ async def open_delay_helper(
             "CapDrop": ["ALL"],
             "CapAdd": ["NET_ADMIN", "NET_RAW"],
             "Devices": [{"PathOnHost": "/dev/net/tun", "PathInContainer": "/dev/net/tun", "CgroupPermissions": "rw"}],
+            "SecurityOpt": ["label=disable"],  # SELinux would deny it the device
             "Sysctls": sysctls,
             "ReadonlyRootfs": True,
             "AutoRemove": True,

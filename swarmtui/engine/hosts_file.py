@@ -13,12 +13,12 @@ from __future__ import annotations
 
 import contextlib
 import ipaddress
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from pathlib import Path
-from typing import Any
 
-import psutil
 import trio
+
+from swarmtui.platforms.selinux import label_for_containers
 
 BRIDGE_NAME, NAMES_NAME = "bridge", "process-names"
 HOST_TIMEOUT_S = 2.0  # how long a container's start waits for the host to listen on a new bridge
@@ -29,23 +29,6 @@ HOSTS_BYTES_MAX = 1024 * 1024  # a limit is needed because the container can wri
 _LINE_MARKER = b" # processes of this project"
 _OWN_LINE_MARKER = b" # this container"
 _DEFAULT_ENTRIES = b"127.0.0.1\tlocalhost\n::1\tlocalhost ip6-localhost ip6-loopback\n"
-
-
-def local_bridge_address(network: Mapping[str, Any]) -> str:
-    """Return this machine's address on an engine's network, such as "172.18.0.1/16".
-
-    Return "" if the bridge is not a local interface, as with a rootless engine or one in a virtual machine. The same
-    address could then belong to a real network.
-    """
-    name = (network.get("Options") or {}).get("com.docker.network.bridge.name") or f"br-{str(network.get('Id'))[:12]}"
-    here = [one.address for one in psutil.net_if_addrs().get(name, ())]
-    for config in (network.get("IPAM") or {}).get("Config") or ():
-        for address in here:  # search our own addresses: the engine omits the gateway of a user-defined subnet
-            with contextlib.suppress(KeyError, ValueError):
-                subnet = ipaddress.IPv4Network(config["Subnet"], strict=False)
-                if ipaddress.IPv4Address(address) in subnet:
-                    return f"{address}/{subnet.prefixlen}"
-    return ""
 
 
 def stack_file_path(directory: Path, name: str, stack: str) -> Path:
@@ -113,6 +96,7 @@ class HostsFile:
         )
         self.path.write_bytes(_DEFAULT_ENTRIES + extra.encode())
         self.path.chmod(0o644)  # the container may run as any user
+        label_for_containers(self.path)
         self.update()
 
     def set_own_addresses(self, addresses: Sequence[str]) -> None:

@@ -10,6 +10,7 @@
    listeners      which process listens on a port
    connections    which process has a TCP connection, read with `sock_diag` or with psutil
    containers     which container a process runs in
+   selinux        letting containers read a file
    keepalive      detecting a connection whose packets are dropped
    silence        ignoring the packets of a connection
    linux_calls    system calls for the optimizations that only Linux has

@@ -36,6 +36,7 @@ class CannedEngine:
     def __init__(self, responses: dict[str, Response]) -> None:
         self.responses = responses
         self.requests: list[str] = []
+        self.targets: list[str] = []  # with their version
         self.headers: list[dict[str, str]] = []
         self.abandoned = trio.Event()  # set when a client disconnects from a stalled response
 
@@ -49,6 +50,7 @@ class CannedEngine:
                     connection.receive_data(await stream.receive_some(65536))
                 elif isinstance(event, h11.Request):
                     request = f"{event.method.decode()} {event.target.decode().removeprefix('/v1.41')}"
+                    self.targets.append(event.target.decode())
                     self.headers.append({name.decode(): value.decode() for name, value in event.headers})
                 elif isinstance(event, h11.EndOfMessage):
                     self.requests.append(request)

@@ -10,6 +10,7 @@ import pytest
 
 from swarmtui.engine.blocked_peers import HELPER_IMAGE
 from tests.cluster.conftest import RealCluster, ended
+from tests.cluster.test_containers import box
 from tests.container_engine import IMAGE, OwnEngine, why_unavailable
 from tests.waiting import wait_for
 
@@ -136,3 +137,13 @@ def test_the_names_are_right_after_the_engine_restarts(shop: Shop) -> None:
     shop.engine.start()
     wait_for("the containers", lambda: len(shop.engine.names("status=running")) == 3)
     shop.wait_names_lead_to(shop.first)
+
+
+def test_a_task_keeps_its_mac_address_when_it_becomes_healthy(project: RealCluster) -> None:
+    mac = "02:11:22:33:44:55"
+    app = box(healthcheck={"test": "true"}, networks={"default": {"mac_address": mac}})
+    (project.directory / "stack.yml").write_text(json.dumps({"services": {"app": app}}))
+    project.up(managers=1)
+    project.run("stack", "deploy", "-d", "-c", "stack.yml", "shop")
+    project.wait_running("shop_app", 1)
+    assert project.run("exec", "shop_app", "sh", "-c", "cat /sys/class/net/eth*/address").stdout.strip() == mac

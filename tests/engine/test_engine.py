@@ -135,6 +135,7 @@ async def test_an_error_response_and_a_lost_connection_raise_different_exception
         fake.responses["POST /containers/c1/start"] = json_response({"message": "port is already allocated"}, 500)
         with pytest.raises(EngineRefused, match="port is already allocated"):
             await engine.start("c1")
+        fake.responses["GET /version"] = json_response({})
         fake.responses["POST /containers/c1/wait"] = Response(200, (b'{"Stat',), hangs_up=True)
         with pytest.raises(EngineAway, match="connection lost"):
             await engine.wait("c1")
@@ -252,3 +253,54 @@ async def test_a_volume_is_made_with_its_labels_before_its_container(tmp_path: P
         }
         assert await Engine(address).create("db", {"HostConfig": {"Mounts": mounts}}) == "c1"
         assert fake.requests == ["POST /volumes/create", "POST /containers/create?name=db"]
+
+
+UNAVAILABLE = json_response({"message": "unavailable"}, 503)
+
+
+@pytest.mark.parametrize(
+    ("response", "ping", "error"),
+    [
+        (Response(500), Response(), EngineAway),
+        (Response(502, (b"Bad response from Docker engine",)), Response(), EngineAway),
+        (UNAVAILABLE, UNAVAILABLE, EngineAway),
+        (UNAVAILABLE, Response(), EngineRefused),
+        (Response(400), Response(), EngineRefused),
+    ],
+)
+async def test_a_server_error_is_an_outage_unless_it_is_the_engines_own(tmp_path: Path, response, ping, error) -> None:
+    async with canned_engine(tmp_path) as (fake, address):
+        fake.responses |= {"POST /containers/c1/start": response, "GET /_ping": ping}
+        with pytest.raises(error):
+            await Engine(address).start("c1")
+
+
+async def test_an_error_of_a_head_request_is_no_outage_although_it_has_no_message(tmp_path: Path) -> None:
+    async with canned_engine(tmp_path) as (fake, address):
+        fake.responses |= {"HEAD /containers/c1/archive": Response(500), "GET /_ping": Response()}
+        with pytest.raises(EngineRefused):
+            await Engine(address).link_target("c1", "/file/below")
+
+
+async def test_the_version_is_asked_without_a_prefix_and_only_a_connection_with_a_mac_uses_1_54(tmp_path: Path) -> None:
+    async with canned_engine(tmp_path) as (fake, address):
+        fake.responses["GET /version"] = json_response({"ApiVersion": "1.55"})
+        fake.responses |= {"POST /v1.54/networks/w/connect": Response(), "POST /networks/w/connect": Response()}
+        engine = Engine(address)
+        await engine.connect_network("w", "c1", {"MacAddress": "02:11:22:33:44:55"})
+        await engine.connect_network("w", "c1", {})
+        assert fake.targets == ["/version", "/v1.54/networks/w/connect", "/v1.41/networks/w/connect"]
+
+
+async def test_podman_4_is_waited_for_with_its_own_request(tmp_path: Path) -> None:
+    async with canned_engine(tmp_path) as (fake, address):
+        fake.responses["GET /version"] = json_response({"Version": "4.3.1", "Components": [{"Name": "Podman Engine"}]})
+        fake.responses["POST /libpod/containers/c1/wait"] = Response(200, (b"7\n",))
+        assert await Engine(address).wait("c1") == 7
+        with pytest.raises(EngineRefused):
+            await Engine(address).wait("removed")
+        stalled = trio.Event()
+        fake.responses["POST /libpod/containers/c1/wait"] = Response(stalls=stalled)
+        async with Engine(address).begin_wait("c1"):
+            await stalled.wait()
+        await fake.abandoned.wait()

@@ -11,7 +11,8 @@ import pytest
 import trio
 
 from swarmtui.commands.interactive.containers import read_usage
-from swarmtui.engine.hosts_file import BRIDGE_NAME, NAMES_NAME, HostsFile, local_bridge_address
+from swarmtui.engine.hosts_file import BRIDGE_NAME, NAMES_NAME, HostsFile
+from swarmtui.engine.virtual_machine import local_bridge_address
 from swarmtui.host.bridge import BridgePorts, process_ports
 from swarmtui.host.events import EventRing
 from swarmtui.host.feed import View

@@ -36,6 +36,7 @@ from swarmtui.engine.labels import (
 from swarmtui.engine.named_volumes import find_volume, is_named_volume
 from swarmtui.engine.one_writer import DataUse, Relation, Run, Runner, relation_between
 from swarmtui.engine.responses import Json
+from swarmtui.engine.virtual_machine import bind_source, local_path
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.project_paths import volume_bind_source
 from swarmtui.objects.specs import ContainerSpec, Mount
@@ -44,7 +45,6 @@ from swarmtui.util.git import place_in_repository
 from swarmtui.util.threads import run_in_thread
 
 _LIVE_STATES = ("running", "paused", "restarting")
-_DESKTOP_PREFIX = "/host_mnt"  # where Docker Desktop's VM has this machine's files
 
 
 class _Place(Struct, frozen=True):
@@ -110,7 +110,7 @@ async def find_volume_files(engine: Engine, name: str) -> Path | None:
     """Return the directory with a volume's files. Usually only root can read it, or the user of a rootless engine."""
     volume = await engine.volume(name) or {}
     path = volume_bind_source(volume.get("Driver", ""), volume.get("Options") or {}) or volume.get("Mountpoint")
-    return Path(path) if path else None
+    return Path(local_path(path)) if path else None
 
 
 def _is_own_data(mount: Mount) -> bool:
@@ -137,9 +137,13 @@ def _find_overlaps(
     repository_of = cache(_repository)
     is_shared = cache(partial(is_shared_directory, env, shared))
     ours = _read_run({**run_labels(env.manifest, env.state_directory), CLUSTER: env.manifest.id})
+    own_paths = [str(own.place.path) for own in wanted if own.place.path]
     for container in containers:
         theirs = _read_run(_labels(container))
-        places = {mount["Destination"]: _place_of(mount, devices) for mount in _writable_mounts(container)}
+        places = {
+            mount["Destination"]: _place_of(container, mount, devices, own_paths)
+            for mount in _writable_mounts(container)
+        }
         for own, (target, place) in product(wanted, places.items()):
             if not own.place.overlaps(place) or {own.mount.source, own.place.volume} & {*shared.allowed}:
                 continue
@@ -198,9 +202,9 @@ def _repository(directory: str) -> str:
     return directory and place_in_repository(Path(directory))
 
 
-def _place_of(mount: Json, devices: Mapping[str, str]) -> _Place:
+def _place_of(container: Json, mount: Json, devices: Mapping[str, str], own_paths: Sequence[str]) -> _Place:
     volume = mount.get("Name") or ""
-    path = devices.get(volume, "") if volume else mount["Source"].removeprefix(_DESKTOP_PREFIX)
+    path = local_path(devices.get(volume, ""), own_paths) if volume else bind_source(container, mount, own_paths)
     return _Place(volume, Path(os.path.realpath(path)) if path else None)
 
 

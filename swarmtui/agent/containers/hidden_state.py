@@ -19,8 +19,8 @@ from msgspec import Struct
 
 from swarmtui.engine.api import Engine
 from swarmtui.engine.responses import Json
+from swarmtui.engine.virtual_machine import has_other_kernel, local_path
 from swarmtui.objects.project_paths import volume_bind_source
-from swarmtui.platforms import IS_LINUX
 from swarmtui.util.threads import run_in_thread
 
 HIDDEN = "swarmtui.hidden"  # a container label that lists the hidden directories, as JSON
@@ -63,8 +63,10 @@ async def _resolve_bind_mount(engine: Engine, mount: Json) -> _Bind | None:
         return None  # The tmpfs would propagate to the host and hide the directory from the cluster too.
     if mount["Type"] == "volume":
         source = await _bound_directory(engine, mount) if source else ""
-    elif mount["Type"] != "bind" or (source == "/" and not IS_LINUX):  # On macOS, "/" is the root of the engine's VM.
+    elif mount["Type"] != "bind":
         return None
+    elif source == "/" and await has_other_kernel(engine):
+        return None  # This is the root of the engine's VM.
     is_recursive = mount["Type"] == "bind" and not options.get("NonRecursive")
     return _Bind(Path(source), _container_path(mount["Target"]), is_recursive) if source else None
 
@@ -76,7 +78,7 @@ async def _bound_directory(engine: Engine, mount: Json) -> str:
     else:
         driver = options.get("DriverConfig", {})
         device = volume_bind_source(driver.get("Name", ""), driver.get("Options", {}))
-    return device and os.path.join(device, options.get("Subpath", ""))
+    return device and os.path.join(local_path(device), options.get("Subpath", ""))
 
 
 def _container_path(target: str) -> PurePosixPath:

@@ -19,13 +19,13 @@ from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.engine.hosts_file import (
     BRIDGE_NAME,
     HostsFile,
-    local_bridge_address,
     read_bridges,
     stack_file_path,
     wait_for_bridge_listener,
 )
 from swarmtui.engine.labels import CLUSTER, NODE, SERVICE, compose_container_name
 from swarmtui.engine.networks import ensure_network, find_network, has_fixed_subnet, without_empty_values
+from swarmtui.engine.virtual_machine import local_bridge_address
 from swarmtui.objects.compose_containers import is_compose_container
 from swarmtui.objects.networks import CONTAINER_MODE, DEFAULT_NETWORK, NetworkAttachment, network_owner
 from swarmtui.objects.specs import ALIASES_LABEL, TESTED_PROJECT_LABEL
@@ -128,8 +128,7 @@ async def prepare_networking(
             if as_service:
                 endpoint = _service_endpoint(one, plan, env)
                 settings = endpoint.with_names()
-                # A container of `run` has no node, which could add the names later.
-                if has_swarm_rules and has_fixed_subnet(network) and plan.task.node_id:
+                if has_swarm_rules and await _can_reconnect(engine, network, one, plan):
                     named[name] = endpoint
                     settings = settings if starts_with_names(plan) else endpoint.without_names(plan.name)
             endpoints[name] = settings
@@ -140,6 +139,16 @@ async def prepare_networking(
             _register_bridge(bridge, env.state_directory, plan.stack)
     hosts = await _create_hosts_file(bridge, env, plan) if bridge else None
     return Networking(next(iter(endpoints)), endpoints, hosts, named=named)
+
+
+async def _can_reconnect(
+    engine: Engine, network: Mapping[str, Any], attachment: NetworkAttachment, plan: ContainerPlan
+) -> bool:
+    """Whether a node can reconnect the container with the same addresses. A container of `run` has no node."""
+    if not (has_fixed_subnet(network) and plan.task.node_id):
+        return False
+    has_fixed_mac = attachment.mac_address or plan.config.get("MacAddress")
+    return not has_fixed_mac or await engine.can_connect_with_mac()
 
 
 async def _external_networking(engine: Engine, plan: ContainerPlan) -> Networking:

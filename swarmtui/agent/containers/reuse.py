@@ -2,13 +2,15 @@
 
 A container's labels, port bindings and mounts cannot be changed. A container is therefore reused only by the node
 process that created it, and the next task takes over its ports. Task files are mounted through a symbolic link, which
-is updated for each new task.
+is updated for each new task. An engine in a VM keeps the files that it first mounted, so the secret files themselves
+pass from task to task, and are empty in between.
 """
 
 from __future__ import annotations
 
 import contextlib
 import shutil
+from functools import partial
 from pathlib import Path
 
 import attrs
@@ -20,10 +22,12 @@ from swarmtui.agent.containers.request import ContainerPlan
 from swarmtui.agent.containers.sharing import has_outdated_mounts
 from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.agent.task.ports import is_free
+from swarmtui.agent.task.secret_files import SECRETS_NAME, refill_files, set_aside_emptied
 from swarmtui.datadir.markers.recreate import container_token
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.engine.labels import CLUSTER, SLOT, slot_key
 from swarmtui.engine.responses import Json
+from swarmtui.engine.virtual_machine import wait_for_release
 from swarmtui.objects.compose_containers import may_reuse_container
 from swarmtui.objects.records import Task
 from swarmtui.objects.secret_references import without_values
@@ -41,6 +45,10 @@ class _StartedContainer(Struct, eq=False):
     plan: ContainerPlan  # of its latest task
     settings: object
     stopped: str = ""  # the container's ID, set once it has stopped
+
+    @property
+    def emptied_secrets(self) -> Path:
+        return self.plan.directory.with_suffix(".emptied")
 
 
 class StoppedContainers:
@@ -68,6 +76,7 @@ class StoppedContainers:
             if container["State"] == "exited" or container["Id"] in kept:
                 await engine.remove(container["Id"])
         if last and reused and last.stopped and last in self._started.values():  # It may have been taken meanwhile.
+            refill_files(last.emptied_secrets, plan.directory / SECRETS_NAME)
             last.plan = attrs.evolve(_mount_through_symlink(plan, last.plan.directory), ports=last.plan.ports)
             last.stopped = ""
         else:
@@ -84,6 +93,7 @@ class StoppedContainers:
         in_slot = await self._list_slot_containers(engine, plan.task) if started else []
         running = [one for one in in_slot if one["State"] in ("running", "paused") and one["Id"] != container]
         if started and may_keep and not running:
+            set_aside_emptied(plan.directory / SECRETS_NAME, started.emptied_secrets)
             started.stopped = container
             return
         await engine.remove(container)
@@ -94,6 +104,7 @@ class StoppedContainers:
         """Remove a kept container and its link with the last of its tasks. If the engine is away, `down` does that."""
         if (started := self._started.pop(task_id, None)) and started not in self._started.values():
             with contextlib.suppress(EngineAway, EngineRefused, OSError):
+                shutil.rmtree(started.emptied_secrets, ignore_errors=True)
                 started.plan.directory.unlink(missing_ok=True)
                 if started.stopped:
                     await engine.remove(started.stopped)
@@ -136,7 +147,7 @@ async def _inspect_for_reuse(engine: Engine, last: _StartedContainer) -> ReusedC
     if not (has_networks and hidden_directories_exist(found)):
         return None
     for port in () if found["State"]["Running"] else last.plan.ports:
-        if not is_free(port.published_port):
+        if not await wait_for_release(engine, partial(is_free, port.published_port)):
             raise OSError(
                 f"its stopped container needs port {port.published_port}, which is in use; free the port, or replace "
                 f"the container and lose its own files: swarmtui up --force-recreate {last.plan.task.service_name}"

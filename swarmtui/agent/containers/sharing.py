@@ -12,6 +12,7 @@ import trio
 from swarmtui.engine.api import Engine, EngineRefused
 from swarmtui.engine.labels import CLUSTER, NODE, SERVICE
 from swarmtui.engine.responses import Json
+from swarmtui.engine.virtual_machine import bind_source
 from swarmtui.objects.engine_options import VOLUMES_FROM, parse_volumes_from, with_options
 from swarmtui.objects.specs import ContainerSpec
 from swarmtui.objects.stacks import prefix_of, stack_of
@@ -88,7 +89,8 @@ async def _inherited_mounts(
 ) -> dict[str, Json]:
     inherited: dict[str, Json] = {}
     for owner in owners:
-        inherited |= {mount["Destination"]: _mount_entry(mount) for mount in (await engine.inspect(owner))["Mounts"]}
+        container = await engine.inspect(owner)
+        inherited |= {mount["Destination"]: _mount_entry(container, mount) for mount in container["Mounts"]}
     binds = (one["Target"] for one in config["HostConfig"]["Mounts"] if one["Type"] == "bind")  # secrets among them
     own = {posixpath.normpath(target) for target in (*binds, *(mount.target for mount in spec.mounts))}
     return {target: mount for target, mount in inherited.items() if target not in own}
@@ -98,10 +100,10 @@ def _sources(mounts: Mapping[str, Json]) -> dict[str, str]:
     return {target: mount["Source"] for target, mount in mounts.items()}
 
 
-def _mount_entry(inspected: Json) -> Json:
+def _mount_entry(container: Json, inspected: Json) -> Json:
     return {
         "Type": inspected["Type"],
-        "Source": inspected.get("Name") or inspected.get("Source", ""),
+        "Source": inspected.get("Name") or bind_source(container, inspected),
         "Target": inspected["Destination"],
         "BindOptions": {"Propagation": inspected.get("Propagation", "")},
     }

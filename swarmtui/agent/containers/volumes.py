@@ -43,6 +43,7 @@ from swarmtui.engine.labels import (
 from swarmtui.engine.named_volumes import NamedVolume, find_volume, is_named_volume, volume_labels
 from swarmtui.engine.one_writer import refusal_text
 from swarmtui.engine.responses import Json
+from swarmtui.engine.virtual_machine import local_path
 from swarmtui.objects.compose_containers import is_compose_container
 from swarmtui.objects.engine_options import VOLUMES_FROM, parse_volumes_from, with_options
 from swarmtui.objects.manifest import Manifest
@@ -190,7 +191,10 @@ def has_other_driver(volume: Json, entry: Json) -> bool:
     if not wanted:  # only a bound directory matters then, and only for a volume that the project defines
         is_bound = bool(volume_bind_source(_driver_name(volume), volume.get("Options") or {}))
         return is_bound and "VolumeOptions" in entry
-    return bool((wanted["Name"], wanted["Options"]) != (_driver_name(volume), volume.get("Options") or {}))
+    options = dict(volume.get("Options") or {})
+    if options != wanted["Options"] and "device" in options:
+        options["device"] = local_path(options["device"], wanted["Options"].values())
+    return bool((wanted["Name"], wanted["Options"]) != (_driver_name(volume), options))
 
 
 def _driver_name(volume: Json) -> str:

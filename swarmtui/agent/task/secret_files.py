@@ -13,6 +13,7 @@ from typing import Any
 from swarmtui.agent.task.other_user import can_switch_user
 from swarmtui.objects.secret_references import CONFIG, PRIVATE_MODE, SECRETS_DIRECTORY, TaskFile, task_files
 from swarmtui.objects.specs import ContainerSpec
+from swarmtui.platforms.selinux import label_for_containers
 
 SECRETS_NAME = "secrets"  # beside the task's private directory
 READABLE_MODE = 0o444  # Docker's default; the enclosing directory keeps other local users out
@@ -28,6 +29,28 @@ def write_files(directory: Path, files: Iterable[tuple[TaskFile, bytes | bytearr
         with open(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, PRIVATE_MODE), "wb") as out:
             out.write(value)
         path.chmod(PRIVATE_MODE if mode is None else mode)
+
+
+def set_aside_emptied(directory: Path, emptied: Path) -> None:
+    """Empty the files in `directory`, if it exists, and rename it to `emptied` for `refill_files`."""
+    shutil.rmtree(emptied, ignore_errors=True)
+    with suppress(OSError):  # The files are then deleted with their task.
+        for path in filter(Path.is_file, directory.rglob("*")):
+            path.chmod(PRIVATE_MODE)
+            os.truncate(path, 0)
+        directory.rename(emptied)
+
+
+def refill_files(emptied: Path, directory: Path) -> None:
+    """Replace the files in `directory` with the emptied ones, which get their contents and modes. Raises OSError."""
+    for old in list(filter(Path.is_file, emptied.rglob("*"))):
+        path = directory / old.relative_to(emptied)
+        mode = path.stat().st_mode
+        path.chmod(PRIVATE_MODE)
+        value = path.read_bytes()
+        old.replace(path)  # first, so that a crash leaves no value where `remove_secrets` does not look
+        path.write_bytes(value)
+        path.chmod(mode)
 
 
 def remove_secrets(tasks: Path) -> None:
@@ -60,6 +83,7 @@ def container_mounts(spec: ContainerSpec, directory: Path, user: str) -> list[di
         if not path.exists():
             continue  # `swarmtui run` has only the secrets that the project's file defines.
         _make_readable(user, file, path)
+        label_for_containers(path)
         for target in dict.fromkeys((f"{SECRETS_DIRECTORY}/{file.name}", file.target)):
             mounts.append({"Type": "bind", "Source": str(path), "Target": target, "ReadOnly": True})  # noqa: PERF401
     return mounts

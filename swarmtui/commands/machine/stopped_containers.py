@@ -12,6 +12,7 @@ from swarmtui.commands.interactive.containers import connect_to_engine
 from swarmtui.engine.api import Engine
 from swarmtui.engine.labels import CLUSTER, SERVICE, SLOT, slot_key
 from swarmtui.engine.leftovers import node_engines
+from swarmtui.engine.virtual_machine import bind_source
 from swarmtui.objects.records import Task
 from swarmtui.wire.task_calls import TaskSurroundings
 
@@ -22,11 +23,10 @@ async def stopped_container(directory: Path, cluster_id: str, task: Task) -> Asy
     for address in node_engines(directory):
         async with _connect_engine(address) as engine:
             found = await engine.containers({CLUSTER: cluster_id, SLOT: slot_key(task)})
-            mounts = (await engine.inspect(found[0])).get("Mounts") or () if found else ()
+            container = await engine.inspect(found[0]) if found else {}
         if found:
-            with _placeholder_mount_sources(
-                directory, (Path(one["Source"]) for one in mounts if one.get("Type") == "bind")
-            ):
+            binds = [mount for mount in container.get("Mounts") or () if mount.get("Type") == "bind"]
+            with _placeholder_mount_sources(directory, [Path(bind_source(container, mount)) for mount in binds]):
                 yield TaskSurroundings(engine=address, container=found[0])
             return
     raise CommandFailed(f"{task.name} is not running, and its container was removed")

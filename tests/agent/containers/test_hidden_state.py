@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from pathlib import Path
 from unittest.mock import AsyncMock
 
@@ -10,6 +11,8 @@ import pytest
 from swarmtui.agent.containers.hidden_state import hidden_directories_exist, with_state_hidden
 from swarmtui.engine.api import Engine
 from swarmtui.engine.responses import Json
+
+KERNEL = os.uname().release
 
 
 @pytest.fixture
@@ -25,8 +28,11 @@ def bind(source: Path, target: str, **options: str) -> Json:
     return {"Type": "bind", "Source": str(source), "Target": target, "BindOptions": options}
 
 
-async def hidden(shop: Path, *mounts: Json, volume: Json | None = None, is_podman: bool = False) -> Json:
+async def hidden(
+    shop: Path, *mounts: Json, volume: Json | None = None, is_podman: bool = False, kernel: str = KERNEL
+) -> Json:
     engine = AsyncMock(Engine, **{"volume.return_value": volume, "is_podman.return_value": is_podman})
+    engine.version.return_value = {"KernelVersion": kernel}
     return await with_state_hidden(engine, {"Labels": {}, "HostConfig": {"Tmpfs": {}}}, mounts, shop / ".swarmtui")
 
 
@@ -47,6 +53,10 @@ async def test_each_cluster_directory_below_the_source_is_covered(shop: Path, so
 
 async def test_the_clusters_own_directory_is_covered_however_deep_it_is(shop: Path) -> None:
     assert f"/host{shop}/.swarmtui" in (await hidden(shop, bind(Path("/"), "/host")))["HostConfig"]["Tmpfs"]
+
+
+async def test_nothing_is_covered_in_the_root_of_a_vm(shop: Path) -> None:
+    assert not (await hidden(shop, bind(Path("/"), "/host"), kernel="6.1.0-of-a-vm"))["HostConfig"]["Tmpfs"]
 
 
 async def test_no_tmpfs_is_added_inside_another_mount_or_a_shared_one(shop: Path) -> None:
