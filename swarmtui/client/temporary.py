@@ -55,6 +55,7 @@ class StartRequest:
 class PortWarning:
     port: int
     text: str
+    has_listener: bool = True  # if not, a variable has the port's number, which may mean something else
 
 
 @attrs.frozen(kw_only=True)
@@ -120,8 +121,12 @@ def without_volume_paths(variables: Mapping[str, str], directory: Path) -> dict[
     }
 
 
-def _warn(warning: OldPortWarning) -> None:
-    warnings.warn(warning, stacklevel=1)
+def _warn_of_port(found: PortWarning) -> None:
+    warning = OldPortWarning(found.text, found.port)
+    if found.has_listener:
+        warnings.warn(warning, stacklevel=1)
+    else:
+        warn_without_failing(warning)
 
 
 def warn_without_failing(warning: Warning) -> None:
@@ -159,7 +164,7 @@ class TemporaryConnection(Connection):
         super().__init__(self._run_cluster(request, added))
         self.directory = Path.cwd()
         self.inherited: Mapping[str, str] = dict(os.environ)
-        self.warn: Callable[[OldPortWarning], None] = _warn
+        self.warn: Callable[[PortWarning], None] = _warn_of_port
         self.fixed_ports: tuple[int, ...] = ()
         self.notes: tuple[str, ...] = ()
         self._error: BaseException | None = None
@@ -196,7 +201,7 @@ class TemporaryConnection(Connection):
         )
         try:
             while (reply := await _read_reply(owner)).warning is not None:
-                self.warn(OldPortWarning(reply.warning.text, reply.warning.port))
+                self.warn(reply.warning)
             if reply.error:
                 raise StartFailed(reply.error)
             for text in reply.cautions:
@@ -213,7 +218,7 @@ class TemporaryConnection(Connection):
                             cluster, self._error, [f"note: {one}" for one in (*self.notes, *self.port_uses.take())]
                         )
             for use in self.port_uses.take() if self._error is None else ():
-                _warn(OldPortWarning(str(use), use.port))
+                _warn_of_port(PortWarning(use.port, str(use)))
         finally:
             _running.pop(self, None)
             with trio.CancelScope(shield=True):

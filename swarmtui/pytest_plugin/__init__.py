@@ -3,7 +3,7 @@
     entry      what pytest loads in every run: the settings, the marker and the fixture
     hooks      follows each test that uses the fixture, and fails it if a fault missed
     clusters   starts the cluster that the tests of one process share, and replaces it
-    old_ports  fails a test whose tasks the development cluster refused
+    old_ports  fails a test whose tasks use a port that was replaced
     reset      undoes what a test did to the cluster
     report     describes a failed test's faults and the services' output
 

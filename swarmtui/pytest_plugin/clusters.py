@@ -10,10 +10,10 @@ from typing import Any
 
 import attrs
 
-from swarmtui.client import BlockingCluster, OldPortWarning, StartFailed, start
+from swarmtui.client import BlockingCluster, StartFailed, start
 from swarmtui.client.temporary import TemporaryConnection
 from swarmtui.datadir.old_port_uses import OldPortReader
-from swarmtui.pytest_plugin.old_ports import judge_old_port_uses
+from swarmtui.pytest_plugin.old_ports import OldPorts
 from swarmtui.pytest_plugin.reset import Resetter
 
 
@@ -31,6 +31,7 @@ class Running:
     resetter: Resetter
     is_shared: bool  # whether later tests may use it
     port_uses: OldPortReader
+    old_ports: OldPorts
     notes: Sequence[str]  # of its start
 
 
@@ -68,21 +69,16 @@ class Clusters:
         connection = start(*(files or self._settings.files), **{"build": True, **options})
         assert isinstance(connection, TemporaryConnection)
         connection.directory, connection.inherited = self._settings.directory, self._variables
-        connection.warn = self._refuse_old_port
+        old_ports = OldPorts(self._settings.accepted_ports)
+        connection.warn = old_ports.warn
         self.remove()
         cluster = self._stack.enter_context(connection)
         # A service that connects only when it starts would make every test pass without that connection.
-        if problem := judge_old_port_uses(connection.port_uses.take(), self._settings.accepted_ports):
+        if problem := old_ports.judge(connection.port_uses.take(), cluster.directory):
             self.remove()
             raise StartFailed(problem)
         others_wait = self._settings.is_worker and bool(connection.fixed_ports)
         self._running = Running(
-            cluster, Resetter(cluster), is_shared and not others_wait, connection.port_uses, connection.notes
+            cluster, Resetter(cluster), is_shared and not others_wait, connection.port_uses, old_ports, connection.notes
         )
         return self._running
-
-    def _refuse_old_port(self, warning: OldPortWarning) -> None:
-        """Raising here ends the start before any task runs."""
-        if warning.port not in self._settings.accepted_ports:
-            advice = f"if no service uses that port, add {warning.port} to swarmtui_accept_ports in pytest's settings"
-            raise StartFailed(f"{warning}; {advice}")

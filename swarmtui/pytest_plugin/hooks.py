@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import tomllib
 from collections.abc import Generator
 from contextlib import suppress
 
@@ -11,7 +12,6 @@ import pytest
 from swarmtui.client import BlockingCluster, ClientError, StartFailed
 from swarmtui.datadir.old_port_uses import OldPortUse
 from swarmtui.pytest_plugin.clusters import Clusters, Running, Settings
-from swarmtui.pytest_plugin.old_ports import judge_old_port_uses
 from swarmtui.pytest_plugin.report import describe_misses, real_time, report_sections
 from swarmtui.pytest_plugin.reset import heal_quietly
 
@@ -28,11 +28,11 @@ class _Test:
     reset_error: str = ""
     port_uses: list[OldPortUse] = attrs.Factory(list)
 
-    def take_port_uses(self, settings: Settings) -> str:
+    def take_port_uses(self) -> str:
         """Keep the new uses for the report, and return why they fail the test, or ""."""
         new = self.running.port_uses.take()
         self.port_uses += new
-        return judge_old_port_uses(new, settings.accepted_ports)
+        return self.running.old_ports.judge(new, self.running.cluster.directory)
 
 
 class Hooks:
@@ -65,7 +65,7 @@ class Hooks:
 
     @pytest.hookimpl(wrapper=True)
     def pytest_runtest_call(self, item: pytest.Item) -> Generator[None, object, object]:
-        result = yield from self._call_without_refusals()
+        result = yield from self._call_and_check_ports()
         if self._test is not None and not _accepts_misses(item) and (misses := _find_misses(self._test)):
             self._test.has_missed = True
             advice = f'if that is intended, add @pytest.mark.filterwarnings("{ACCEPT_MISSES}")'
@@ -73,12 +73,12 @@ class Hooks:
             pytest.fail("\n".join(lines), pytrace=False)
         return result
 
-    def _call_without_refusals(self) -> Generator[None, object, object]:
-        """Run the test, and fail it if the development cluster has refused one of its tasks."""
+    def _call_and_check_ports(self) -> Generator[None, object, object]:
+        """Run the test, and fail it if one of its tasks has used a port that was replaced."""
         try:
             result = yield
         finally:
-            problem = self._test.take_port_uses(self._settings) if self._test is not None else ""
+            problem = self._test.take_port_uses() if self._test is not None else ""
         if problem and self._test is not None:
             self._test.has_missed = True
             pytest.fail(problem, pytrace=False)
@@ -131,8 +131,18 @@ def _reset(test: _Test) -> None:
             heal_quietly(test.running.cluster)  # or a later test would be warned of a fault whose time was up
 
 
+def _read_accepted_ports(config: pytest.Config) -> list[object]:
+    try:
+        ports = config.getini("swarmtui_accept_ports")
+    except TypeError:  # pytest 9 keeps TOML's types in its own table, but has no type of setting for a list of numbers.
+        assert config.inipath is not None
+        document = tomllib.loads(config.inipath.read_text(encoding="utf-8"))
+        ports = document.get("tool", document)["pytest"]["swarmtui_accept_ports"]
+    return ports if isinstance(ports, list) else [ports]
+
+
 def _read_settings(config: pytest.Config) -> Settings:
-    ports = [str(port) for port in config.getini("swarmtui_accept_ports")]
+    ports = [str(port) for port in _read_accepted_ports(config)]
     if wrong := [port for port in ports if not port.isdecimal()]:
         pytest.fail(f"swarmtui_accept_ports must list port numbers, not {wrong[0]!r}", pytrace=False)
     return Settings(

@@ -1,21 +1,66 @@
-"""Fails a test whose tasks the development cluster has refused, and warns of callers that it could not identify."""
+"""Fails a test on evidence that its tasks use a port that was replaced, and otherwise warns.
+
+The evidence is a task that the development cluster has refused, or a task's open connection to another listener.
+"""
 
 from __future__ import annotations
 
-import warnings
 from collections.abc import Collection, Sequence
+from contextlib import suppress
+from ipaddress import ip_address
+from pathlib import Path
+
+import psutil
 
 from swarmtui.client import OldPortWarning
+from swarmtui.client.temporary import PortWarning, warn_without_failing
+from swarmtui.datadir.host_info import running_host
 from swarmtui.datadir.old_port_uses import OldPortUse
+from swarmtui.platforms.connections import sockets_by_process
+from swarmtui.platforms.psutil_errors import UNREADABLE
 
 
-def judge_old_port_uses(port_uses: Sequence[OldPortUse], accepted_ports: Collection[int]) -> str:
-    """Return why the test must fail, or "". An unidentified caller gets a warning, as it may be any program."""
-    for use in port_uses:
-        if not use.is_task:
-            warnings.warn(OldPortWarning(str(use), use.port), stacklevel=1)
-    return "\n".join(
-        f"{one}; if that is intended, add {one.port} to swarmtui_accept_ports in pytest's settings"
-        for one in port_uses
-        if one.is_task and one.port not in accepted_ports
-    )
+class OldPorts:
+    """The replaced ports of one cluster. Those in `accepted` cause neither a failure nor a warning."""
+
+    def __init__(self, accepted: Collection[int]) -> None:
+        self._accepted = accepted
+        self._unguarded: set[int] = set()
+
+    def warn(self, found: PortWarning) -> None:
+        if found.port in self._accepted:
+            return
+        if found.has_listener:
+            self._unguarded.add(found.port)
+        text = f"{found.text}; if no service uses that port, {_how_to_accept(found.port)}"
+        warn_without_failing(OldPortWarning(text, found.port))
+
+    def judge(self, port_uses: Sequence[OldPortUse], directory: Path) -> str:
+        """Return why a test of the cluster in `directory` must fail, or ""."""
+        problems = {}
+        for use in port_uses:
+            if not use.is_task:  # It may have been any program.
+                self.warn(PortWarning(use.port, str(use)))
+            elif use.port not in self._accepted:
+                problems[use.port] = str(use)
+        if self._unguarded:
+            for port in sorted(self._unguarded & _connected_ports(directory)):
+                problems[port] = (
+                    f"a task of the test is connected to the old port {port} and can change the data there, "
+                    "so take the address from a variable"
+                )
+        return "\n".join(f"{text}; if that is intended, {_how_to_accept(port)}" for port, text in problems.items())
+
+
+def _how_to_accept(port: int) -> str:
+    return f"add {port} to swarmtui_accept_ports in pytest's settings"
+
+
+def _connected_ports(directory: Path) -> set[int]:
+    """Return the loopback ports that the cluster's processes are connected to. This needs no node to answer."""
+    pids = []
+    if host := running_host(directory):
+        with suppress(*UNREADABLE):
+            pids = [process.pid for process in psutil.Process(host.pid).children(recursive=True)]
+    sockets = [ends for own in sockets_by_process(pids).values() for ends in own or ()]
+    return {ends.remote[1] for ends in sockets if ends.remote and ip_address(ends.remote[0]).is_loopback}

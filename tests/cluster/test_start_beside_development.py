@@ -145,6 +145,43 @@ def test_the_fixture_reports_what_the_development_cluster_refused(cluster: RealC
     )
 
 
+PROCFILE_TESTS = """
+import pathlib
+from tests.waiting import wait_for
+
+def test_first(swarmtui_cluster):
+    pass
+
+def test_that_connects(swarmtui_cluster):
+    pathlib.Path(swarmtui_cluster.services.address("web").split(":")[1]).touch()
+    wait_for("the connection", pathlib.Path("called").exists)
+"""
+# It connects to the old port once there is a file with the name of its own.
+PROCFILE_WEB = """
+import os, signal, socket, time
+server = socket.create_server(("127.0.0.1", int(os.environ["PORT"])))
+open("listening", "w").close()
+while not os.path.exists(os.environ["PORT"]):
+    time.sleep(0.05)
+connection = socket.create_connection(("127.0.0.1", int(open("port").read())))
+open("called", "w").close()
+signal.pause()
+"""
+
+
+def test_beside_a_procfile_the_fixture_warns_and_fails_only_on_a_connection(cluster: RealCluster, port: int) -> None:
+    Path("compose.yaml").unlink()
+    Path(".env").write_text(f"PORT={port}")
+    Path("Procfile").write_text("web: python web.py")
+    Path("web.py").write_text(PROCFILE_WEB)
+    cluster.run("up", "-d")
+    wait_for("the development server", Path("listening").exists)
+    run = run_pytest(cluster.directory, PROCFILE_TESTS, "-Werror::UserWarning", files={})
+    assert (run.passed, list(run.problems)) == (1, ["test_that_connects"])
+    assert f"connected to the old port {port}" in run.problems["test_that_connects"]
+    assert f"OldPortWarning: web has a new port instead of {port}" in run.output
+
+
 @pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable())
 @pytest.mark.parametrize("is_on_host", [True, False], ids=["host network", "shared network"])
 def test_a_container_of_a_test_is_refused(cluster: RealCluster, port: int, engine: OwnEngine, is_on_host: bool) -> None:

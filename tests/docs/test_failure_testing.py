@@ -57,7 +57,10 @@ def run_example(title: str, directory: Path, original: str = "", replacement: st
     files["app.py"] = files["app.py"].replace(original, replacement)
     if title == WEB_APP:  # the README's test is for the same project
         (files["test_readme.py"],) = re.findall(r"```python\n(.*?)```", (ROOT / "README.md").read_text(), re.DOTALL)
-    files["pytest.ini"] = "[pytest]\nswarmtui_accept_ports = 6379 7101 7102 7103"  # whatever runs on this machine
+    return run_project(files, directory)
+
+
+def run_project(files: dict[str, str], directory: Path) -> tuple[int, str]:
     for name, text in files.items():
         (directory / name).write_text(text)
     path = os.pathsep.join((str(Path(sys.executable).parent), os.environ["PATH"]))  # as in an activated environment
@@ -86,3 +89,51 @@ def test_the_example_fails_without_its_timeout_or_retry(title: str, tmp_path: Pa
     failures = re.findall(r"^(?:FAILED|ERROR) \S+ - (.*)", output, re.MULTILINE)
     assert (code, len(failures)) == (1, len(errors)), output
     assert all(error in failure for error, failure in zip(errors, failures, strict=True)), output
+
+
+DJANGO_SETTINGS = """
+INSTALLED_APPS = ["django.contrib.contenttypes", "django.contrib.auth"]
+DATABASES = {"default": {"ENGINE": "django.db.backends.postgresql", "NAME": "shop", "USER": "postgres", "PORT": 1}}
+"""
+RECIPE_TESTS = """
+import asyncio, pytest
+from django.contrib.auth.models import User
+from django.db import OperationalError, connection
+from django.test import TestCase
+
+class Users(TestCase):
+    def test_class(self):
+        User.objects.create(username="ann")
+
+def test_function(db):
+    assert User.objects.count() == 0
+
+def test_fault(cluster, transactional_db):
+    User.objects.create(username="ann")
+    cluster.host.link("@outside", "db", reset=True)
+    with pytest.raises(OperationalError):
+        User.objects.count()
+    connection.close()
+    assert User.objects.count() == 1
+
+@pytest.mark.anyio
+async def test_anyio():
+    await asyncio.sleep(0)
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.cluster
+def test_the_recipes_for_pytest_django_and_anyio_pass(tmp_path: Path) -> None:
+    need(NEEDS[DATABASE][0], ("psycopg", "django", "pytest_django", "anyio"))
+    recipes = projects(ROOT / "docs/reference/testing.md")
+    files = {
+        "compose.yaml": projects(GUIDE)[DATABASE]["compose.yaml"],
+        "conftest.py": recipes["pytest-django"]["conftest.py"] + recipes["anyio"]["conftest.py"],
+        "pytest.ini": "[pytest]\nDJANGO_SETTINGS_MODULE = settings",
+        "settings.py": DJANGO_SETTINGS,
+        "test_recipes.py": RECIPE_TESTS,
+    }
+    code, output = run_project(files, tmp_path)
+    assert code == 0, output
+    assert "4 passed" in output

@@ -7,11 +7,13 @@ import socket
 import subprocess
 import sys
 from pathlib import Path
+from unittest.mock import Mock
 from xml.etree import ElementTree
 
 import attrs
 import pytest
 
+from swarmtui.pytest_plugin.hooks import _read_accepted_ports
 from tests.ports import free_port
 
 ROOT = Path(__file__).parents[2]
@@ -268,14 +270,22 @@ def test_each_worker_has_one_cluster_unless_they_must_take_turns(
 
 
 @pytest.mark.slow
-def test_another_program_on_a_replaced_port_fails_every_test_unless_it_is_accepted(tmp_path: Path) -> None:
+def test_another_program_on_a_replaced_port_fails_the_tests_of_a_task_that_connects_to_it(tmp_path: Path) -> None:
     port, tests = free_port(), HELPERS + MANY.format(count=2)
-    files = {"compose.yaml": project(f"{port}:auto")}
+    connect = f"import socket; held = socket.create_connection(('127.0.0.1', {port}))"
+    files = {"compose.yaml": project(f"{port}:auto"), "echo.py": connect + ECHO}
     with socket.create_server(("127.0.0.1", port)):
         run = run_pytest(tmp_path, tests, "-Wignore", "-o", "swarmtui_accept_ports=1", files=files)
         assert [f"add {port} to swarmtui_accept_ports" in text for text in run.problems.values()] == [True, True]
-        assert not (tmp_path / "started").exists()
-        assert run_pytest(tmp_path, tests, "-o", f"swarmtui_accept_ports=1 {port}", files=files).passed == 2
+        run = run_pytest(tmp_path, tests, "-o", f"swarmtui_accept_ports=1 {port}", files=files)
+        assert run.passed == 2
+        assert "OldPortWarning" not in run.output
+
+
+@pytest.mark.parametrize(("name", "table"), [("pyproject.toml", "tool.pytest"), ("pytest.toml", "pytest")])
+def test_accepted_ports_may_be_numbers_which_pytest_9_rejects(tmp_path: Path, name: str, table: str) -> None:
+    (tmp_path / name).write_text(f"[{table}]\nswarmtui_accept_ports = [5432]")
+    assert _read_accepted_ports(Mock(inipath=tmp_path / name, getini=Mock(side_effect=TypeError))) == [5432]
 
 
 EXITS = """

@@ -19,6 +19,7 @@ HOST_SUFFIXES = ("HOST", "HOSTNAME", "HOSTADDR", "SERVER")  # of the variable th
 # `host:port`, also after a short option, as in `-hlocalhost:5432`. It is not `user:password@` or `ipv4:127.0.0.1`.
 _WORD_START = r"(?:(?<![\w.-])|(?<=^-[a-zA-Z])|(?<=[\s=]-[a-zA-Z]))(?!-)"
 _ADDRESS = re.compile(_WORD_START + r"(\[::1\]|[\w.-]+):(\d{1,5})(?!\w|\.\d|[\w.~%!$*+-]*@)")
+_NUMBER = re.compile(r"(?<![\w./-])\d{1,5}(?![\w.-])")  # not part of a word, version or path
 _PORT_VARIABLE = re.compile(r"(\w+)PORT=(\d{1,5})")  # such as PGPORT
 # Connection strings of libpq, PDO and .NET, such as `host=localhost port=5432`.
 _HOST_KEYWORD = re.compile(r"(?<![\w.-])(?:host|hostaddr|server) *= *'?([\w.-]+)", re.IGNORECASE)
@@ -55,6 +56,26 @@ def with_new_addresses(spec: ServiceSpec, changes: Sequence[PortChange], inherit
         healthcheck=check,
     )
     return with_container(spec, container)
+
+
+def variables_with_old_port(spec: ServiceSpec, change: PortChange, inherited: Mapping[str, str]) -> list[str]:
+    """Return the names of the service's variables that still have the old port, unless it is another host's."""
+    variables = {} if spec.task_template.is_container else dict(inherited)
+    for entry in spec.task_template.container_spec.env:
+        name, _, value = entry.partition("=")
+        variables[name] = value
+    variables.pop("PORT", None)  # the port on which the service itself listens
+    hosts = {host.lower() for host in _reachable_host_names(change.service, spec)}
+    found = []
+    for name, value in variables.items():
+        # An address or a port variable that `with_new_addresses` has left unchanged names another host.
+        if _PORT_VARIABLE.fullmatch(f"{name}={value}"):
+            continue
+        has_port = str(change.old) in _NUMBER.findall(_ADDRESS.sub("", value))
+        may_lead_here = LOOPBACK in hosts or not hosts.isdisjoint(re.findall(r"[\w.-]+", value.lower()))
+        if has_port and may_lead_here:
+            found.append(name)
+    return found
 
 
 def _with_ports_replaced(new_ports: Mapping[tuple[str, int], int], variables: Mapping[str, str], text: str) -> str:

@@ -1,4 +1,4 @@
-"""Finds what listens on the ports that a temporary cluster has replaced.
+"""Finds what listens on the ports that a temporary cluster has replaced, and the variables that still have them.
 
 A service whose port is in its source code, or is a library's default, still connects to the old port. The development
 cluster refuses it (`host.network.guard`). Any other listener would serve it, so `start` warns about those.
@@ -7,15 +7,19 @@ cluster refuses it (`host.network.guard`). Any other listener would serve it, so
 from __future__ import annotations
 
 import errno
+from collections.abc import Mapping, Sequence
+from itertools import product
 from pathlib import Path
 
 from swarmtui.client.temporary import PortWarning
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.machine.port_holders import host_at_port
+from swarmtui.commands.temporary.addresses import PortChange, variables_with_old_port
+from swarmtui.commands.temporary.engine import ask_engine
 from swarmtui.commands.temporary.ports import moved_ports
 from swarmtui.datadir.host_info import is_same_directory, running_host
 from swarmtui.datadir.temporary_clusters import is_test_of, project_directory
-from swarmtui.platforms import IS_LINUX
+from swarmtui.engine.virtual_machine import has_local_bridge
 from swarmtui.platforms.ports import bind_error
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.util import loopback
@@ -24,15 +28,15 @@ from swarmtui.version import rank
 FIRST_GUARDING_RELEASE = "0.8.0"
 
 
-def survey_old_ports(context: Context, file: ClusterFile, project: Path, *, free_ports: bool) -> list[PortWarning]:
+async def survey_old_ports(
+    context: Context, file: ClusterFile, project: Path, *, free_ports: bool
+) -> list[PortWarning]:
     """Return a warning for each listener that would serve a task."""
     warnings = []
-    # Containers in a virtual machine connect through the engine's proxy, which hides whose they are.
-    are_tasks_visible = IS_LINUX or not any(one.task_template.is_container for one in file.services.values())
     for port, service in sorted(moved_ports(file, free_ports=free_ports).items()):
         if all(bind_error(address, port) != errno.EADDRINUSE for address in loopback.ADDRESSES):
             continue
-        if are_tasks_visible and _is_guarded(context, port, project):
+        if _is_guarded(context, port, project) and await _are_tasks_visible(context, file):
             continue
         holder = context.machine.describe_port_holder(port) or "another program"
         moved = f"{service} has a new port instead of {port}, which is taken by {holder}"
@@ -40,6 +44,27 @@ def survey_old_ports(context: Context, file: ClusterFile, project: Path, *, free
         text = f"{moved}; a service that still uses port {port} can change its data, so {advice}"
         warnings.append(PortWarning(port, text))
     return warnings
+
+
+def survey_variables(
+    moved: ClusterFile, changes: Sequence[PortChange], inherited: Mapping[str, str]
+) -> list[PortWarning]:
+    """Return a warning for each old port that is left in a service's variables. Their values may be secret."""
+    warnings = []
+    for spec, change in product(moved.services.values(), changes):
+        if names := variables_with_old_port(spec, change, inherited):
+            moved_port = f"{change.service.name} has a new port instead of {change.old}"
+            left = f"{spec.name} still has {change.old} in {', '.join(names)}"
+            text = f"{moved_port}, but {left}; if it means that port, write it as HOST:{change.old}"
+            warnings.append(PortWarning(change.old, text, has_listener=False))
+    return warnings
+
+
+async def _are_tasks_visible(context: Context, file: ClusterFile) -> bool:
+    """Whether a host can tell the tasks' connections from others. Without a local bridge, containers use a relay."""
+    if not any(spec.task_template.is_container for spec in file.services.values()):
+        return True
+    return await ask_engine(context, has_local_bridge)
 
 
 def _is_guarded(context: Context, port: int, project: Path) -> bool:

@@ -101,8 +101,13 @@ def fixed_ports(file: ClusterFile, *, free_ports: bool) -> dict[int, str]:
 
 def moved_ports(file: ClusterFile, *, free_ports: bool) -> dict[int, str]:
     """Return the TCP ports that `with_own_ports` replaces, each with its service's name."""
+    return {change.old: change.service.name for change in tcp_port_changes(file, free_ports=free_ports)}
+
+
+def tcp_port_changes(file: ClusterFile, *, free_ports: bool) -> list[PortChange]:
+    """Return the changes that `with_own_ports` makes to TCP ports, without choosing the new ports."""
     changes = (one for spec in file.services.values() for one in _with_new_ports(spec, _no_port, free_ports, {})[1])
-    return {change.old: change.service.name for change in changes if change.protocol == "tcp"}
+    return [change for change in changes if change.protocol == "tcp"]
 
 
 def _no_port(_count: int) -> int:

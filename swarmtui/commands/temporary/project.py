@@ -6,6 +6,7 @@ import errno
 import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 
 import attrs
@@ -28,13 +29,16 @@ from swarmtui.commands.selection.project import select
 from swarmtui.commands.selection.resolved import resolve_project
 from swarmtui.commands.selection.scopes import Scope
 from swarmtui.commands.selection.variables import read_dot_env
+from swarmtui.commands.temporary.engine import ask_engine
 from swarmtui.commands.temporary.isolation import isolate_project
-from swarmtui.commands.temporary.old_ports import survey_old_ports
-from swarmtui.commands.temporary.ports import Reservations, fixed_ports, with_own_ports
+from swarmtui.commands.temporary.old_ports import survey_old_ports, survey_variables
+from swarmtui.commands.temporary.ports import Reservations, fixed_ports, tcp_port_changes, with_own_ports
 from swarmtui.commands.up.bring_up import prepare, start_host, up_detached
 from swarmtui.datadir.old_port_uses import OldPortReader
+from swarmtui.engine.virtual_machine import wait_for_release
 from swarmtui.health.readiness import has_exited_before_healthy, names_to_complete, why_server_exited
 from swarmtui.objects.records import Task
+from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.states import TaskState
 from swarmtui.platforms.ports import bind_error
 from swarmtui.project.cluster_file import ClusterFile
@@ -93,7 +97,9 @@ async def start_project(
     inherited = _inherited_variables(file, directory, context.place.environment)
     moved = with_own_ports(file, reservations.reserve_range, inherited, free_ports=request.free_ports)
     loaded = LoadedProject(base, moved, project.paths)
-    for warning in survey_old_ports(context, file, directory, free_ports=request.free_ports):
+    for warning in await survey_old_ports(context, file, directory, free_ports=request.free_ports):
+        warn(warning)
+    for warning in survey_variables(moved, tcp_port_changes(file, free_ports=request.free_ports), inherited):
         warn(warning)
     recorder = Recorder()
     context = attrs.evolve(context, out=recorder)
@@ -141,11 +147,22 @@ async def _reserve_fixed_ports(
     for port, service in sorted(needed.items()):
         if not await reservations.reserve_when_free(port, deadline):
             holder = "another temporary cluster"
-        elif bind_error(loopback.IPV4, port) == errno.EADDRINUSE:
+        elif not await _becomes_free(context, port, file.services[service]):
             holder = context.machine.describe_port_holder(port) or "another program"
         else:
             continue
         raise CommandFailed(f"{service} needs port {port}, which is taken by {holder}; {advice}")
+
+
+async def _becomes_free(context: Context, port: int, spec: ServiceSpec) -> bool:
+    """An engine in a VM may still hold the port for the previous test's container."""
+
+    def is_free() -> bool:
+        return bind_error(loopback.IPV4, port) != errno.EADDRINUSE
+
+    if is_free():
+        return True
+    return spec.task_template.is_container and await ask_engine(context, partial(wait_for_release, is_free=is_free))
 
 
 def _inherited_variables(file: ClusterFile, project: Path, shell: Mapping[str, str]) -> dict[str, str]:

@@ -9,7 +9,8 @@ import pytest
 from swarmtui.client.temporary import without_volume_paths
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.temporary.isolation import isolate_project
-from swarmtui.commands.temporary.ports import fixed_ports, with_own_ports
+from swarmtui.commands.temporary.old_ports import survey_variables
+from swarmtui.commands.temporary.ports import fixed_ports, tcp_port_changes, with_own_ports
 from swarmtui.objects.addresses import published_address
 from swarmtui.objects.specs import ContainerSpec
 from swarmtui.project.cluster_file import ClusterFile, parse_project
@@ -224,3 +225,22 @@ def test_variables_that_lead_to_the_callers_volumes_are_not_inherited() -> None:
     kept = {"COLOR": "red", "PATH": "/v/data/bin", "SWARMTUI_VOLUME_WORK": "/v/work", "PYTHONPATH": "/v/work/shop"}
     omitted = {"SWARMTUI_VOLUME_DATA": "/v/data", "DB": "sqlite:////v/data/db"}
     assert without_volume_paths(kept | omitted, Path("/v/work/shop")) == kept
+
+
+@pytest.mark.parametrize(
+    ("kind", "variables", "ports"),
+    [
+        ("command", "DB: 'host=localhost,localhost port=8080,5432 password=sesame'", [5432]),
+        ("command", "DB: '-p 5432'", [5432]),
+        ("command", "DB: 'localhost:5432', OTHER: 'example.com:5432'", []),
+        ("command", "DB_HOST: example.com, DB_PORT: 5432", []),
+        ("command", "DB: '15432 1.5432 /run/5432/x', PORT: 8080", []),
+        ("image", "DB: 'host=db port=5432'", []),
+        ("image", "DB: '-h host.docker.internal -p 5432'", [5432]),
+    ],
+)
+def test_an_old_port_that_is_left_in_a_variable_is_reported(kind: str, variables: str, ports: list[int]) -> None:
+    file = read(PORTS + f"  app: {{{kind}: x, environment: {{{variables}}}}}")
+    warnings = survey_variables(moved(file), tcp_port_changes(file, free_ports=True), {})
+    assert [warning.port for warning in warnings] == ports
+    assert all("app still has 5432 in DB;" in warning.text and "sesame" not in warning.text for warning in warnings)
