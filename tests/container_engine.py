@@ -22,6 +22,7 @@ from pathlib import Path
 import psutil
 
 from tests.current_engine import storage_flags
+from tests.laptops.vm_proxy import VmProxy
 from tests.web_server import WebServer
 
 IMAGE = "box:1"
@@ -42,6 +43,7 @@ PROGRAMS = (
     "test",
     "touch",
 )
+VM_VARIABLE = "SWARMTUI_TEST_ENGINE_IN_VM"  # if set, every engine is behind a `VmProxy`
 START_TIMEOUT_S = 60.0
 STOP_TIMEOUT_S = 30.0
 
@@ -75,10 +77,12 @@ def busybox_archive() -> bytes:
 class OwnEngine:
     """A private `dockerd`. `address` is its DOCKER_HOST."""
 
-    def __init__(self, directory: Path, proxy: str) -> None:
+    def __init__(self, directory: Path, proxy: str, *, in_vm: bool) -> None:
         self.directory, self._proxy = directory, proxy
         self.socket = directory / "d.sock"
-        self.address = f"unix://{self.socket}"
+        self._vm = VmProxy(self.socket) if in_vm else None
+        self._enter = self._vm.enter if self._vm else ()
+        self.address = self._vm.address if self._vm else f"unix://{self.socket}"
         self._process: subprocess.Popen[bytes] | None = None
         self._bridge = f"swarmtui{os.getpid() % 1_000_000}"
         self._addresses = f"10.{200 + os.getpid() % 50}.{os.getpid() // 50 % 250}"
@@ -94,13 +98,14 @@ class OwnEngine:
             f"address add {self._addresses}.1/28 dev {self._bridge}",
             f"link set {self._bridge} up",
         ):
-            subprocess.run(["ip", *words.split()], check=True)
+            subprocess.run([*self._enter, "ip", *words.split()], check=True)
 
     def start(self) -> None:
         own = dict.fromkeys(("HTTP_PROXY", "HTTPS_PROXY", "http_proxy", "https_proxy"), self._proxy)
         command = [
+            *self._enter,
             *("dockerd", "--data-root", self.directory / "data", "--exec-root", self.directory / "exec"),
-            *("--pidfile", self.directory / "pid", "--host", self.address, "--group", "root"),
+            *("--pidfile", self.directory / "pid", "--host", f"unix://{self.socket}", "--group", "root"),
             *("--iptables=false", "--ip6tables=false", "--ip-forward=false", "--bridge", self._bridge),
             # If the machine runs a containerd, this engine uses it too, and must not see the images of another.
             *(*storage_flags(), "--containerd-namespace", self._bridge),
@@ -161,7 +166,9 @@ class OwnEngine:
         for process in below:
             if process.is_running():
                 process.kill()
-        subprocess.run(["ip", "link", "delete", self._bridge], check=True)
+        subprocess.run([*self._enter, "ip", "link", "delete", self._bridge], check=True)
+        if self._vm:
+            self._vm.close()
         for line in reversed(Path("/proc/mounts").read_text().splitlines()):  # a killed engine leaves its mounts behind
             if (place := line.split()[1]).startswith(f"{self.directory}/"):
                 subprocess.run(["umount", place], check=True)
@@ -179,12 +186,14 @@ class _RefusingProxy(http.server.BaseHTTPRequestHandler):
 
 
 @contextmanager
-def own_engine() -> Iterator[OwnEngine]:
+def own_engine(*, in_vm: bool = False) -> Iterator[OwnEngine]:
     """Run an engine that has `IMAGE`. Its directory has a short path, because socket paths are limited in length."""
     refuser = WebServer(("127.0.0.1", 0), _RefusingProxy)
     threading.Thread(target=refuser.serve_forever, daemon=True).start()
     directory = Path(tempfile.mkdtemp(prefix="engine-", dir="/var/tmp"))
-    engine = OwnEngine(directory, f"http://127.0.0.1:{refuser.server_address[1]}")
+    engine = OwnEngine(
+        directory, f"http://127.0.0.1:{refuser.server_address[1]}", in_vm=in_vm or VM_VARIABLE in os.environ
+    )
     engine.make_bridge()
     try:
         engine.start()

@@ -6,6 +6,7 @@ import socket
 
 import pytest
 
+from swarmtui.agent.task.ports import is_free
 from tests.cluster.conftest import RealCluster
 from tests.cluster.test_containers import box, compose, page
 from tests.container_engine import OwnEngine, why_unavailable
@@ -59,6 +60,7 @@ def test_a_restart_reuses_the_container_and_a_change_replaces_it(project: RealCl
 
     task_port = int(engine.docker("port", "front").stdout.rpartition(b":")[2])
     project.run("stop", "web")
+    wait_for("the engine to release the port", lambda: is_free(task_port))
     with socket.create_server(("127.0.0.1", task_port)):
         assert f"needs port {task_port}, which is in use" in project.run("start", "web", expect=1).stderr
     wait_starts(engine, 6)
