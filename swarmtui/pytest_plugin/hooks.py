@@ -134,7 +134,8 @@ def _reset(test: _Test) -> None:
 def _read_accepted_ports(config: pytest.Config) -> list[object]:
     try:
         ports = config.getini("swarmtui_accept_ports")
-    except TypeError:  # pytest 9 keeps TOML's types in its own table, but has no type of setting for a list of numbers.
+    except (TypeError, pytest.UsageError):
+        # pytest 9 keeps TOML's types in its own table, but has no type of setting for a list of numbers.
         assert config.inipath is not None
         document = tomllib.loads(config.inipath.read_text(encoding="utf-8"))
         ports = document.get("tool", document)["pytest"]["swarmtui_accept_ports"]

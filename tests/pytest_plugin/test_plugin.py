@@ -285,7 +285,8 @@ def test_another_program_on_a_replaced_port_fails_the_tests_of_a_task_that_conne
 @pytest.mark.parametrize(("name", "table"), [("pyproject.toml", "tool.pytest"), ("pytest.toml", "pytest")])
 def test_accepted_ports_may_be_numbers_which_pytest_9_rejects(tmp_path: Path, name: str, table: str) -> None:
     (tmp_path / name).write_text(f"[{table}]\nswarmtui_accept_ports = [5432]")
-    assert _read_accepted_ports(Mock(inipath=tmp_path / name, getini=Mock(side_effect=TypeError))) == [5432]
+    for error in (TypeError, pytest.UsageError):
+        assert _read_accepted_ports(Mock(inipath=tmp_path / name, getini=Mock(side_effect=error))) == [5432]
 
 
 EXITS = """
