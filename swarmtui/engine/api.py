@@ -70,6 +70,7 @@ class Engine:
     def __init__(self, address: str) -> None:
         self.address = address
         self._minor = API_MINOR
+        self._last_version: Json = {}
         parts = urlsplit(address)
         is_socket = parts.scheme == "unix"
         self._base = "http://engine" if is_socket else address
@@ -90,7 +91,8 @@ class Engine:
         return self._minor >= minor
 
     async def version(self) -> Json:
-        return await self._request("GET", "/version")
+        self._last_version = await self._request("GET", "/version")
+        return self._last_version
 
     async def newest_version(self) -> int:
         """Return the minor number of the engine's newest API version, or 0 if it names none."""
@@ -188,7 +190,8 @@ class Engine:
     @asynccontextmanager
     async def begin_wait(self, id: str) -> AsyncIterator[Callable[[], Awaitable[int]]]:
         """Start waiting for a container. Yield a function that returns its exit code, even after its removal."""
-        begin = self._begin_podman_wait if _spins_on_wait(await self.version()) else self._begin_docker_wait
+        version = self._last_version or await self.version()  # Asking again would delay the news of a quick exit.
+        begin = self._begin_podman_wait if _spins_on_wait(version) else self._begin_docker_wait
         async with begin(id) as exit_code:
             yield exit_code
 
