@@ -66,10 +66,11 @@ def test_kill_ends_the_active_services_at_once_and_keeps_their_containers(run: R
     assert containers(engine, "--all") == {"db", "slow"}
 
 
-def test_up_shows_only_the_attached_service_and_returns_when_it_exits(run: Run) -> None:
+def test_up_shows_only_the_attached_service_and_returns_when_it_exits(run: Run, engine: OwnEngine) -> None:
     output = run("up --attach=tests tests")
     assert "from-tests" in output
     assert "from-server" not in output
+    assert containers(engine) == {"db"}
 
 
 def test_the_logs_of_dependencies_remain_after_run(run: Run) -> None:

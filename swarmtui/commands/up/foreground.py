@@ -23,6 +23,7 @@ from swarmtui.util.errors import ExpectedError
 from swarmtui.util.exception_groups import primary_error
 
 LOG_RETRY_S = 1.0  # delay before reopening the log stream
+LAST_OUTPUT_S = 1.0  # for the last lines of a task to arrive after its exit
 
 Step = Callable[[Context], Awaitable[object]]
 BringUp = Callable[[Context, Callable[[], None]], Awaitable[object]]
@@ -72,6 +73,7 @@ async def stay_in_foreground(context: Context, deployment: Deployment, start: St
     fail_safe = attrs.evolve(context, out=_FailSafeOutput(context.out, stopping.set))
     quiet = attrs.evolve(fail_safe, out=_QuietOnShutdown(fail_safe.out, stopping))
     began = context.wall()
+    keeps_running = False
     exits = ExitWatcher(began, options)
 
     async def run_until_down() -> None:
@@ -109,10 +111,11 @@ async def stay_in_foreground(context: Context, deployment: Deployment, start: St
             stopping.set()
 
     async def watch_exits(inner: Context) -> None:
-        nonlocal code
+        nonlocal code, keeps_running
         ended_with = await exits.watch(inner)
         if not stopping.is_set():
             code = ended_with
+            keeps_running = not options.awaits_exit  # as in Compose, the end of an attached service stops no other
             stopping.set()
 
     outlives_terminal = signal.getsignal(signal.SIGHUP) is signal.SIG_IGN  # as under nohup
@@ -126,7 +129,10 @@ async def stay_in_foreground(context: Context, deployment: Deployment, start: St
                         signals.start_soon(watch_signals, hangups)
                     await stopping.wait()
                     signals.cancel_scope.cancel()
-            await stop_project(context, fail_safe.out, deployment)
+            if keeps_running:
+                await trio.sleep(LAST_OUTPUT_S)
+            else:
+                await stop_project(context, fail_safe.out, deployment)
             nursery.cancel_scope.cancel()
     if code:
         raise SomeFailed(code)

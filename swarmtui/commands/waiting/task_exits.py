@@ -13,7 +13,6 @@ from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.query.listings import task_display_name
 from swarmtui.commands.query.targets import has_process
 from swarmtui.commands.query.views import Tables, fetch
-from swarmtui.health.convergence import compute_convergence
 from swarmtui.objects.causes import was_lost_in_restart
 from swarmtui.objects.jobs import run_progress
 from swarmtui.objects.records import Task
@@ -63,16 +62,9 @@ class ExitWatcher:
 
     def _attached_exit_code(self, ended: Sequence[Task], tables: Tables) -> int | None:
         """As in Compose, succeed once the named or else the attached services have exited for good, with any code."""
-        tasks = tables.tasks_by_service()
-        over = {
-            service.name
-            for service in tables.services
-            if not service.schedule and compute_convergence(service, tasks[service.id], tables.nodes).is_over
-        }
-        exited = over & {task.service_name for task in ended}
-        live = {task.service_name for task in tables.tasks if not task.status.state.is_terminal}
+        exited = {verdict.service.name for verdict in tables.verdicts() if verdict.has_exited}
         awaited = set(self._options.names or self._options.attach)
-        if awaited <= exited - live:
+        if awaited <= exited & {task.service_name for task in ended}:
             return 0
         started = {task.service_name for task in (*ended, *filter(has_process, tables.tasks))}
         if self.cannot_start and not awaited & started:

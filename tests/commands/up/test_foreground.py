@@ -236,7 +236,7 @@ async def test_attach_succeeds_once_its_service_has_exited_with_any_code(run_com
     project.after_connect = exits_with("tests", 7)
     assert await run_for_exit_code(run_command, "up --attach tests") == 0
     assert "tests.1 exited with code 7" in shown_texts(run_command)
-    assert not project.cluster.running
+    assert project.cluster.running
 
 
 @pytest.mark.parametrize("line", ["up --attach db", "up --attach tests tests db"])
