@@ -96,7 +96,7 @@ class ConsoleApp(ShareableApp):
             if key.key != "tab"
         ),
         *(Binding(key, KEY_BY_ID[id].action, show=False, priority=True) for key, id in ALIASES.items()),
-        Binding("ctrl+c", "interrupt", "quit", show=False, system=True),
+        Binding("ctrl+c", "interrupt", "quit", show=False, priority=True),
         Binding("ctrl+l", "redraw", show=False, priority=True),
         Binding("0", "show_pane(0)", "the nodes", id="pane.nodes", show=False, priority=True),
     ]
@@ -238,6 +238,9 @@ class ConsoleApp(ShareableApp):
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
         if action in MAIN_SCREEN_ACTIONS and (self.screen is not self.main_screen or isinstance(self.focused, Input)):
             return False  # an open dialog or the input line gets the key instead
+        if action == "interrupt":  # ctrl+c also cancels the input line, answers its own dialog and copies
+            is_typing = self.main_screen.command_line.display
+            return not (is_typing or isinstance(self.screen, StopOrLeave) or self.screen.get_selected_text())
         return super().check_action(action, parameters)
 
     async def run_action(self, action: str | ActionParseResult, *args: Any, **options: Any) -> bool:

@@ -103,7 +103,7 @@ def test_the_story_says_why_a_replacement_waits_for_a_volume(observed):
     reason = "waits for the old db.1 on n3, which still uses volume data; to end that node: swarmtui kill n3"
     task = attrs.evolve(picture.tasks[0], service="db", error=reason, waits_for_volume=True)
     view = View(attrs.evolve(picture, tasks=(task,)), observed.model.log, (), observed.model.output, observed.now)
-    rows = Story().rows(view, 100, 2)
+    rows = Story().rows(view, 110, 2)
     banner, wait = ("".join(text for text, _ in row) for row in rows)
     assert "n3 paused" in banner
     assert wait.strip() == f"◐ db {reason}"

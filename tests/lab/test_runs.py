@@ -9,6 +9,7 @@ from pathlib import Path
 import attrs
 import pytest
 
+from swarmtui.lab.challenges import CHALLENGES
 from swarmtui.lab.client import Outcome
 from swarmtui.lab.moves import default_next_move
 from swarmtui.lab.rules import RULES
@@ -318,3 +319,12 @@ def test_an_old_leaders_answer_is_a_violation_only_if_its_value_is_outdated(newe
         run.make_move(move)
     assert run.cluster.client.requests[-1].result == "x=5"
     assert [violation.harm for violation in run.violations] == harms
+
+
+@pytest.mark.parametrize("size", [(80, 24), (100, 30), (120, 35)])
+def test_no_hint_of_a_challenge_is_cut_off(size):
+    for name, challenge in CHALLENGES.items():
+        run = Run(find_script(name, Path()))
+        for number, hint in enumerate(challenge.hints, 1):
+            words = " ".join(screen_lines(run, *size, hint=number)).replace("│", " ").split()
+            assert hint in " ".join(words)

@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 from functools import lru_cache
-from typing import ClassVar, TypeVar
+from typing import TypeVar
 
 from rich.segment import Segment
 from rich.style import Style
 from textual.await_complete import AwaitComplete
-from textual.binding import Binding, BindingType
 from textual.color import Color
 from textual.filter import LineFilter
 from textual.geometry import Region
@@ -22,11 +21,6 @@ T = TypeVar("T")
 
 class Dialog(SteadyModalScreen[T]):
     """A modal screen that caches the dimmed background. Textual's own dimming takes half of a key press's time."""
-
-    BINDINGS: ClassVar[list[BindingType]] = [
-        Binding("ctrl+c", "screen.copy_text", show=False),  # skipped unless text is selected
-        Binding("ctrl+c", "app.interrupt", show=False),  # a modal screen hides the application's own binding
-    ]
 
     def dismiss(self, result: T | None = None) -> AwaitComplete:
         """Close the dialog, unless it is closed already: two keys or clicks can both be on their way to it."""

@@ -86,11 +86,17 @@ class LogGrid(StreamPane):
         self._boxed, self.window = figure.wanted, 0
         rows = [((" ", ""), *line) for line in figure.lines]
         top, footer = _split_legend(figure, width - len(f"╭─ {self.title} <1> ──╮"))
-        room = width - line_width(footer) - len("╰─ newest:  ─╯")
+        room = width - line_width(footer) - len("╰─ newest:  ───╯")
         if (unseen := len(figure.rows) - (height - 3)) > 0:  # the frame and the indexes take three rows
             footer.insert(0, (f" {unseen} more manager{'s' * (unseen > 1)} ", "warn"))
         elif figure.newest and room >= ENTRY_WIDTH_FAIR:
-            footer = [(" newest: ", "quiet"), *Pen(room).write_spans(figure.newest).line(), (" ", ""), *footer]
+            footer = [
+                (" newest: ", "quiet"),
+                *Pen(room).write_spans(figure.newest).line(),
+                (" ", ""),
+                ("──", "frame"),
+                *footer,
+            ]
         return self.draw_framed(rows, (width, height), self.title, self.NUMBER, top, footer)
 
     def load(self, view: View) -> int:

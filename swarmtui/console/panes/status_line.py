@@ -148,8 +148,8 @@ def _cluster_clauses(picture: Picture) -> list[Clause]:
     if quorum.health is QuorumHealth.UNKNOWN:
         return [_clause(quorum.description)]
     running = sum(node.name in picture.voters and node.condition.is_responding for node in picture.managers)
-    state = "connected" if running > quorum.up or any(node.cut_off for node in picture.managers) else "up"
-    counts = [f"{quorum.up} of {quorum.voters} {noun}{state}" for noun in ("managers ", "")]
+    state = "connected" if running > quorum.working or any(node.cut_off for node in picture.managers) else "up"
+    counts = [f"{quorum.working} of {quorum.voters} {noun}{state}" for noun in ("managers ", "")]
     if quorum.health.stops_writes:
         needed = [f"{count}, {quorum.needed} needed" for count in counts if quorum.health is QuorumHealth.NO_QUORUM]
         return [_clause("writes stopped", ink="bad"), _clause(*needed, *counts)]

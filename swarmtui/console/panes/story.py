@@ -44,7 +44,12 @@ class Story(FramedPane):
         if height < FRAMED_ROWS_MIN:
             return self.rows(view, width, height, is_notice=True)
         hint = _wrap_hint(self.hint, width - FRAME_CELLS)
-        room = height - FRAME_CELLS - len(hint)
+        room = height - FRAME_CELLS
+        newest = view.picture.banner
+        is_other_news = newest is not None and not newest.term
+        if is_other_news and len(self.rows(view, width - FRAME_CELLS, room)) + len(hint) > room:
+            hint = []  # it is about elections, and the key bar has its key too
+        room -= len(hint)
         earlier = [banner for banner in reversed(view.picture.earlier) if self._is_shown(banner, view)]
         earlier = [banner for banner in earlier if not _has_fault_row(banner, view.picture)]
         fitting = earlier[: max(0, room - len(self.rows(view, width - FRAME_CELLS, room)))]
