@@ -10,6 +10,7 @@ import sys
 
 from tests.container_engine import VM_VARIABLE
 
+TEST_TIMEOUT_S = 300  # longer than usual, because each restart waits for its ports
 TESTS = (
     "tests/agent/containers/test_container_reruns.py",
     "tests/agent/containers/test_containers.py",
@@ -40,4 +41,4 @@ NEED_LOCAL_NETWORK = (
 if __name__ == "__main__":
     os.environ[VM_VARIABLE] = "1"
     selection = ("-m", "cluster", "-k", f"not ({' or '.join(NEED_LOCAL_NETWORK)})", *TESTS)
-    os.execv(sys.executable, [sys.executable, "-m", "pytest", *selection, *sys.argv[1:]])
+    os.execv(sys.executable, [sys.executable, "-m", "pytest", f"--timeout={TEST_TIMEOUT_S}", *selection, *sys.argv[1:]])
