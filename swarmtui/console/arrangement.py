@@ -128,6 +128,7 @@ def _arrange_wide_raft(needs: Needs, area: Region) -> Regions:
     nodes = needs.nodes[-1]
     if not (needs.lists_entries and log):
         nodes += rows_for_tasks(needs, nodes, area.height - nodes - log - story - lower_rows)
+    story = max(story, min((needs.services or 0) + TABLE_EDGES, _rows_below_log(needs) // 2))
     blank_rows = needs.managers - 1
     is_spacious = area.height >= SPACIOUS and area.height - nodes - log - blank_rows >= story + lower_rows + STORY_ROWS
     if log and is_spacious:
