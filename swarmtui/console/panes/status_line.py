@@ -17,8 +17,9 @@ from swarmtui.health.quorum import QuorumHealth
 from swarmtui.health.troubles import Kind
 from swarmtui.util.durations import clock_text, format_age
 
+WRITES_WORK: Clause = [[("writes work", "")]]
 UPDATES_MAX = 2
-UPDATE_TEXT_MAX = 60  # so that a long error leaves room for the leader on a wide screen
+UPDATE_TEXT_MIN = 24
 NAME_SHARE = 6  # the cluster's name takes at most a sixth of the line
 CONTEXT_SHARE = 4  # a Docker context's name may take a quarter, as it tells production from staging
 
@@ -39,15 +40,18 @@ class StatusLine(LineWidget):
         pen.write(*trouble or health_badge(picture, any_node_responds=view.answers))
         clauses = _cluster_clauses(picture) if self.shows_raft else _service_clauses(picture)
         if not trouble and picture.connection is Connection.LIVE and picture.quorum.health.takes_writes:
-            clauses = [*_update_clauses(picture, pen.room - line_width(corner)), *clauses]
+            clauses = _with_updates(clauses, picture, pen.room - line_width(corner))
         clauses = _with_faults(clauses, picture, pen.room - line_width(corner))
         return [header_row(pen.line(), clauses, corner, width)]
 
 
-def _update_clauses(picture: Picture, room: int) -> list[Clause]:
-    """Return what the badge leaves out about each update: its progress, and the cause of a pause or a rollback."""
-    length = max(1, min(UPDATE_TEXT_MAX, room - len(" · ")))
-    clauses = []
+def _with_updates(clauses: list[Clause], picture: Picture, room: int) -> list[Clause]:
+    """Add what the badge leaves out about each update: its progress, and the cause of a pause or a rollback."""
+    if any(service.update and service.update.cause for service in picture.services):
+        clauses = [clause for clause in clauses if clause != WRITES_WORK]  # it says the least, and the cause needs room
+    # An update can stay paused for days, so its error is cut before the leader and the count of managers are.
+    room -= len("  ") + sum(len(" · ") + line_width(clause[0]) for clause in clauses[:2])
+    updates = []
     for service in [service for service in picture.services if service.update][:UPDATES_MAX]:
         update = service.update
         assert update is not None
@@ -57,8 +61,10 @@ def _update_clauses(picture: Picture, room: int) -> list[Clause]:
         elif update.state.is_paused and picture.headline.subject == service.name:
             summary = f"at {update.count}"
         if text := one_line(": ".join(filter(None, (summary, update.cause)))):
-            clauses.append(_clause(shorten(text, length), summary or text, ink="warn"))
-    return clauses
+            text = shorten(text, max(UPDATE_TEXT_MIN, len(summary) + len("…"), room))
+            updates.append(_clause(text, summary or text, ink="warn"))
+            room -= len(" · ") + len(text)
+    return [*updates, *clauses]
 
 
 def _with_faults(clauses: list[Clause], picture: Picture, room: int) -> list[Clause]:
@@ -153,7 +159,7 @@ def _cluster_clauses(picture: Picture) -> list[Clause]:
     if quorum.health.stops_writes:
         needed = [f"{count}, {quorum.needed} needed" for count in counts if quorum.health is QuorumHealth.NO_QUORUM]
         return [_clause("writes stopped", ink="bad"), _clause(*needed, *counts)]
-    writes = _clause("its disk has no room", ink="bad") if quorum.refuses_writes else _clause("writes work")
+    writes = _clause("its disk has no room", ink="bad") if quorum.refuses_writes else WRITES_WORK
     clauses = [_leader_clause(picture), writes, _clause(*counts)]
     if quorum.risk and (quorum.health is QuorumHealth.AT_RISK or picture.connectivity.has_cuts):
         clauses.append(_clause(quorum.risk, ink="warn"))
