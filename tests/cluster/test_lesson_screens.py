@@ -77,7 +77,11 @@ CLAIMS = {
     "drain": {
         "one each": ["n1 +● running", "n2 +● running", "n3 +● running"],
         "stopped gracefully": ["n3 +○ shutdown", "(follower.*){{2}}", "drained", "3 of 3"],
-        "does not replace a healthy task": ["web×2", r"(?s)\A(?!.*(drained|n3 +● running))"],
+        "does not replace a healthy task": [
+            r"web.3 +n[12] +● running",
+            r"[│┃] ● web\.3",
+            r"(?s)\A(?!.*(drained|n3 +● running))",
+        ],
         "n3 has a task again": ["web.4 +n3 +● running"],
         "n3 was gone": ["web.4 +n[12] +● running", LAST_MAJORITY],
         ANSWER: ["(?s)(n1 +● running.*){{{0}}}"],
