@@ -177,8 +177,9 @@ def test_another_project_in_the_directory_removes_no_services(cluster):
         assert "a second project needs its own directory" in run(f"-f test.yaml {command}", 1)
     assert run("ps --services") == "db"
     (here / "test.yaml").write_text("services: {tests: {command: sleep 999}}")
-    for command in ("rm -sf", "down -v"):
-        assert "nothing was deleted" in run(f"-f test.yaml {command}", 1)
+    assert "removed" not in run("-f test.yaml rm -sf")
+    assert "deleted 0 volumes" in run("-f test.yaml down -v")
+    assert "created db" not in run("up -d")
     run("-f test.yaml up -d --remove-orphans")
     assert run("ps --services").split() == ["db", "tests"]
     assert "removed tests" in run("-f compose.yaml up -d --remove-orphans")
@@ -186,6 +187,6 @@ def test_another_project_in_the_directory_removes_no_services(cluster):
     assert "created db" not in run("up -d")
     assert run("-f compose.yaml rm -sf") == "removed db"
     (here / "compose.yaml").write_text("name: renamed\nservices: {db: {command: sleep 999}}")
-    assert "the name in compose.yaml is renamed" in run("-f compose.yaml up -d", 1)
+    assert "the name in compose.yaml is renamed" in run("-f compose.yaml down -v", 1)
     assert "created db" in run(f"-p {here.name} -f compose.yaml up -d")
     (here / "compose.yaml").write_text("services: {db: {command: sleep 999}}")

@@ -46,7 +46,7 @@ async def test_a_second_file_deletes_nothing_while_the_first_is_unreadable(world
 async def test_rm_with_a_second_file_removes_only_that_files_services(world: World) -> None:
     compose(world, db="", web="")
     compose(world, "test.yaml", db="", tests="")
-    for line in ("up -d", "-f test.yaml up -d", "-f test.yaml rm -sf"):
+    for line in ("up -d", "-f test.yaml up -d", "-f test.yaml rm -sf", "-f test.yaml rm -sf db"):
         await world.must(line)
     assert running(world) == ["db", "web"]
 
@@ -95,6 +95,15 @@ async def test_down_deletes_nothing_without_the_variable_that_names_the_project(
     compose(world, top={"name": "shop-${STAGE:?}"}, db="data")
     await world.must("up -d", environment={"STAGE": "dev"})
     assert "STAGE must be set" in await world.must_fail("down -v")
+    assert (volumes(world), running(world)) == (["data"], ["db"])
+
+
+@simulated
+async def test_down_deletes_nothing_while_the_file_has_a_misspelt_key(world: World) -> None:
+    compose(world, db="data")
+    await world.must("up -d")
+    compose(world, db={"volums": ["data:/data"]})
+    assert "nothing was deleted" in await world.must_fail("down -v")
     assert (volumes(world), running(world)) == (["data"], ["db"])
 
 

@@ -7,6 +7,5 @@ and `stack_removal` implement the `stack` commands.
     volume_check, declared_volumes, data_rules     check the declared volumes, and record the rules for their data
     network_check, cluster_networks, port_choice   check the declared networks, and choose ports
     temporary_rules                                refuses files that would lead a test to the development cluster
-    orphans                                        removes the services that have left the file
     spec_change, restart, renew, current_files     change one service, or replace its tasks
 """

@@ -1,4 +1,4 @@
-"""`stack deploy` and `stack config`: deploy a file to this cluster, or convert it for Docker Swarm."""
+"""Reads the files of `stack deploy` and `stack config`, and converts them for Docker Swarm."""
 
 from __future__ import annotations
 
@@ -12,31 +12,21 @@ from typing import Any
 
 import attrs
 
-from swarmtui.commands.apply.carry_out import apply_project
-from swarmtui.commands.apply.inputs import Request, Verb
-from swarmtui.commands.deploy.apply_secrets import withhold_secret_variables
 from swarmtui.commands.deploy.cluster_files import Choice, ProjectTexts, read_project_files, read_project_texts
-from swarmtui.commands.deploy.data_rules import find_changed_volume_names, record_data_rules
-from swarmtui.commands.deploy.network_check import find_network_problem, with_cluster_networks
 from swarmtui.commands.deploy.port_choice import refuse_port_conflicts
 from swarmtui.commands.deploy.temporary_rules import refuse_project_files, refuse_shared_names
-from swarmtui.commands.deploy.volume_check import find_declared_volume_problems
 from swarmtui.commands.framework.command import Arguments, Context, ProjectOptions
-from swarmtui.commands.framework.errors import CommandFailed, SomeFailed
+from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Document, Note
 from swarmtui.commands.images.build import with_built_images
-from swarmtui.commands.query.views import fetch
 from swarmtui.commands.selection.files import COMPOSE_FILE, NO_PROJECT, OVERRIDE_FILES
 from swarmtui.commands.selection.links import entered_path, entered_project
 from swarmtui.commands.selection.project import select
 from swarmtui.commands.selection.resolved import ResolvedProject, resolve_project
 from swarmtui.commands.selection.scopes import Scope
 from swarmtui.commands.selection.surroundings import Surroundings
-from swarmtui.commands.waiting.services import wait_for_services
 from swarmtui.datadir.layout import DIRECTORY_NAME
 from swarmtui.datadir.markers.kept_files import read_kept_files
-from swarmtui.health.troubles import find_rollback_since
-from swarmtui.objects.dependencies import dependency_graph, topological_groups
 from swarmtui.objects.file_labels import DEPLOYED_LABEL
 from swarmtui.objects.project_paths import rebase_paths
 from swarmtui.objects.stacks import STACK_LABEL, as_stack_member, prefix_of
@@ -49,43 +39,7 @@ from swarmtui.project.naming import Naming, choose_project_name, cluster_name_fo
 from swarmtui.project.stated_name import NAME_VARIABLE, compose_name, read_stated_name
 
 
-async def deploy(context: Context, arguments: Arguments) -> None:
-    """Deploy the file. As in Docker, --prune runs first, which frees ports for the new services."""
-    stack, began = arguments.get_text("stack"), context.wall()
-    file, path = await _read_stack_file(context, arguments, stack)
-    file = attrs.evolve(file, services=await with_cluster_networks(context, file.services, stack))
-    specs, cluster = file.services.values(), context.cluster
-    network = await find_network_problem(context, specs, cluster.manifest, stack)
-    missing, warnings = await find_declared_volume_problems(context, specs, cluster.directory.parent, cluster.manifest)
-    missing += find_changed_volume_names(cluster.directory, file, stack)
-    if network or missing:
-        raise CommandFailed("\n".join(filter(None, (network, *missing))))
-    for warning in warnings:
-        context.out.show(Note(warning))
-
-    async def record_project() -> None:
-        record_data_rules(cluster.directory, file, stack)
-        withhold_secret_variables(cluster.directory, file.sources, path, stack)
-
-    request = Request(verb=Verb.DEPLOY, file=file, stack=stack, remove_orphans=arguments.get_flag("prune"))
-    if await apply_project(context, request, record_project=record_project):
-        raise SomeFailed(1)
-    if not arguments.get_flag("detach"):
-        await _wait_for_deploy(context, file, began, quiet=arguments.get_flag("quiet"))
-
-
-async def _wait_for_deploy(context: Context, file: ClusterFile, started_at: float, *, quiet: bool) -> None:
-    services = {service.name: service for service in (await fetch(context, "service")).services}
-    groups = topological_groups(file.services, dependency_graph(file.services.values()))
-    names = [name for group in groups for name in group]
-    awaited = {one.id: one for name in names if (one := services.get(name)) and not one.schedule}
-    await wait_for_services(context, list(awaited.values()), quiet=quiet, until_updated=True)
-    for service in (await fetch(context, "service")).services:  # check for a rollback during the wait
-        if service.id in awaited and (trouble := find_rollback_since(service, started_at)):
-            raise CommandFailed(str(trouble))
-
-
-async def _read_stack_file(context: Context, arguments: Arguments, stack: str) -> tuple[ClusterFile, Path]:
+async def read_stack_file(context: Context, arguments: Arguments, stack: str) -> tuple[ClusterFile, Path]:
     """Return the project and the path of its first file."""
     cluster = context.cluster
     if not stack:

@@ -14,7 +14,7 @@ from pathlib import Path
 import attrs
 from msgspec.structs import replace
 
-from swarmtui.commands.deploy.orphans import remove_orphans
+from swarmtui.commands.apply.orphans import remove_orphans
 from swarmtui.commands.deploy.project import read_cluster_project
 from swarmtui.commands.deploy.stack_removal import remove_in_order
 from swarmtui.commands.down.deletion import delete_volumes, remove_volumes

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import attrs
 
-from swarmtui.commands.deploy.orphans import remove_orphans
+from swarmtui.commands.apply.orphans import remove_orphans
 from swarmtui.commands.deploy.project import read_project
 from swarmtui.commands.down.plan import DownFacts, DownOptions
 from swarmtui.commands.framework.command import Context

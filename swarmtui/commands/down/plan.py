@@ -116,7 +116,7 @@ class DownFacts:
     is_busy: bool = False  # a `run` is using the volumes, or another `down -v` is deleting them
     rules: Rules = Rules()
     volumes: tuple[Volume, ...] = ()
-    file_problem: str = ""  # why it is unknown which project the Compose files name
+    file_problem: str = ""  # why the Compose files are invalid, unless -p or --cluster was given
     names_services: bool = False
 
     @property

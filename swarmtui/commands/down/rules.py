@@ -44,7 +44,9 @@ def read_rules(context: Context, selection: Selection, cluster: Manifest) -> tup
     except CommandFailed as error:
         unknown = Rules(is_full_reset=is_full_reset, protected=None)
         is_selected = is_full_reset or explicit_selector(context) or context.place.project.name
-        if not is_selected and _may_name_another_project(context, selection):
+        if not is_selected and (
+            _may_name_another_project(context, selection) or not _unset_variables(context, selection)
+        ):
             return unknown, str(error)
         context.out.show(Note(str(error)))
         return unknown, ""  # the cluster must stay deletable, so keep whatever the files might protect
@@ -83,11 +85,15 @@ def read_file_rules(context: Context, selection: Selection, cluster: Manifest) -
 
 def _with_required_variables(context: Context, selection: Selection) -> Context:
     """Give a value to each unset `${VAR:?}`. A volume whose name depends on it then counts as unused, and is kept."""
-    texts = read_project_texts(resolve_project(context, selection))
-    required = [name for file in texts.files for name in _REQUIRED_VARIABLE.findall(file.text)]
-    unset = [name for name in required if not texts.surroundings.environment.get(name)]
+    unset = _unset_variables(context, selection)
     environment = {**context.place.environment, **dict.fromkeys(unset, ANY_VALUE)}
     return attrs.evolve(context, place=attrs.evolve(context.place, environment=environment))
+
+
+def _unset_variables(context: Context, selection: Selection) -> list[str]:
+    texts = read_project_texts(resolve_project(context, selection))
+    required = [name for file in texts.files for name in _REQUIRED_VARIABLE.findall(file.text)]
+    return [name for name in required if not texts.surroundings.environment.get(name)]
 
 
 def _may_name_another_project(context: Context, selection: Selection) -> bool:

@@ -11,7 +11,7 @@ import trio
 from swarmtui.commands.apply.carry_out import apply_project
 from swarmtui.commands.apply.facts import read_snapshot
 from swarmtui.commands.apply.inputs import Request, Verb
-from swarmtui.commands.deploy.orphans import may_remove_orphans
+from swarmtui.commands.apply.orphans import may_remove_orphans
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Failure, Line, Note

@@ -36,7 +36,7 @@ def choose_services(
     """Return which of these services to remove, once that is confirmed. Raises CommandFailed."""
     if not services:
         context.out.show(Note("no stopped services"))
-    elif not arguments.repeated(SERVICES):
+    elif not arguments.repeated(SERVICES) or read_identity(context, directory, cluster).names_second_file:
         services = _without_unused_services(context, directory, cluster, services)
     if services:
         _confirm_removal(context, arguments, (service.name for service in services))

@@ -81,7 +81,7 @@ async def run_ps(context: Context, arguments: Arguments) -> None:
 
 
 async def run_deploy(context: Context, arguments: Arguments) -> None:
-    from swarmtui.commands.deploy.stack_files import deploy
+    from swarmtui.commands.apply.stack_deploy import deploy
 
     if arguments.get_text("resolve_image"):
         raise WrongUsage(
