@@ -154,7 +154,13 @@ def test_an_external_volume_is_never_created_and_one_with_data_never_replaced(
     assert "theirs" not in volumes(engine)
 
     compose(project, services, volumes={"own": {"driver_opts": {"type": "tmpfs", "device": "tmpfs"}}})
-    assert "already exists with different driver options, which are kept" in project.run("up", "-d").stderr
+    warning = project.run("up", "-d").stderr
+    assert "already exists with different driver options, which are kept" in warning
     project.run("exec", "app", "test", "-e", "/c/row")
+
+    advised_volume = warning.split("swarmtui down && docker volume rm ")[1].split()[0]
+    project.run("down")
+    engine.docker("volume", "rm", advised_volume)
+    assert "different driver options" not in project.run("up", "-d").stderr
     project.run("down", "--volumes")
     assert "by-name" in volumes(engine)

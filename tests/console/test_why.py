@@ -46,7 +46,8 @@ def test_a_drain_is_summed_up_as_its_tasks_move(observed):
     cluster._move(["n2"])
     banner = observed.picture().banner
     assert banner.parts[0].endswith("in 1.0 s")
-    assert (banner.parts[1:], banner.settled, banner.why) == (("1 global task stops", "n2 still votes"), True, ())
+    assert banner.parts[1:] == ("web.2 moved from n2 to n5", "1 global task stops", "n2 still votes")
+    assert (banner.settled, banner.why) == (True, ())
     cluster.apply_command("activate", "n2")
     assert observed.picture().banner.parts[0].startswith("n2 no longer drained")
 

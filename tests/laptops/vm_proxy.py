@@ -23,9 +23,10 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
+from typing import Any
 from uuid import uuid4
 
-from swarmtui.engine.responses import Json
+Json = dict[str, Any]  # not the product's alias: the sequence model imports this file, and no product code
 
 PORT_LINGER_S = 2.0
 PORT_POLL_S = 0.25

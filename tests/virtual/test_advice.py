@@ -94,6 +94,17 @@ async def test_a_cluster_is_recreated_with_other_settings(world: World) -> None:
 
 
 @simulated
+async def test_a_second_file_is_not_advised_to_replace_the_cluster(world: World) -> None:
+    compose(world, db="data")
+    compose(world, "test.yaml", {"x-swarmtui": {"profile": "classroom"}}, tests="scratch")
+    await world.must("up -d")
+    await world.must("raft snapshot save saved")
+    for options in ("--timing docker", "--restore saved", ""):
+        said = await world.must_fail(f"-f test.yaml up -d {options}")
+        assert ("down --volumes" in said, "another directory" in said) == (False, True), said
+
+
+@simulated
 async def test_a_cluster_makes_room_for_a_backup(world: World) -> None:
     async with beside_blog(world) as user:
         await world.must("raft snapshot save ../saved")

@@ -42,6 +42,18 @@ async def test_a_second_file_deletes_nothing_while_the_first_is_unreadable(world
     assert volumes(world) == ["data"]
 
 
+@pytest.mark.parametrize("options", ["", "-v"])
+@simulated
+async def test_down_with_a_second_file_keeps_a_named_service_of_the_first(world: World, options: str) -> None:
+    compose(world, db="data")
+    compose(world, "test.yaml", db="scratch", tests="")
+    await world.must("up -d")
+    await world.must("-f test.yaml up -d tests")
+    for names in ("db", "db tests"):
+        assert "keeping db" in await warnings_of(world, f"-f test.yaml down {options} {names}")
+    assert (running(world), volumes(world)) == (["db"], ["data"])
+
+
 @simulated
 async def test_rm_with_a_second_file_removes_only_that_files_services(world: World) -> None:
     compose(world, db="", web="")

@@ -55,6 +55,7 @@ async def _compare_volumes(
         else:
             warnings.append(
                 f"volume {name} already exists with different driver options, which are kept; "
-                f"to change them, save its data and run: docker volume rm {name}"
+                "to change them, save its data, and then stop the cluster and delete the volume: "
+                f"swarmtui down && docker volume rm {name}"
             )
     return errors, warnings

@@ -78,6 +78,11 @@ class LoadedProject:
         return any(service.task_template.is_container for service in self.services.values())
 
     @property
+    def is_second_file(self) -> bool:
+        """Whether another file created the cluster, so that `down --volumes` with this one would not delete it."""
+        return self.identity is not None and self.identity.names_second_file
+
+    @property
     def is_restore(self) -> bool:
         return self.backup is not None and self.copied is None
 
@@ -170,7 +175,9 @@ def _load_restore(context: Context, options: UpOptions, backup_path: str) -> Loa
         file = context.machine.cluster_file_from_backup(backup)
         project = LoadedProject(start, file, (), f"{NO_PROJECT}: using the backup's nodes and settings")
     if project.cluster_exists:
-        advice = "restore the backup in another directory, or delete this cluster's data with: swarmtui down --volumes"
+        advice = "restore the backup in another directory"
+        if not project.is_second_file:
+            advice += ", or delete this cluster's data with: swarmtui down --volumes"
         raise CommandFailed(f"a cluster already exists in {project.base}; {advice}")
     if is_remainder(project.directory) and any((volumes := project.directory / VOLUMES_DIRECTORY).glob("*")):
         advice = "restore the backup in another directory, or move them away"

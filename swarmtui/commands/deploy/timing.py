@@ -9,16 +9,21 @@ from swarmtui.objects.manifest import Manifest
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.timing_profiles import PROFILES
 
-RECREATE_ADVICE = (
-    "settings are fixed when a cluster is created; to recreate it, which deletes its data: "
-    "swarmtui down --volumes && swarmtui up"
-)
+
+def fixed_settings_advice(is_second_file: bool, options: str = "") -> str:
+    rule = "settings are fixed when a cluster is created"
+    if is_second_file:
+        return f"{rule}, and another file created this one, so use another directory"
+    return f"{rule}; to recreate it, which deletes its data: swarmtui down --volumes && swarmtui up" + options
 
 
-def with_timing_profile(file: ClusterFile | None, profile: str, existing: Manifest | None) -> ClusterFile | None:
+def with_timing_profile(
+    file: ClusterFile | None, profile: str, existing: Manifest | None, is_second_file: bool
+) -> ClusterFile | None:
     """Apply the profile to the file. Raises CommandFailed if the cluster exists with another profile."""
     if existing is not None and profile not in ("", existing.profile):
-        advice = f"{RECREATE_ADVICE} --timing {profile}; to slow down the running cluster: swarmtui pace 5"
+        advice = fixed_settings_advice(is_second_file, f" --timing {profile}")
+        advice += "; to slow down the running cluster: swarmtui pace 5"
         raise CommandFailed(f"{existing.name} uses the timing profile {existing.profile}; {advice}")
     name = profile if existing is None else existing.raft.timing
     if file is None or name not in PROFILES:

@@ -5,7 +5,6 @@
     ports       gives it published ports of its own
     addresses   updates the addresses that refer to the old ports
     old_ports   finds what listens on the ports that it replaced
-    engine      asks the container engine about such ports
     project     starts it like `up -d`, and describes a failure
     owner       keeps the cluster for as long as the caller of `swarmtui.start` needs it
 

@@ -12,10 +12,10 @@ from itertools import product
 from pathlib import Path
 
 from swarmtui.client.temporary import PortWarning
+from swarmtui.commands.deploy.declared_volumes import ask_engine
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.machine.port_holders import host_at_port
 from swarmtui.commands.temporary.addresses import PortChange, variables_with_old_port
-from swarmtui.commands.temporary.engine import ask_engine
 from swarmtui.commands.temporary.ports import moved_ports
 from swarmtui.datadir.host_info import is_same_directory, running_host
 from swarmtui.datadir.temporary_clusters import is_test_of, project_directory
@@ -64,7 +64,7 @@ async def _are_tasks_visible(context: Context, file: ClusterFile) -> bool:
     """Whether a host can tell the tasks' connections from others. Without a local bridge, containers use a relay."""
     if not any(spec.task_template.is_container for spec in file.services.values()):
         return True
-    return await ask_engine(context, has_local_bridge)
+    return bool(await ask_engine(context, has_local_bridge))
 
 
 def _is_guarded(context: Context, port: int, project: Path) -> bool:

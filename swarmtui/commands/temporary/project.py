@@ -17,6 +17,7 @@ from swarmtui.client.errors import ClientError
 from swarmtui.client.health import has_failed, last_output
 from swarmtui.client.temporary import PortWarning, StartReply, StartRequest
 from swarmtui.commands.deploy.cluster_files import Choice, read_project_files
+from swarmtui.commands.deploy.declared_volumes import ask_engine
 from swarmtui.commands.deploy.port_choice import refuse_port_conflicts
 from swarmtui.commands.deploy.project import LoadedProject
 from swarmtui.commands.framework.command import Context, ProjectOptions
@@ -29,7 +30,6 @@ from swarmtui.commands.selection.project import select
 from swarmtui.commands.selection.resolved import resolve_project
 from swarmtui.commands.selection.scopes import Scope
 from swarmtui.commands.selection.variables import read_dot_env
-from swarmtui.commands.temporary.engine import ask_engine
 from swarmtui.commands.temporary.isolation import isolate_project
 from swarmtui.commands.temporary.old_ports import survey_old_ports, survey_variables
 from swarmtui.commands.temporary.ports import Reservations, fixed_ports, tcp_port_changes, with_own_ports
@@ -162,7 +162,9 @@ async def _becomes_free(context: Context, port: int, spec: ServiceSpec) -> bool:
 
     if is_free():
         return True
-    return spec.task_template.is_container and await ask_engine(context, partial(wait_for_release, is_free=is_free))
+    if spec.task_template.is_container:
+        await ask_engine(context, partial(wait_for_release, is_free=is_free))
+    return is_free()
 
 
 def _inherited_variables(file: ClusterFile, project: Path, shell: Mapping[str, str]) -> dict[str, str]:

@@ -152,7 +152,7 @@ def _compare_settings(context: Context, deployment: Deployment, file: ClusterFil
     if not deployment.project.is_packaged:  # the built-in file changes with a release, and not by the user's hand
         for line in describe_tuning_differences(file, deployment.manifest):
             context.out.show(Note(line))
-    settings = describe_setting_differences(file, deployment.manifest)
+    settings = describe_setting_differences(file, deployment.manifest, deployment.project.is_second_file)
     for line in settings:
         context.out.show(Failure(line))
     return len(settings)

@@ -7,14 +7,14 @@ from typing import Any
 
 import attrs
 
-from swarmtui.commands.deploy.timing import RECREATE_ADVICE
+from swarmtui.commands.deploy.timing import fixed_settings_advice
 from swarmtui.objects.manifest import Manifest, NodeEntry, RaftSettings
 from swarmtui.objects.records import Node
 from swarmtui.objects.states import Availability, NodeRole
 from swarmtui.project.cluster_file import ClusterFile, NodeDefinition
 
 
-def describe_setting_differences(file: ClusterFile, manifest: Manifest) -> list[str]:
+def describe_setting_differences(file: ClusterFile, manifest: Manifest, is_second_file: bool) -> list[str]:
     """Return an error message if the file changes settings that are fixed when a cluster is created."""
     fixed = (
         ("name", file.name, manifest.name),
@@ -27,24 +27,25 @@ def describe_setting_differences(file: ClusterFile, manifest: Manifest) -> list[
         ("task_ports", file.task_ports, manifest.task_ports),
     )
     different = [key for key, wanted, actual in fixed if wanted != actual]
-    return _describe_different(different)
+    return _describe_different(different, fixed_settings_advice(is_second_file))
 
 
 def describe_tuning_differences(file: ClusterFile, manifest: Manifest) -> list[str]:
     """Return a note if the file changes fixed settings that affect only how quickly the cluster recovers."""
     actual = _tuning(manifest.raft)
-    return _describe_different([f"raft.{key}" for key, wanted in _tuning(file.raft).items() if wanted != actual[key]])
+    different = [f"raft.{key}" for key, wanted in _tuning(file.raft).items() if wanted != actual[key]]
+    return _describe_different(different, "the cluster keeps the settings that it was created with")
 
 
 def _tuning(raft: RaftSettings) -> dict[str, Any]:
     return {"hurry": raft.hurry, "keep_entries": raft.keep_entries}
 
 
-def _describe_different(different: Sequence[str]) -> list[str]:
+def _describe_different(different: Sequence[str], advice: str) -> list[str]:
     if not different:
         return []
     verb = "differs" if len(different) == 1 else "differ"
-    return [f"the file's {', '.join(different)} {verb} from the cluster's; {RECREATE_ADVICE}"]
+    return [f"the file's {', '.join(different)} {verb} from the cluster's; {advice}"]
 
 
 def describe_node_differences(file: ClusterFile, manifest: Manifest, nodes: Sequence[Node]) -> list[str]:

@@ -19,7 +19,7 @@ def with_up_options(context: Context, project: LoadedProject, options: UpOptions
     _check_service_names(project, options)
     project = _with_scale(project, options)
     existing = context.machine.manifest(project.directory) if project.cluster_exists else None
-    file = with_timing_profile(project.file, options.timing, existing)
+    file = with_timing_profile(project.file, options.timing, existing, project.is_second_file)
     if file is not None:
         refuse_port_conflicts(file.services)
     return attrs.evolve(project, file=file)

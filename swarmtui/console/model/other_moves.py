@@ -32,6 +32,7 @@ class OtherMoves:
         self._seen = {move.new_id for move in settled}
         if seen is None:
             return
+        self._remove_told_rows(told, book)
         groups = {
             move.reason: self._add(move) for move in settled if move.new_id not in seen and move.new_id not in told
         }
@@ -41,6 +42,13 @@ class OtherMoves:
             book.write(
                 key, Banner((HEADINGS[reason], *describe_moves(group)), settled=True, ink="good", since=group[0].at)
             )
+
+    def _remove_told_rows(self, told: Collection[str], book: StoryBook) -> None:
+        """A fault can be reported after its tasks have moved. Its row then replaces the one written here."""
+        for reason, group in list(self._latest.items()):
+            if all(move.new_id in told for move in group):
+                book.reopen(("moves", group[0].new_id))
+                del self._latest[reason]
 
     def _add(self, move: TaskMove) -> list[TaskMove]:
         group = self._latest.get(move.reason)

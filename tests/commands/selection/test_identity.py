@@ -167,9 +167,10 @@ def test_a_link_to_a_file_deletes_nothing_beside_its_target(shell, shop, tmp_pat
 
 def test_only_the_very_same_directory_has_a_former_cluster(shop, tmp_path):
     remember_cluster(shop / ".swarmtui", read_manifest(shop / ".swarmtui"), ["unix:///engine.sock"])
-    (shop / ".swarmtui").rename(tmp_path / "put aside")
     assert former_clusters(shop) == [], "it has not ended"
-    shutil.rmtree(tmp_path / "put aside")
+    (shop / ".swarmtui").rename(tmp_path / "trash")
+    assert len(former_clusters(shop)) == 1, "the trash counts as deleted"
+    shutil.rmtree(tmp_path / "trash")
     shutil.copytree(shop, tmp_path / "copy")
     store = shop.rename(tmp_path / "store")
     assert [len(former_clusters(base)) for base in (store, tmp_path / "copy", project(shop, "db"))] == [1, 0, 0]

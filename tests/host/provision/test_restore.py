@@ -238,7 +238,8 @@ def test_a_copy_is_read_from_its_most_advanced_readable_manager(copied: tuple[La
     assert (read_copy(layout.directory).head.saved_by, read_copy(layout.directory).state.index) == ("n3", 7)
     for name in ("n1", "n3"):
         damage(layout, name)
-    with pytest.raises(CreationFailed, match=r"cannot read any manager's data in the copy .*; to start from scratch"):
+    refusal = r"cannot read any manager's data in the copy .*; to delete the copy's data and start from scratch"
+    with pytest.raises(CreationFailed, match=refusal):
         read_copy(layout.directory)
 
 
