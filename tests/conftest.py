@@ -23,9 +23,9 @@ import pytest
 from hypothesis import HealthCheck, is_hypothesis_test, settings
 
 import swarmtui
-from tests.container_engine import OwnEngine, own_engine, why_unavailable
+from tests.real_engine.container_engine import OwnEngine, own_engine, why_unavailable
 
-pytest_plugins = ["tests.required", "tests.docker_swarm.fake_engine", "tests.docker_swarm.real_swarm"]
+pytest_plugins = ["tests.support.required", "tests.docker_swarm.fake_engine", "tests.docker_swarm.real_swarm"]
 
 WAITING = (
     "compose",

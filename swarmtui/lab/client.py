@@ -8,8 +8,8 @@ import math
 import attrs
 
 from swarmtui.lab.node import INITIAL_VALUE
-from swarmtui.sim.history import Ending, Kind, Operation
-from swarmtui.sim.linearizability import Verdict, check_key_history
+from swarmtui.sim.checkers.history import Ending, Kind, Operation
+from swarmtui.sim.checkers.linearizability import Verdict, check_key_history
 
 
 class Outcome(enum.StrEnum):

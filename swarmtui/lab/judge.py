@@ -15,7 +15,7 @@ import attrs
 from swarmtui.lab.client import Client, Outcome, Request
 from swarmtui.lab.node import Node
 from swarmtui.raft.errors import InvariantViolation
-from swarmtui.sim.invariants import Observer
+from swarmtui.sim.nodes.invariants import Observer
 
 
 class Harm(enum.StrEnum):

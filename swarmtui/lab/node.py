@@ -11,8 +11,8 @@ from swarmtui.raft.entries import Entry, EntryKind
 from swarmtui.raft.inputs import Input, Tick
 from swarmtui.raft.options import RaftOptions
 from swarmtui.raft.reasons import Why
-from swarmtui.sim.disk import CrashKind, SimulatedDisk
-from swarmtui.sim.machine import StateMachine
+from swarmtui.sim.hardware.disk import CrashKind, SimulatedDisk
+from swarmtui.sim.nodes.machine import StateMachine
 
 INITIAL_VALUE = "0"
 OPTIONS = RaftOptions(

@@ -1,6 +1,6 @@
 """Checks one node's invariants on every drain, including in production.
 
-The simulator checks those that span the whole log or cluster (`swarmtui.sim.invariants`).
+The simulator checks those that span the whole log or cluster (`swarmtui.sim.nodes.invariants`).
 """
 
 from __future__ import annotations

@@ -3,17 +3,15 @@
 The simulator runs the production code (`swarmtui.raft`, the manager's loops, proposals and reads) on simulated
 networks, disks and clocks. It injects faults and checks invariants at every step:
 
-    parameters  a run's settings, derived from its seed; `scenarios` biases them toward rare situations
-    invariants  safety checks across all nodes and disks
-    simulation  the event queue and the trace; `network`, `disk`, `files` and `clock` are the hardware
-    testbed     the nodes (`node`) and the messages between them
-    faults      random load and faults; `timed_faults` are triggered by rare states
-    scheduling  the manager (`leader_manager`), `agents` and an `operator`; `transitions` checks task states
-    clients     kv clients, whose `history` is checked by `linearizability`
-    watchers    watch those keys, checked by `watch_history`; `contenders` use a lock, checked by `lock_history`
-    healing     clears all faults and checks that the cluster recovers; `epoch` recovers from a lost quorum
-    cluster     one complete run
-    soak        runs new seeds on all cores
+    parameters   a run's settings, derived from its seed; `scenarios` biases them toward rare situations
+    hardware/    the network, disks, files and clocks
+    nodes/       the nodes, the event queue, and safety checks across all nodes and disks
+    faults/      random load and faults, and faults that rare states trigger
+    scheduling/  the manager, agents and an operator, with checks of tasks, jobs and updates
+    clients/     clients that write, read, watch and lock keys; `checkers/` checks what they saw
+    healing      clears all faults and checks that the cluster recovers; `epoch` recovers from a lost quorum
+    cluster      one complete run
+    soak         runs new seeds on all cores
 
 Faults include crashes between any two steps, partitions, one-way cuts, broken connections, pauses, clock drift and
 false hints that the leader is down. Disks stall, fill up and fail; on a minority of nodes they are corrupted, lost or

@@ -10,17 +10,17 @@ from collections.abc import Callable
 import attrs
 
 from swarmtui.raft.inputs import CampaignAsked
-from swarmtui.sim.clients import Clients
-from swarmtui.sim.contenders import Contenders
+from swarmtui.sim.clients.contenders import Contenders
+from swarmtui.sim.clients.kv import Clients
+from swarmtui.sim.clients.watchers import Watchers
 from swarmtui.sim.epoch import NewEpoch
-from swarmtui.sim.faults import Faults
+from swarmtui.sim.faults.generator import Faults
+from swarmtui.sim.faults.timed_faults import TimedFaults
 from swarmtui.sim.healing import Healing
+from swarmtui.sim.nodes.testbed import Testbed
 from swarmtui.sim.parameters import Parameters
 from swarmtui.sim.scenarios import parameters_for_seed
-from swarmtui.sim.scheduling import Scheduling
-from swarmtui.sim.testbed import Testbed
-from swarmtui.sim.timed_faults import TimedFaults
-from swarmtui.sim.watchers import Watchers
+from swarmtui.sim.scheduling.run import Scheduling
 
 
 class SimulationFailure(Exception):

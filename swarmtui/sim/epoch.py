@@ -17,15 +17,15 @@ from swarmtui.raft.changes import AddVoter
 from swarmtui.raft.entries import Entry, EntryKind
 from swarmtui.raft.errors import require
 from swarmtui.raft.quorum import Quorum
-from swarmtui.sim.clients import Clients
-from swarmtui.sim.disk import CrashKind
-from swarmtui.sim.faults import Faults
-from swarmtui.sim.files import StoredDisk
+from swarmtui.sim.clients.kv import Clients
+from swarmtui.sim.faults.generator import Faults
+from swarmtui.sim.hardware.disk import CrashKind
+from swarmtui.sim.hardware.files import StoredDisk
 from swarmtui.sim.healing import Healing
-from swarmtui.sim.invariants import Committed, Observer, member_ids
-from swarmtui.sim.machine import StoreMachine
-from swarmtui.sim.node import SimulatedNode
-from swarmtui.sim.testbed import Testbed
+from swarmtui.sim.nodes.invariants import Committed, Observer, member_ids
+from swarmtui.sim.nodes.machine import StoreMachine
+from swarmtui.sim.nodes.node import SimulatedNode
+from swarmtui.sim.nodes.testbed import Testbed
 from swarmtui.storage.recovery import NoSurvivor, summarize_log
 
 LOAD_S = 0.3  # longest time of writes and random link cuts before the power fails

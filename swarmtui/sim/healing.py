@@ -14,13 +14,13 @@ import attrs
 from swarmtui.raft.changes import AddVoter, Change, Remove
 from swarmtui.raft.configuration import Configuration
 from swarmtui.raft.errors import InvariantViolation
-from swarmtui.sim.clients import Clients
-from swarmtui.sim.faults import Faults
-from swarmtui.sim.history import Ending, Kind
-from swarmtui.sim.node import SimulatedNode
+from swarmtui.sim.checkers.history import Ending, Kind
+from swarmtui.sim.clients.kv import Clients
+from swarmtui.sim.faults.generator import Faults
+from swarmtui.sim.nodes.node import SimulatedNode
+from swarmtui.sim.nodes.testbed import Testbed
 from swarmtui.sim.parameters import DiskParameters
-from swarmtui.sim.scheduling import Scheduling
-from swarmtui.sim.testbed import Testbed
+from swarmtui.sim.scheduling.run import Scheduling
 
 HEALING_TIMEOUTS = 40  # time allowed for recovery, in election timeouts, but at least `HEALING_S`
 HEALING_S = 10.0

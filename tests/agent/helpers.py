@@ -14,7 +14,7 @@ import psutil
 import trio
 
 from swarmtui.agent.launcher.client import LauncherLink, start_launcher
-from tests.waiting import wait_for
+from tests.support.waiting import wait_for
 
 ROOT = Path(__file__).parents[2]
 

@@ -21,7 +21,7 @@ from swarmtui.objects.dispatch import Assignment, Beat, ReportReceived, SessionE
 from swarmtui.objects.records import NODE_WAS_RESTARTED
 from swarmtui.objects.states import TaskCause, TaskState
 from tests.agent.fakes import NODE, EventLog, FakeConnector, FakeExecutor, FakeSession, make_task
-from tests.waiting import until
+from tests.support.waiting import until
 
 
 @attrs.define

@@ -26,8 +26,8 @@ from swarmtui.objects.states import RestartCondition, TaskState
 from tests.agent.fakes import FakeExecutor, make_task
 from tests.agent.helpers import Sleepers
 from tests.agent.processes.test_executor import executor, shell
-from tests.ports import free_port
-from tests.waiting import until
+from tests.support.ports import free_port
+from tests.support.waiting import until
 
 PACE = HealthTiming(interval_s=10, timeout_s=5, retries=3, start_period_s=0, start_interval_s=1)
 FAILURE = "nothing listens"

@@ -21,8 +21,8 @@ from swarmtui.objects.states import PublishMode
 from tests.agent.fakes import make_task
 from tests.agent.processes.test_executor import executor, shell
 from tests.agent.test_health import server, wait_until_healthy, with_check
-from tests.ports import free_port, needs_ipv6
-from tests.waiting import until
+from tests.support.ports import free_port, needs_ipv6
+from tests.support.waiting import until
 
 pytestmark = pytest.mark.cluster
 

@@ -19,7 +19,7 @@ import time
 from pathlib import Path
 
 from tests.compose.runner import Project, why_no_compose
-from tests.container_engine import IMAGE, OwnEngine, own_engine
+from tests.real_engine.container_engine import IMAGE, OwnEngine, own_engine
 
 PROGRAMS = {"swarmtui": [sys.executable, "-m", "swarmtui"], "Compose": ["docker-compose"]}
 STEPS = {"up": ["up", "-d", "--wait"], "unchanged up": ["up", "-d", "--wait"], "down": ["down"]}

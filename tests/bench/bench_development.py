@@ -29,8 +29,8 @@ import psutil
 
 from swarmtui.agent.launcher.trees import MARK
 from tests.bench.bench_commands import run_ms
-from tests.container_engine import IMAGE, own_engine
-from tests.ports import free_port
+from tests.real_engine.container_engine import IMAGE, own_engine
+from tests.support.ports import free_port
 
 ROUNDS = 5
 TIMEOUT_S = 60.0

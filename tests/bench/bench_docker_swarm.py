@@ -16,8 +16,8 @@ import trio
 from swarmtui.docker_swarm.client import connect
 from tests.cluster.conftest import RealCluster
 from tests.console.real_terminal import RealTerminal, on_terminal
-from tests.container_engine import IMAGE
 from tests.docker_swarm.real_swarm import RealSwarm, real_swarm
+from tests.real_engine.container_engine import IMAGE
 
 SERVICES, REPLICAS, RUNS = 500, 10, 3
 IDLE_S = 30

@@ -14,7 +14,7 @@ from pathlib import Path
 
 import swarmtui
 from swarmtui.client import ClientError
-from tests.dropped_packets import IsolatedCluster, isolated_cluster, why_unavailable
+from tests.support.dropped_packets import IsolatedCluster, isolated_cluster, why_unavailable
 
 LIMIT_S = 180
 

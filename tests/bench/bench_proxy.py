@@ -20,8 +20,8 @@ import attrs
 import psutil
 
 from tests.cluster.conftest import RealCluster, ended
-from tests.ports import free_port
-from tests.waiting import wait_for
+from tests.support.ports import free_port
+from tests.support.waiting import wait_for
 
 ROUND_TRIPS, CONNECTIONS = 5000, 500
 VALUE_BYTES, VALUES = 32 * 1024 * 1024, 8

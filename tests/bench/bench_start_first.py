@@ -2,7 +2,7 @@
 
 Each request takes 20 ms and has its own connection. The server does not stop gracefully: any request that it holds when
 it is signalled is lost. With `--by-name` the clients run in another service's container and use the service's
-name. That and `--containers` need what `tests.container_engine` needs. `--swarmtui PATH` measures another version.
+name. That and `--containers` need root and a Docker engine. `--swarmtui PATH` measures another version.
 """
 
 from __future__ import annotations
@@ -18,9 +18,9 @@ from contextlib import ExitStack, closing, contextmanager
 from pathlib import Path
 
 from tests.cluster.conftest import RealCluster, ended
-from tests.container_engine import IMAGE, own_engine
-from tests.ports import free_port
-from tests.waiting import wait_for
+from tests.real_engine.container_engine import IMAGE, own_engine
+from tests.support.ports import free_port
+from tests.support.waiting import wait_for
 
 CLIENTS = 4
 RETRY_S = 0.05

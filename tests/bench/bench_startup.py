@@ -23,7 +23,7 @@ from pathlib import Path
 import attrs
 
 from tests.platforms.as_macos import rewrite_sources
-from tests.ports import free_port
+from tests.support.ports import free_port
 
 LIMIT_S = 120
 PROCFILE = "web: touch started; exec sleep 1000\n"

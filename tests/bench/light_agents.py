@@ -27,7 +27,7 @@ from swarmtui.objects.operations import Create, Transaction
 from swarmtui.objects.states import NodeRole
 from swarmtui.storage.directory import open_node_directory
 from swarmtui.util.descriptors import raise_limit
-from tests.ports import free_port
+from tests.support.ports import free_port
 
 
 class LightWorkload:

@@ -29,7 +29,7 @@ from swarmtui.interpreter.terminal import Terminal
 from swarmtui.objects.records import Service
 from tests.commands.fake_machine import FakeMachine
 from tests.commands.fakes import FakeCluster
-from tests.tiers import slow
+from tests.support.tiers import slow
 
 
 @attrs.frozen

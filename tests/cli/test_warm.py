@@ -25,7 +25,7 @@ from swarmtui.commands.registry import REGISTRY
 from swarmtui.util import local_sockets
 from swarmtui.util.local_sockets import installed_code_hash
 from tests.cli.warm_process import NOT_RUN
-from tests.waiting import wait_for
+from tests.support.waiting import wait_for
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="commands are ordinary processes elsewhere")
 

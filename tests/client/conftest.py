@@ -64,8 +64,8 @@ from swarmtui.wire.responder import answer_calls
 from swarmtui.wire.rpc import CallRejected
 from swarmtui.wire.rules import NOT_A_MANAGER
 from swarmtui.wire.task_calls import OutputLine, OutputLines, TaskOutput
-from tests import waiting
-from tests.ports import free_port
+from tests.support import waiting
+from tests.support.ports import free_port
 
 MANAGERS = ("n1", "n2", "n3", "n4", "n5")
 

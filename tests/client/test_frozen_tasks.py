@@ -13,7 +13,7 @@ import trio
 from swarmtui.client.frozen_tasks import find_frozen_tasks
 from swarmtui.objects.records import Task, TaskStatus
 from swarmtui.objects.states import TaskState
-from tests.waiting import until
+from tests.support.waiting import until
 
 
 async def test_only_a_strict_search_finds_a_stopped_child_and_an_ended_task(tmp_path, nursery, monkeypatch):

@@ -24,7 +24,7 @@ from swarmtui.wire.node_calls import Done, LogLines, LogRange
 from swarmtui.wire.task_calls import EnterTask, TaskSurroundings
 from tests.client.conftest import FakeSwarm, connected, node_id
 from tests.silence.orders import Names, asked_of_nodes, calls, execute
-from tests.waiting import until
+from tests.support.waiting import until
 
 LIMIT_S = 6.0  # generous, for a machine that is busy with other tests
 AT_ONCE = 6  # commands

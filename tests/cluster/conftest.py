@@ -22,9 +22,9 @@ import swarmtui
 from swarmtui.objects.records import Node, Task
 from swarmtui.objects.states import TaskState
 from swarmtui.wire.node_calls import GetStatus
-from tests.container_engine import OwnEngine
-from tests.forked import forks
-from tests.waiting import wait_for
+from tests.real_engine.container_engine import OwnEngine
+from tests.support.forked import forks
+from tests.support.waiting import wait_for
 
 T = TypeVar("T")
 ROOT = Path(__file__).parents[2]

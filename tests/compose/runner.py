@@ -7,7 +7,7 @@ import subprocess
 from pathlib import Path
 
 from tests.cluster.conftest import RealCluster
-from tests.container_engine import OwnEngine, why_unavailable
+from tests.real_engine.container_engine import OwnEngine, why_unavailable
 
 COMMAND_LIMIT_S = 90.0
 

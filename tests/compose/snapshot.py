@@ -11,7 +11,7 @@ import re
 from collections.abc import Iterator
 from typing import Any
 
-from tests.container_engine import OwnEngine
+from tests.real_engine.container_engine import OwnEngine
 
 PROJECT = "shop"
 Json = dict[str, Any]

@@ -9,7 +9,7 @@ import pytest
 
 from tests.cluster.conftest import ended
 from tests.compose.runner import Project, why_no_compose
-from tests.container_engine import OwnEngine
+from tests.real_engine.container_engine import OwnEngine
 
 pytestmark = [
     pytest.mark.slow,

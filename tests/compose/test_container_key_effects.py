@@ -10,8 +10,8 @@ import pytest
 
 from tests.cluster.conftest import ended
 from tests.compose.runner import Project
-from tests.container_engine import OwnEngine, why_unavailable
-from tests.container_registry import own_registry
+from tests.real_engine.container_engine import OwnEngine, why_unavailable
+from tests.real_engine.container_registry import own_registry
 
 pytestmark = [
     pytest.mark.slow,

@@ -15,8 +15,8 @@ import pytest
 
 from tests.cluster.conftest import RealCluster, ended
 from tests.compose.runner import COMMAND_LIMIT_S, Project, why_no_compose
-from tests.container_engine import IMAGE, OwnEngine
-from tests.deleting import delete_while_in_use
+from tests.real_engine.container_engine import IMAGE, OwnEngine
+from tests.support.deleting import delete_while_in_use
 
 pytestmark = [pytest.mark.cluster, pytest.mark.skipif(bool(why_no_compose()), reason=why_no_compose())]
 

@@ -21,8 +21,8 @@ from tests.cluster.conftest import ROOT, ended
 from tests.compose.differences import INTENDED, unintended
 from tests.compose.runner import Project, why_no_compose
 from tests.compose.snapshot import PROJECT, Snapshot, take_snapshot
-from tests.container_engine import OwnEngine, own_engine
-from tests.ports import free_ports
+from tests.real_engine.container_engine import OwnEngine, own_engine
+from tests.support.ports import free_ports
 
 CASES = Path(__file__).with_name("cases")
 PORTS = [f"PORT_{number}" for number in range(1, 7)]

@@ -43,9 +43,9 @@ from swarmtui.objects.states import NodeRole
 from swarmtui.raft.effects import Role
 from swarmtui.raft.status import Status
 from swarmtui.sim.cluster import SimulatedCluster
-from swarmtui.sim.machine import StoreMachine
-from swarmtui.sim.node import SimulatedNode
-from swarmtui.sim.scheduling_state import WALL
+from swarmtui.sim.nodes.machine import StoreMachine
+from swarmtui.sim.nodes.node import SimulatedNode
+from swarmtui.sim.scheduling.state import WALL
 from swarmtui.store import Resync, Watch
 from swarmtui.wire.host_calls import HostReport, NodePower, Power
 from swarmtui.wire.node_calls import LinkFault, Mark, NodeReport

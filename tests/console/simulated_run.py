@@ -25,9 +25,9 @@ from swarmtui.raft.effects import Narrate, Role, RoleChanged
 from swarmtui.raft.inputs import CampaignAsked, Received, TransferAsked
 from swarmtui.raft.messages import VoteReply, VoteRequest
 from swarmtui.raft.options import RaftOptions
-from swarmtui.sim import testbed
-from swarmtui.sim.disk import CrashKind
-from swarmtui.sim.node import SimulatedNode
+from swarmtui.sim.hardware.disk import CrashKind
+from swarmtui.sim.nodes import testbed
+from swarmtui.sim.nodes.node import SimulatedNode
 from swarmtui.sim.parameters import Parameters
 from swarmtui.wire.host_calls import HostReport, NodePower, Power
 from swarmtui.wire.node_calls import Mark, RecordsChanged

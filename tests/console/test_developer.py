@@ -4,13 +4,13 @@ import pytest
 
 from tests.cluster.conftest import RealCluster, ended
 from tests.console.real_terminal import on_terminal
-from tests.ports import free_port
+from tests.support.ports import free_port
 
 pytestmark = [pytest.mark.cluster, pytest.mark.soak, pytest.mark.timeout(240)]
 
 APP = """
 import http.server, os
-from tests.web_server import WebServer
+from tests.support.web_server import WebServer
 print("database at", {"v1": "db1"}[os.environ["V"]], flush=True)
 WebServer(("127.0.0.1", int(os.environ["PORT"])), http.server.BaseHTTPRequestHandler).serve_forever()
 """

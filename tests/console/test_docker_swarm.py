@@ -22,8 +22,8 @@ from swarmtui.objects.states import NodeState
 from tests.cluster.conftest import PATIENCE_S, RealCluster
 from tests.commands.docker_swarm.conftest import writes
 from tests.console.real_terminal import on_terminal
-from tests.container_engine import why_unavailable
 from tests.docker_swarm.real_swarm import real_swarm
+from tests.real_engine.container_engine import why_unavailable
 
 
 class Screen:

@@ -29,7 +29,7 @@ from swarmtui.console.model.picture import Connection
 from swarmtui.console.start import open_console
 from swarmtui.health.quorum import QuorumHealth
 from tests.cluster.conftest import RealCluster, ended
-from tests.waiting import wait_for
+from tests.support.waiting import wait_for
 
 pytestmark = pytest.mark.cluster
 

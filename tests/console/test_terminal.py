@@ -4,7 +4,7 @@ import pytest
 
 from tests.cluster.conftest import RealCluster, ended
 from tests.console.real_terminal import on_terminal
-from tests.container_engine import IMAGE, own_engine, why_unavailable
+from tests.real_engine.container_engine import IMAGE, own_engine, why_unavailable
 
 pytestmark = [pytest.mark.cluster, pytest.mark.soak, pytest.mark.timeout(240)]
 

@@ -17,8 +17,8 @@ from swarmtui.host.provision.create import create_cluster
 from swarmtui.objects.manifest import Manifest
 from swarmtui.wire.authority import CERTIFICATE_VALIDITY_DAYS
 from swarmtui.wire.certificates import NotCertified
-from tests.certificates import identity_of_pem
 from tests.host.helpers import small_file
+from tests.support.certificates import identity_of_pem
 
 DAY_S = 86_400.0
 

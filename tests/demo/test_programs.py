@@ -23,7 +23,7 @@ from swarmtui.demo import default_cluster_file, flaky, ticker
 from swarmtui.objects.records import KeyValue
 from swarmtui.objects.specs import GlobalMode, ReplicatedMode
 from swarmtui.project.cluster_file import parse_cluster_file
-from tests.ports import free_port
+from tests.support.ports import free_port
 
 ROOT = Path(__file__).parents[2]
 LINES_MAX = 40

@@ -9,11 +9,11 @@ import pytest
 from swarmtui.commands.machine.machine import ThisMachine
 from swarmtui.docker_swarm.spec_diff import changed_fields
 from tests.commands.docker_swarm.conftest import Shell
-from tests.container_engine import busybox_archive, why_unavailable
 from tests.docker_swarm import test_same_as_docker
 from tests.docker_swarm.real_swarm import wait_until
 from tests.docker_swarm.test_same_as_docker import external as external
 from tests.docker_swarm.test_stack_deploy import PASSWORD, REGISTRY, box, private_registry
+from tests.real_engine.container_engine import busybox_archive, why_unavailable
 
 pytestmark = [
     pytest.mark.cluster,

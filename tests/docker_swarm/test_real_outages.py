@@ -8,9 +8,9 @@ from swarmtui.docker_swarm.errors import NoLeader, NotAManager
 from swarmtui.docker_swarm.logs import LogLine, open_logs
 from swarmtui.docker_swarm.poller import Link, PollTiming
 from swarmtui.objects.counting import down_nodes, replica_counts
-from tests.container_engine import why_unavailable
 from tests.docker_swarm.observing import observing
 from tests.docker_swarm.real_swarm import real_swarm, wait_until
+from tests.real_engine.container_engine import why_unavailable
 
 pytestmark = [
     pytest.mark.soak,

@@ -17,7 +17,7 @@ from swarmtui.docker_swarm.poller import Link
 from tests.docker_swarm.fake_engine import FakeHandler, serving, write_context
 from tests.docker_swarm.observing import docker_children, observing
 from tests.docker_swarm.real_swarm import wait_until
-from tests.ports import free_port
+from tests.support.ports import free_port
 
 pytestmark = pytest.mark.slow
 

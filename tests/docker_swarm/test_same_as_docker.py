@@ -20,8 +20,8 @@ from swarmtui.objects.stacks import STACK_LABEL
 from swarmtui.project.export.conversions import Reason
 from swarmtui.project.export.wider_access import UNSUPPORTED
 from tests.commands.docker_swarm.conftest import Shell
-from tests.container_engine import IMAGE, why_unavailable
 from tests.docker_swarm.real_swarm import wait_until
+from tests.real_engine.container_engine import IMAGE, why_unavailable
 
 pytestmark = [
     pytest.mark.cluster,

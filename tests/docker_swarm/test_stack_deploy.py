@@ -17,8 +17,8 @@ from swarmtui.commands.machine.machine import ThisMachine
 from swarmtui.objects.stacks import STACK_LABEL
 from tests.cluster.conftest import RealCluster
 from tests.commands.docker_swarm.conftest import Shell
-from tests.container_engine import IMAGE, busybox_archive, why_unavailable
 from tests.docker_swarm.real_swarm import BRIDGE_ADDRESS, real_swarm, wait_until
+from tests.real_engine.container_engine import IMAGE, busybox_archive, why_unavailable
 
 pytestmark = [
     pytest.mark.cluster,

@@ -18,8 +18,8 @@ from swarmtui.health.troubles import Kind, diagnose_service
 from swarmtui.health.verdict import judge_services
 from swarmtui.objects.crashing import EXITS_MIN
 from tests.commands.docker_swarm.conftest import Shell
-from tests.container_engine import why_unavailable
 from tests.docker_swarm.real_swarm import wait_until
+from tests.real_engine.container_engine import why_unavailable
 
 pytestmark = [pytest.mark.cluster, pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable())]
 

@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.cluster.test_examples import need
+from tests.cluster.projects.test_examples import need
 
 ROOT = Path(__file__).parents[2]
 GUIDE = ROOT / "docs/guides/failure-testing.md"

@@ -27,7 +27,7 @@ from swarmtui.wire.dial import dial
 from swarmtui.wire.host_calls import GetHost, Heal, HostReport, NodePower, PowerNode
 from swarmtui.wire.node_calls import Done
 from swarmtui.wire.rpc import Caller
-from tests.forked import FORKS_HOSTS, forks
+from tests.support.forked import FORKS_HOSTS, forks
 
 LIMIT_S = 10.0
 

@@ -22,8 +22,8 @@ from swarmtui.host.ports import PublishedPorts
 from swarmtui.objects.records import Service, Task, TaskStatus
 from swarmtui.objects.specs import EndpointSpec, PortConfig, ServiceSpec, TaskSpec
 from swarmtui.objects.states import Runtime, TaskState
-from tests.ports import free_port
-from tests.waiting import until
+from tests.support.ports import free_port
+from tests.support.waiting import until
 
 BRIDGE, CONTAINER, STRANGER = "127.0.0.2", "127.0.0.3", "127.0.0.4"
 

@@ -15,7 +15,7 @@ from swarmtui.wire.host_calls import CutLinks, GetHost, Heal, PowerNode, SetLink
 from swarmtui.wire.node_calls import GetStatus, Observe
 from swarmtui.wire.rpc import CallRefused
 from tests.host.helpers import LIMIT_S, Machine, alive, stopped
-from tests.waiting import until
+from tests.support.waiting import until
 
 pytestmark = pytest.mark.cluster
 

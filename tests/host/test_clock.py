@@ -25,7 +25,7 @@ from swarmtui.datadir.process_identity import ProcessName, start_ticks
 from swarmtui.host.faults import FaultKind, FaultTable
 from swarmtui.host.leftovers import read_processes, write_processes
 from tests.host.helpers import Machine, alive
-from tests.waiting import until
+from tests.support.waiting import until
 
 HOUR_S = 3600.0
 

@@ -12,7 +12,7 @@ import pytest
 from swarmtui.commands.machine.start_host import ensure_host
 from swarmtui.host.forking.early_nodes import EarlyNodes, Interpreter, open_log
 from tests.host.helpers import Machine, alive, fresh_host_command
-from tests.waiting import until, wait_for
+from tests.support.waiting import until, wait_for
 
 
 def waiting_command(directory: Path) -> list[str]:

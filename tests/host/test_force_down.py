@@ -15,7 +15,7 @@ from swarmtui.commands.machine.start_host import HostFailed
 from swarmtui.datadir.host_info import is_locked, running_host
 from swarmtui.wire.host_calls import PowerNode, ShutDown
 from tests.host.helpers import LIMIT_S, Machine, alive, dummy_host_command, marked
-from tests.waiting import until
+from tests.support.waiting import until
 
 pytestmark = pytest.mark.cluster
 

@@ -11,7 +11,7 @@ import psutil
 import pytest
 
 from swarmtui.host import processes
-from tests.waiting import until
+from tests.support.waiting import until
 
 
 @pytest.fixture

@@ -26,8 +26,8 @@ from swarmtui.objects.states import NodeRole, TaskState
 from swarmtui.wire.host_calls import Power, PublishedPort
 from swarmtui.wire.node_calls import RecordsChanged
 from tests.host.test_port_targets import COMPOSE
-from tests.ports import free_port, needs_ipv6
-from tests.waiting import until
+from tests.support.ports import free_port, needs_ipv6
+from tests.support.waiting import until
 
 Serve = Callable[[trio.SocketStream], Awaitable[None]]
 CLUSTER_ID = "ports"

@@ -11,8 +11,8 @@ from swarmtui.host import ports as ports_module
 from swarmtui.objects.records import Task, TaskStatus
 from swarmtui.objects.states import TaskState
 from tests.host.test_ports import PublishedService, named, published_service
-from tests.ports import free_port
-from tests.waiting import until
+from tests.support.ports import free_port
+from tests.support.waiting import until
 
 
 @pytest.fixture

@@ -18,10 +18,10 @@ from swarmtui.datadir.host_info import HostInfo, running_host, write_info
 from swarmtui.datadir.host_lock import LOCK_NAME
 from swarmtui.host.leftovers import read_processes
 from swarmtui.wire.host_calls import CutLinks, PowerNode, SetLink, ShutDown
-from tests.deleting import delete_while_in_use
 from tests.host.helpers import LIMIT_S, Machine, alive, dummy_host_command, fresh_host_command, marked
-from tests.tiers import linux_only
-from tests.waiting import until
+from tests.support.deleting import delete_while_in_use
+from tests.support.tiers import linux_only
+from tests.support.waiting import until
 
 pytestmark = pytest.mark.cluster
 

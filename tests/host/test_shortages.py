@@ -30,8 +30,8 @@ from swarmtui.objects.states import NodeRole
 from swarmtui.storage.errors import DISK_FAILED_STATUS
 from swarmtui.wire.host_calls import Power
 from swarmtui.wire.node_calls import SetLinkFaults
-from tests.tiers import linux_only
-from tests.waiting import until
+from tests.support.tiers import linux_only
+from tests.support.waiting import until
 
 
 def texts(events: EventRing) -> list[str]:

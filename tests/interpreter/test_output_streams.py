@@ -14,7 +14,7 @@ from types import SimpleNamespace
 import pytest
 
 from swarmtui.interpreter import streams
-from tests.waiting import wait_for
+from tests.support.waiting import wait_for
 
 UNBUFFERED = {**os.environ, "PYTHONUNBUFFERED": "1", "PYTHONDONTWRITEBYTECODE": "1"}
 SIZE = 900_000

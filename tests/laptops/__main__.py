@@ -8,27 +8,27 @@ from __future__ import annotations
 import os
 import sys
 
-from tests.container_engine import VM_VARIABLE
+from tests.real_engine.container_engine import VM_VARIABLE
 
 TEST_TIMEOUT_S = 300  # longer than usual, because each restart waits for its ports
 TESTS = (
     "tests/agent/containers/test_container_reruns.py",
     "tests/agent/containers/test_containers.py",
-    "tests/cluster/test_after_foreground.py::test_stopped_containers_stay_until_rm_or_down",
-    "tests/cluster/test_compose_commands.py::test_a_makefile_restarts_and_recreates_containers",
-    "tests/cluster/test_compose_rules.py",
-    "tests/cluster/test_containers.py",
-    "tests/cluster/test_discovery.py",
-    "tests/cluster/test_docker_commands.py",
-    "tests/cluster/test_image_pins.py",
-    "tests/cluster/test_kept_data.py",
-    "tests/cluster/test_run_containers.py::test_the_first_run_creates_the_volumes_that_up_uses",
-    "tests/cluster/test_secrets.py::test_a_container_reads_secrets_and_configs_as_its_own_user",
-    "tests/cluster/test_slot_data.py::test_containers_wait_for_writable_volumes",
-    "tests/cluster/test_start_first.py",
-    "tests/cluster/test_switching_from_compose.py",
-    "tests/cluster/test_up_after_down.py",
-    "tests/cluster/test_volumes.py",
+    "tests/cluster/projects/test_after_foreground.py::test_stopped_containers_stay_until_rm_or_down",
+    "tests/cluster/projects/test_compose_commands.py::test_a_makefile_restarts_and_recreates_containers",
+    "tests/cluster/containers/test_compose_rules.py",
+    "tests/cluster/containers/test_containers.py",
+    "tests/cluster/containers/test_discovery.py",
+    "tests/cluster/containers/test_docker_commands.py",
+    "tests/cluster/containers/test_image_pins.py",
+    "tests/cluster/data/test_kept_data.py",
+    "tests/cluster/containers/test_run_containers.py::test_the_first_run_creates_the_volumes_that_up_uses",
+    "tests/cluster/services/test_secrets.py::test_a_container_reads_secrets_and_configs_as_its_own_user",
+    "tests/cluster/data/test_slot_data.py::test_containers_wait_for_writable_volumes",
+    "tests/cluster/services/test_start_first.py",
+    "tests/cluster/data/test_switching_from_compose.py",
+    "tests/cluster/containers/test_up_after_down.py",
+    "tests/cluster/data/test_volumes.py",
 )
 # In these, a container or the engine connects to a server on this machine.
 NEED_LOCAL_NETWORK = (

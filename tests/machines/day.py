@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import Any
 
 from tests.cluster.conftest import RealCluster, ended
-from tests.waiting import wait_for
+from tests.support.waiting import wait_for
 
 FILE = """
 [cluster]

@@ -23,7 +23,7 @@ import psutil
 from tests.cluster.conftest import RealCluster
 from tests.machines import day
 from tests.machines.controls import Controls, Skipped
-from tests.waiting import wait_for
+from tests.support.waiting import wait_for
 
 ROOT = Path(__file__).parents[2]
 SHIMS = Path(__file__).with_name("shims")

@@ -20,8 +20,8 @@ from swarmtui.objects.records import Cluster, Node, NodeDescription, Service, Ta
 from swarmtui.objects.states import NodeRole, NodeState, TaskState
 from swarmtui.objects.transactions import encode_transactions
 from swarmtui.store import Store
-from tests import waiting
 from tests.manager.minicluster import make_spec
+from tests.support import waiting
 
 MANIFEST = Manifest(
     id="c",

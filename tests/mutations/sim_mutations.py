@@ -141,7 +141,7 @@ MUTATIONS = (
     Mutation(
         name="version-told-to-the-wrong-write",
         rule="which write a reported version belongs to depends on the earlier writes with unknown outcomes",
-        file="swarmtui/sim/linearizability.py",
+        file="swarmtui/sim/checkers/linearizability.py",
         old="        tells = register.version is None\n",
         new="        tells = False\n",
         tests=("tests/sim/test_linearizability.py",),

@@ -16,9 +16,9 @@ from swarmtui.client.kv import KeyList, Keys
 from swarmtui.client.replicated_state import ReplicatedState
 from swarmtui.objects.operations import Remove, Result, Transaction
 from swarmtui.objects.records import KeyValue
-from swarmtui.sim.history import Ending, Kind, Operation
-from swarmtui.sim.lock_history import Hold
-from swarmtui.sim.watch_history import Watched
+from swarmtui.sim.checkers.history import Ending, Kind, Operation
+from swarmtui.sim.checkers.lock_history import Hold
+from swarmtui.sim.checkers.watch_history import Watched
 from tests.nemesis.recorder import REFUSED_S, SHARED, Record
 
 WATCH_S = 5.0  # the mean duration of a watch

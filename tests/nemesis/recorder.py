@@ -16,9 +16,9 @@ import swarmtui
 from swarmtui.client.errors import ClientError, Conflict, Refused, Unknown
 from swarmtui.objects.operations import Put, Remove, Transaction, Verdict
 from swarmtui.objects.records import KeyValue
-from swarmtui.sim.history import Ending, Kind, Operation
-from swarmtui.sim.lock_history import Hold
-from swarmtui.sim.watch_history import Watched
+from swarmtui.sim.checkers.history import Ending, Kind, Operation
+from swarmtui.sim.checkers.lock_history import Hold
+from swarmtui.sim.checkers.watch_history import Watched
 from swarmtui.wire.node_calls import Fate, GetKey, Outcome, Propose, Proposed, Records
 from swarmtui.wire.rpc import FAILED_RULES
 

@@ -24,11 +24,11 @@ from swarmtui.client.errors import ClientError
 from swarmtui.objects.records import KeyValue, Task
 from swarmtui.objects.states import TaskState
 from swarmtui.raft.errors import InvariantViolation
-from swarmtui.sim.explanation import explain
-from swarmtui.sim.history import Ending, Kind, Operation
-from swarmtui.sim.linearizability import Verdict, check_history, find_misordered_versions
-from swarmtui.sim.lock_history import check_holds
-from swarmtui.sim.watch_history import check_watch
+from swarmtui.sim.checkers.explanation import explain
+from swarmtui.sim.checkers.history import Ending, Kind, Operation
+from swarmtui.sim.checkers.linearizability import Verdict, check_history, find_misordered_versions
+from swarmtui.sim.checkers.lock_history import check_holds
+from swarmtui.sim.checkers.watch_history import check_watch
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 from swarmtui.wire.node_calls import Consistency, GetStatus, ListRecords, NodeReport, Records
 from tests.nemesis.coordination import LockUser, Watcher

@@ -16,7 +16,7 @@ from swarmtui.platforms import IS_MACOS
 from tests.cluster.conftest import RealCluster, ended, is_alive, is_whole
 from tests.console.real_terminal import on_terminal
 from tests.platforms.as_macos import ROOT, can_isolate, run_pytest
-from tests.waiting import wait_for
+from tests.support.waiting import wait_for
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.timeout(600)]
 

@@ -19,7 +19,7 @@ from swarmtui.agent.launcher import trees as launcher_trees
 from swarmtui.commands.machine import port_holders
 from swarmtui.platforms import files, portable, ports, procfs
 from swarmtui.platforms.process_table import Process, Table
-from tests.ports import free_port
+from tests.support.ports import free_port
 
 
 @pytest.fixture

@@ -11,7 +11,7 @@ import pytest
 from tests.cluster.conftest import RealCluster, ended
 from tests.promises.released import FORMAT_1, expected
 from tests.promises.surface import json_fields, released
-from tests.waiting import wait_for
+from tests.support.waiting import wait_for
 
 pytestmark = pytest.mark.cluster
 

@@ -10,7 +10,7 @@ import pytest
 
 from tests.cluster.conftest import RealCluster, ended
 from tests.promises.released import FORMAT_2, expected
-from tests.waiting import wait_for
+from tests.support.waiting import wait_for
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 

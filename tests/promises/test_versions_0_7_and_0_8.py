@@ -9,7 +9,7 @@ import pytest
 
 from tests.cluster.conftest import RealCluster
 from tests.promises.released import VERSION_0_7, VERSION_0_8, StoredCluster, assert_has_the_stored_state
-from tests.waiting import wait_for
+from tests.support.waiting import wait_for
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 

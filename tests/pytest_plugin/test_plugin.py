@@ -14,7 +14,7 @@ import attrs
 import pytest
 
 from swarmtui.pytest_plugin.hooks import _read_accepted_ports
-from tests.ports import free_port
+from tests.support.ports import free_port
 
 ROOT = Path(__file__).parents[2]
 pytestmark = pytest.mark.cluster
@@ -34,7 +34,7 @@ socketserver.ThreadingTCPServer(("127.0.0.1", int(os.environ["PORT"])), Echo).se
 """
 HELPERS = """
 import os, pathlib, signal, socket, psutil, pytest, swarmtui
-from tests.waiting import wait_for
+from tests.support.waiting import wait_for
 HERE = pathlib.Path(__file__).parent
 
 def connect(cluster):

@@ -72,8 +72,8 @@ from swarmtui.raft.inputs import (
 from swarmtui.raft.messages import AnyMessage, SnapshotMark
 from swarmtui.raft.options import RaftOptions
 from swarmtui.raft.text import effect_line
-from swarmtui.sim.disk import CrashKind, DropLog, SaveSnapshot, SimulatedDisk, checksum
-from swarmtui.sim.machine import StateMachine
+from swarmtui.sim.hardware.disk import CrashKind, DropLog, SaveSnapshot, SimulatedDisk, checksum
+from swarmtui.sim.nodes.machine import StateMachine
 from tests.raft.script_messages import Messages
 from tests.raft.script_status import status_line
 

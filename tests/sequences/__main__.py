@@ -12,7 +12,7 @@ from contextlib import nullcontext
 
 import trio
 
-from tests.container_engine import OwnEngine, own_engine, why_unavailable
+from tests.real_engine.container_engine import OwnEngine, own_engine, why_unavailable
 from tests.sequences.generator import generate
 from tests.sequences.outcome import Outcome
 from tests.sequences.projects import Variant

@@ -11,7 +11,7 @@ from dataclasses import dataclass, field, replace
 from enum import Enum
 from typing import Any
 
-from tests.container_engine import IMAGE
+from tests.real_engine.container_engine import IMAGE
 
 OVERRIDE_FILE, PRODUCTION_FILE = "compose.override.yaml", "compose.prod.yaml"
 SECRET_FILE = "password.txt"

@@ -16,7 +16,7 @@ from typing import IO
 
 import psutil
 
-from tests.container_engine import OwnEngine
+from tests.real_engine.container_engine import OwnEngine
 from tests.sequences.actions import Command
 from tests.sequences.driver import COMMAND_LIMIT_S, POLL_S, Driver, Entry, Finding, Result
 

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import trio
 
-from tests.container_engine import OwnEngine
+from tests.real_engine.container_engine import OwnEngine
 from tests.sequences.checks import Checker
 from tests.sequences.comparison import COMPOSE, State, compare, observe
 from tests.sequences.driver import Finding

@@ -8,14 +8,14 @@ import sys
 import pytest
 
 from tests.compose.runner import why_no_compose
-from tests.container_engine import OwnEngine, why_unavailable
+from tests.real_engine.container_engine import OwnEngine, why_unavailable
 from tests.sequences.differences import DIFFERENCES, Difference
 from tests.sequences.generator import generate
 from tests.sequences.projects import Variant
 from tests.sequences.runner import ROOT, run_seed
 from tests.sequences.sequence import script
 from tests.sequences.steps import User
-from tests.tiers import linux_only
+from tests.support.tiers import linux_only
 
 # Chosen for the variety of their steps.
 SEEDS = {Variant.PROCESSES: (57,), Variant.CONTAINERS: (41,), Variant.COMPARED: (56,)}

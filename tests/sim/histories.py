@@ -9,7 +9,7 @@ from collections.abc import Iterator, Sequence
 
 import attrs
 
-from swarmtui.sim.history import NEVER, Ending, Kind, Operation
+from swarmtui.sim.checkers.history import NEVER, Ending, Kind, Operation
 
 
 def get(began: float, ended: float, value: str | None, version: int, client: str = "r") -> Operation:

@@ -5,10 +5,10 @@ from __future__ import annotations
 import attrs
 import pytest
 
-from swarmtui.sim.clients import Client
+from swarmtui.sim.clients.kv import Client
 from swarmtui.sim.cluster import SimulatedCluster, SimulationFailure
+from swarmtui.sim.nodes.requests import Requests
 from swarmtui.sim.parameters import NetworkParameters, Parameters
-from swarmtui.sim.requests import Requests
 
 SEEDS = 30
 BUSY = Parameters(

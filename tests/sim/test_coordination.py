@@ -12,11 +12,11 @@ from swarmtui.client.lock_claim import Claim, Standing
 from swarmtui.objects.operations import Put
 from swarmtui.objects.records import KeyValue
 from swarmtui.raft.errors import InvariantViolation
+from swarmtui.sim.checkers.history import Ending, Kind, Operation
+from swarmtui.sim.checkers.lock_history import Hold, check_holds
+from swarmtui.sim.checkers.watch_history import Watched, check_watch
 from swarmtui.sim.cluster import SimulatedCluster, SimulationFailure
-from swarmtui.sim.history import Ending, Kind, Operation
-from swarmtui.sim.lock_history import Hold, check_holds
 from swarmtui.sim.scenarios import ATTESTED_FROM, LOCKS_FROM, parameters_for_seed
-from swarmtui.sim.watch_history import Watched, check_watch
 from tests.sim.test_clients import BUSY, SEEDS
 
 SHARING = attrs.evolve(BUSY, duration_s=3.0, clients=3, client_rate=10.0, keys=5, watchers=3, contenders=3)

@@ -8,8 +8,8 @@ from __future__ import annotations
 import pytest
 
 from swarmtui.sim.cluster import SimulatedCluster, SimulationFailure
+from swarmtui.sim.hardware.simulated_files import SimulatedFile
 from swarmtui.sim.parameters import Parameters
-from swarmtui.sim.simulated_files import SimulatedFile
 
 FAILING = Parameters(
     nodes=3,

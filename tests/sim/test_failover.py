@@ -11,7 +11,7 @@ import statistics
 import pytest
 
 from swarmtui.sim.cluster import SimulatedCluster
-from swarmtui.sim.node import SimulatedNode
+from swarmtui.sim.nodes.node import SimulatedNode
 from swarmtui.sim.parameters import DiskParameters, NetworkParameters, Parameters
 
 DEATHS = 100

@@ -7,8 +7,8 @@ from collections import Counter
 import pytest
 
 from swarmtui.sim.cluster import SimulatedCluster, SimulationFailure
-from swarmtui.sim.jobs import JOB_MODES
 from swarmtui.sim.parameters import Parameters
+from swarmtui.sim.scheduling.jobs import JOB_MODES
 
 WILD = Parameters(
     duration_s=15.0, services=1, varied=True, with_store=True, kills_rate=0.2, partitions_rate=0.1, transfers_rate=0.3
@@ -17,7 +17,7 @@ WILD = Parameters(
 
 @pytest.fixture(autouse=True)
 def only_jobs(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("swarmtui.sim.operator.MODES", JOB_MODES)
+    monkeypatch.setattr("swarmtui.sim.scheduling.operator.MODES", JOB_MODES)
 
 
 def run(seeds: range) -> Counter[str]:

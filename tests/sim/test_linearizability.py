@@ -9,9 +9,9 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from swarmtui.sim.explanation import explain, shrink_history
-from swarmtui.sim.history import NEVER, Kind
-from swarmtui.sim.linearizability import Verdict, check_history, check_key_history, find_misordered_versions
+from swarmtui.sim.checkers.explanation import explain, shrink_history
+from swarmtui.sim.checkers.history import NEVER, Kind
+from swarmtui.sim.checkers.linearizability import Verdict, check_history, check_key_history, find_misordered_versions
 from tests.sim.histories import (
     can_be_ordered,
     cas,

@@ -7,7 +7,7 @@ import random
 from swarmtui.raft.configuration import Configuration, Member
 from swarmtui.raft.messages import SnapshotMark, VoteRequest
 from swarmtui.sim.cluster import SimulatedCluster
-from swarmtui.sim.disk import SaveSnapshot, SimulatedDisk
+from swarmtui.sim.hardware.disk import SaveSnapshot, SimulatedDisk
 from swarmtui.sim.parameters import Parameters
 
 ALONE = Configuration((Member("n1", "n1", "sim:1"),))

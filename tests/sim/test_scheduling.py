@@ -13,7 +13,7 @@ from swarmtui.objects.states import NodeRole, TaskState
 from swarmtui.raft.options import RaftOptions
 from swarmtui.sim.cluster import SimulatedCluster, SimulationFailure
 from swarmtui.sim.parameters import NetworkParameters, Parameters
-from swarmtui.sim.transitions import TRANSITIONS
+from swarmtui.sim.scheduling.transitions import TRANSITIONS
 
 CALM = Parameters(nodes=3, duration_s=12.0, services=2, with_store=True)
 WILD = attrs.evolve(

@@ -10,7 +10,7 @@ import pytest
 from swarmtui.raft.configuration import Configuration, Member
 from swarmtui.raft.effects import HardState, Write
 from swarmtui.raft.entries import Entry, EntryKind
-from swarmtui.sim.simulated_files import SimulatedFileSystem
+from swarmtui.sim.hardware.simulated_files import SimulatedFileSystem
 from swarmtui.storage.log import RaftStorage
 
 DIRECTORY = Path("/node/raft")

@@ -4,7 +4,7 @@ import errno
 import os
 from pathlib import Path
 
-from swarmtui.sim.simulated_files import SimulatedFileSystem
+from swarmtui.sim.hardware.simulated_files import SimulatedFileSystem
 
 
 class PowerCutError(BaseException):

@@ -14,7 +14,7 @@ import psutil
 import pytest
 
 from swarmtui.raft.effects import HardState
-from swarmtui.sim.simulated_files import SimulatedFileSystem
+from swarmtui.sim.hardware.simulated_files import SimulatedFileSystem
 from swarmtui.storage import deletion as discarded_module
 from swarmtui.storage.deletion import Discarded
 from swarmtui.storage.errors import DiskFailure

@@ -21,7 +21,7 @@ import pytest
 from swarmtui.raft.effects import HardState
 from swarmtui.raft.inputs import ChunkOutcome
 from swarmtui.raft.messages import SnapshotMark
-from swarmtui.sim.simulated_files import SimulatedFileSystem
+from swarmtui.sim.hardware.simulated_files import SimulatedFileSystem
 from swarmtui.storage.errors import DiskFailure, DiskRefuses
 from swarmtui.storage.log import RaftStorage
 from tests.storage.faults import fail_always

@@ -30,7 +30,7 @@ from swarmtui.raft.effects import Compact, HardState, Send, Write
 from swarmtui.raft.inputs import CampaignAsked, Input, Proposed, Received, Tick, Written
 from swarmtui.raft.log import Restored
 from swarmtui.raft.options import RaftOptions
-from swarmtui.sim.simulated_files import SimulatedFileSystem
+from swarmtui.sim.hardware.simulated_files import SimulatedFileSystem
 from swarmtui.storage.directory import BIRTH_FILE, open_node_directory
 from swarmtui.storage.directory_age import OlderDirectory, Seen, outer_marker_path, record_progress, record_start
 from swarmtui.storage.errors import DamagedLog, DirectoryInUse, DiskFailure, DiskRefuses, ForeignDirectory

@@ -13,7 +13,7 @@ from swarmtui.wire.certificates import (
     load_credentials,
     parse_identity,
 )
-from tests.certificates import identity_of_pem
+from tests.support.certificates import identity_of_pem
 
 DAY_S = 86_400
 

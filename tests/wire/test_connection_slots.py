@@ -12,7 +12,7 @@ from swarmtui.wire.calls import PeerRole
 from swarmtui.wire.connection import Connection
 from swarmtui.wire.dial import TooManyConnections, dial
 from swarmtui.wire.listener import ListenerLimits
-from tests.waiting import until
+from tests.support.waiting import until
 from tests.wire.conftest import N1, N2, W1
 from tests.wire.test_listener import Server, assert_accepts_a_node
 

@@ -11,7 +11,7 @@ from swarmtui.wire.authority import create_authority
 from swarmtui.wire.calls import PeerRole
 from swarmtui.wire.certificates import Credentials, load_credentials
 from swarmtui.wire.dial import DialFailed, dial
-from tests.waiting import until
+from tests.support.waiting import until
 from tests.wire.conftest import CLUSTER, N1, N2, tls_pair
 from tests.wire.test_listener import Server
 

@@ -21,7 +21,7 @@ from swarmtui.wire.messages import Request
 from swarmtui.wire.node_calls import ListRecords, Records
 from swarmtui.wire.responder import answer_calls
 from swarmtui.wire.rpc import Caller
-from tests.waiting import until
+from tests.support.waiting import until
 from tests.wire.conftest import N2
 
 KEYS = 20_000

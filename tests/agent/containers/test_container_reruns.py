@@ -13,7 +13,7 @@ from swarmtui.engine.api import Engine, EngineAway
 from swarmtui.objects.specs import Mount
 from swarmtui.objects.states import MountType
 from tests.agent.containers.test_containers import container, executor
-from tests.container_engine import OwnEngine, why_unavailable
+from tests.real_engine.container_engine import OwnEngine, why_unavailable
 
 pytestmark = [
     pytest.mark.cluster,

@@ -38,10 +38,10 @@ from swarmtui.objects.specs import (
 from swarmtui.objects.states import MountType, PublishMode, Runtime
 from tests.agent.fakes import NODE, make_task
 from tests.agent.helpers import running_launcher
-from tests.container_engine import IMAGE, OwnEngine, why_unavailable
-from tests.container_registry import own_registry
 from tests.objects.project_files import project
-from tests.waiting import until
+from tests.real_engine.container_engine import IMAGE, OwnEngine, why_unavailable
+from tests.real_engine.container_registry import own_registry
+from tests.support.waiting import until
 
 pytestmark = [pytest.mark.cluster, pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable())]
 

@@ -14,8 +14,8 @@ from swarmtui.agent.task_runner import TaskRunner
 from swarmtui.objects.specs import Hook
 from swarmtui.objects.states import TaskState
 from tests.agent.containers.test_containers import container, executor, stored_lines
-from tests.container_engine import OwnEngine, why_unavailable
-from tests.waiting import until
+from tests.real_engine.container_engine import OwnEngine, why_unavailable
+from tests.support.waiting import until
 
 pytestmark = [
     pytest.mark.slow,

@@ -16,7 +16,7 @@ import trio
 from swarmtui.agent.launcher.attach import INPUT_BYTES_MAX, UNREAD_BYTES_MAX
 from swarmtui.agent.launcher.client import Child, LauncherLink, LauncherRefused
 from swarmtui.agent.launcher.frames import FrameReader, pack
-from tests.waiting import until
+from tests.support.waiting import until
 
 pytestmark = pytest.mark.cluster
 

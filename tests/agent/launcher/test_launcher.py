@@ -27,8 +27,8 @@ from swarmtui.agent.launcher.trees import kill, send_signal
 from swarmtui.agent.task.sweep import find_marked, kill_marked, kill_marked_blocking
 from swarmtui.platforms.processes import read_process
 from tests.agent.helpers import ROOT, Sleepers, is_gone, running_launcher
-from tests.tiers import linux_only
-from tests.waiting import until, wait_for
+from tests.support.tiers import linux_only
+from tests.support.waiting import until, wait_for
 
 pytestmark = pytest.mark.cluster
 

@@ -20,8 +20,8 @@ from swarmtui.agent.launcher.client import Child, LauncherLink, LauncherRefused
 from swarmtui.agent.launcher.limits import CpuBudget
 from swarmtui.agent.task.sweep import kill_marked
 from tests.agent.helpers import running_launcher
-from tests.tiers import linux_only
-from tests.waiting import until
+from tests.support.tiers import linux_only
+from tests.support.waiting import until
 
 pytestmark = pytest.mark.cluster
 

@@ -10,7 +10,7 @@ import trio
 
 from tests.agent.helpers import Sleepers
 from tests.agent.processes.test_executor import _output, executor, shell
-from tests.waiting import until
+from tests.support.waiting import until
 
 pytestmark = pytest.mark.cluster
 

@@ -27,8 +27,8 @@ from swarmtui.objects.specs import ContainerSpec, HealthConfig, PortConfig, Task
 from swarmtui.objects.states import TaskState
 from tests.agent.fakes import NODE, EventLog, FakeConnector, FakeSession, make_task
 from tests.agent.helpers import Sleepers, running_launcher
-from tests.tiers import linux_only
-from tests.waiting import until
+from tests.support.tiers import linux_only
+from tests.support.waiting import until
 
 pytestmark = pytest.mark.cluster
 

@@ -6,7 +6,7 @@ import subprocess
 import sys
 
 from swarmtui.agent.processes.usage import measure_usage
-from tests.tiers import linux_only
+from tests.support.tiers import linux_only
 
 MIB = 1024 * 1024
 PROGRAM = """

@@ -21,7 +21,7 @@ from swarmtui.objects.records import Service, Task
 from swarmtui.objects.specs import HOSTNAME_LABEL, ContainerSpec, HealthConfig, Mount, PortConfig, ServiceSpec, TaskSpec
 from swarmtui.objects.states import MountType, TaskState
 from tests.agent.fakes import NODE, make_task
-from tests.ports import free_ports
+from tests.support.ports import free_ports
 
 
 def task_environment(root: Path, **environment: str) -> TaskEnvironment:

@@ -25,7 +25,7 @@ from swarmtui.objects.records import Task, TaskStatus
 from swarmtui.objects.specs import ContainerSpec, Mount
 from swarmtui.objects.states import DataOwner, MountType, TaskState
 from tests.agent.fakes import NODE, FakeExecutor, make_task
-from tests.waiting import until
+from tests.support.waiting import until
 
 DATA = WritableVolume("data", "data", per_slot=False)
 OWN = WritableVolume("data", "data", per_slot=True)

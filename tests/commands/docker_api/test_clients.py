@@ -33,8 +33,8 @@ from swarmtui.objects.specs import (
 from swarmtui.objects.states import MountType, PublishMode, Runtime
 from tests.cluster.conftest import PATIENCE_S, is_whole
 from tests.commands.docker_api.conftest import served_cluster, started
-from tests.ports import free_port
-from tests.waiting import wait_for
+from tests.support.ports import free_port
+from tests.support.waiting import wait_for
 
 pytestmark = [
     pytest.mark.slow,

@@ -14,10 +14,10 @@ from docker.types import RestartPolicy, UpdateConfig
 
 from tests.cluster.conftest import BARE
 from tests.commands.docker_api.conftest import served_cluster
-from tests.container_engine import IMAGE, own_engine, why_unavailable
 from tests.docker_swarm.real_swarm import real_swarm
-from tests.ports import free_port
-from tests.waiting import wait_for
+from tests.real_engine.container_engine import IMAGE, own_engine, why_unavailable
+from tests.support.ports import free_port
+from tests.support.waiting import wait_for
 
 pytestmark = [
     pytest.mark.slow,

@@ -12,9 +12,9 @@ from swarmtui.objects.specs import ContainerSpec, Mount, ServiceSpec, TaskSpec
 from swarmtui.objects.states import MountType, Runtime
 from tests.cluster.conftest import BARE
 from tests.commands.docker_api.conftest import Served, served_cluster
-from tests.container_engine import IMAGE, OwnEngine, why_unavailable
-from tests.ports import free_port
-from tests.waiting import wait_for
+from tests.real_engine.container_engine import IMAGE, OwnEngine, why_unavailable
+from tests.support.ports import free_port
+from tests.support.waiting import wait_for
 
 pytestmark = [
     pytest.mark.slow,
@@ -152,7 +152,7 @@ def test_a_template_gives_each_slot_its_volume(api: Served) -> None:
     api.docker("service", "rm", "slots")
     wait_for("no container", lambda: not api.docker("ps", "-aq", "--filter", "name=slots"))
     api.docker("volume", "rm", "slots-1", "slots-2")
-    assert "plain docker" in api.docker("volume", "prune", "--force", expect=1)
+    assert "docker volume rm NAME" in api.docker("volume", "prune", "--force", expect=1)
 
 
 def test_whose_volumes_a_stack_gets_and_which_are_deleted(api: Served, engine: OwnEngine) -> None:

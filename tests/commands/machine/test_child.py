@@ -17,8 +17,8 @@ import trio
 from swarmtui.commands.framework.errors import FailedWith
 from swarmtui.commands.machine.child import run_program
 from tests.agent.helpers import is_gone
-from tests.tiers import linux_only
-from tests.waiting import until
+from tests.support.tiers import linux_only
+from tests.support.waiting import until
 
 ENVIRONMENT = {"PATH": os.environ["PATH"]}
 TIMEOUT_S = 10.0

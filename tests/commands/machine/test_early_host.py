@@ -21,8 +21,8 @@ from swarmtui.host.late_directory import FROM_INPUT
 from swarmtui.program import command
 from tests.host.conftest import machine as machine
 from tests.host.helpers import Machine, alive, dummy_host_command
-from tests.tiers import linux_only
-from tests.waiting import until, wait_for
+from tests.support.tiers import linux_only
+from tests.support.waiting import until, wait_for
 
 pytestmark = [pytest.mark.cluster, linux_only("an early host")]
 LIMIT_S = 60.0

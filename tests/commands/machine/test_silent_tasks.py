@@ -11,7 +11,7 @@ from swarmtui.commands.framework.output import Line, Note
 from swarmtui.objects.records import Service, Task, TaskStatus
 from swarmtui.objects.specs import EndpointSpec, PortConfig, ServiceSpec
 from swarmtui.objects.states import PublishMode, TaskState
-from tests.ports import free_port
+from tests.support.ports import free_port
 
 
 async def listen(address: str = "127.0.0.1") -> tuple[trio.SocketListener, int]:

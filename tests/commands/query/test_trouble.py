@@ -22,7 +22,7 @@ from swarmtui.wire.host_calls import PublishedPort
 from tests.commands.fake_answers import NOW
 from tests.commands.fakes import FakeCluster
 from tests.commands.up.test_up import texts
-from tests.ports import free_port
+from tests.support.ports import free_port
 
 FILE = """
 [cluster]

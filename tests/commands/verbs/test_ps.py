@@ -12,7 +12,7 @@ from swarmtui.commands.framework.output import Listing
 from swarmtui.interpreter.formats import listing_lines, parse_format
 from swarmtui.objects.records import Service, Task, TaskStatus
 from swarmtui.objects.states import TaskState
-from tests.tiers import linux_only
+from tests.support.tiers import linux_only
 
 FAILED = TaskStatus(TaskState.FAILED, exit_code=3)
 

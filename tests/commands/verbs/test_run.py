@@ -14,7 +14,7 @@ from swarmtui.commands.framework.output import Note
 from swarmtui.commands.machine.machine import ThisMachine
 from swarmtui.objects.records import Config
 from tests.commands.fake_machine import FakeMachine
-from tests.ports import free_port
+from tests.support.ports import free_port
 
 FILE = """
 [cluster]

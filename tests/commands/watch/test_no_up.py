@@ -7,7 +7,7 @@ import subprocess
 import pytest
 
 from tests.cluster.conftest import RealCluster, ended
-from tests.waiting import wait_for
+from tests.support.waiting import wait_for
 
 
 @pytest.mark.slow

@@ -17,7 +17,7 @@ from swarmtui.commands.watch import file_changes
 from swarmtui.commands.watch.watched_directories import WatchedDirectories
 from swarmtui.commands.watch.watched_files import WatchedFiles
 from swarmtui.project.compose.watch import WatchRule
-from tests.waiting import until
+from tests.support.waiting import until
 
 
 @pytest.fixture(params=["directories", "trees", pytest.param("polling", marks=pytest.mark.slow)])

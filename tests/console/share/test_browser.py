@@ -11,7 +11,7 @@ from tests.cluster.conftest import RealCluster, ended
 from tests.console.real_terminal import RealTerminal, on_terminal
 from tests.console.share.viewer import changes_until, request
 from tests.console.test_election_diagram import RECORDING
-from tests.waiting import wait_for
+from tests.support.waiting import wait_for
 
 pytestmark = [pytest.mark.slow, pytest.mark.cluster]
 

@@ -16,7 +16,7 @@ from swarmtui.console.share.frames import encode_screen
 from swarmtui.console.share.session import serve_viewers
 from tests.cluster.conftest import PATIENCE_S
 from tests.console.share.viewer import changes_until, request
-from tests.waiting import wait_for
+from tests.support.waiting import wait_for
 
 
 @pytest.fixture

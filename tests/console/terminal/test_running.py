@@ -13,7 +13,7 @@ from contextlib import suppress
 
 import pytest
 
-from tests.waiting import wait_for
+from tests.support.waiting import wait_for
 
 pytestmark = pytest.mark.slow
 

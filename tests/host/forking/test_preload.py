@@ -18,7 +18,7 @@ from swarmtui.agent.launcher.frames import FrameReader, pack
 from swarmtui.manager.orchestrator.timetable import with_next_run
 from swarmtui.objects.records import JobStatus
 from swarmtui.objects.specs import ReplicatedJobMode
-from tests.tiers import linux_only
+from tests.support.tiers import linux_only
 
 SPAWN = {"n": 1, "do": "spawn", "task": "t", "argv": ["/bin/ls", "/proc/self/fd"], "env": {}, "cwd": "/"}
 

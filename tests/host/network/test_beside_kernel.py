@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.dropped_packets import why_unavailable
+from tests.support.dropped_packets import why_unavailable
 
 pytestmark = [
     pytest.mark.cluster,

@@ -31,7 +31,7 @@ from swarmtui.platforms import connections
 from swarmtui.wire.host_calls import Bypass, FaultReport
 from tests.host.test_ports import CLUSTER_ID, PublishedService, published_service
 from tests.objects.test_traffic import sides
-from tests.waiting import until
+from tests.support.waiting import until
 
 CALLER = Path(__file__).with_name("caller.py")
 QUIET_S = 0.1  # long enough for a delivery on loopback

@@ -34,8 +34,8 @@ from swarmtui.project.cluster_file import parse_cluster_file
 from swarmtui.storage.errors import DiskFailure
 from swarmtui.wire.authority import CERTIFICATE_VALIDITY_DAYS
 from swarmtui.wire.calls import PeerRole
-from tests.certificates import identity_of_pem
 from tests.host.helpers import small_file
+from tests.support.certificates import identity_of_pem
 
 DAY_S = 86_400.0
 

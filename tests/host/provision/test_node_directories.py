@@ -29,8 +29,8 @@ from swarmtui.raft.configuration import Configuration, Member
 from swarmtui.storage.directory import open_node_directory
 from swarmtui.storage.log import RaftStorage
 from swarmtui.wire.calls import PeerRole
-from tests.certificates import identity_of_pem
 from tests.host.helpers import small_file
+from tests.support.certificates import identity_of_pem
 
 OTHERS = Configuration((Member("a", "n1", "127.0.0.1:1"),))
 

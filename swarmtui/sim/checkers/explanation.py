@@ -1,0 +1,86 @@
+"""Explains a linearizability violation with a minimal set of operations.
+
+First the history is cut at the earliest response that makes it non-linearizable; writes still in flight get an unknown
+outcome. This is sound because every prefix of a linearizable history is linearizable. Then operations that change
+nothing are removed as long as the violation remains. All writes stay, because removing one can make a correct history
+look wrong.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+import attrs
+
+from swarmtui.sim.checkers.history import NEVER, Ending, Operation
+from swarmtui.sim.checkers.linearizability import STEPS_MAX, Judgement, Verdict, check_key_history
+from swarmtui.sim.checkers.register import why_impossible
+
+SHOWN_ORDER_MAX = 6  # how many of the last linearizable operations are shown
+SHOWN_STUCK_MAX = 20
+
+
+def explain(operations: Sequence[Operation], steps_max: int = STEPS_MAX) -> str:
+    """Return a multi-line explanation of why the operations on one key are not linearizable."""
+    smallest = shrink_history(operations, steps_max)
+    judgement = check_key_history(smallest, steps_max)
+    left_out = len(judgement.order) - SHOWN_ORDER_MAX
+    lines = [
+        (
+            f"key {judgement.key} is not linearizable: of {len(operations)} operations these {len(smallest)} suffice "
+            "to see it"
+        ),
+        *([f"  ({left_out} that can be ordered before)"] if left_out > 0 else []),
+        *(f"  then {one}" for one in judgement.order[-SHOWN_ORDER_MAX:]),
+        f"  after that: {judgement.register}; one of these had to come next:",
+        *(f"  not  {one}: {why_impossible(judgement.register, one)}" for one in _first_stuck_operations(judgement)),
+    ]
+    return "\n".join(lines)
+
+
+def _first_stuck_operations(judgement: Judgement) -> list[Operation]:
+    return sorted(judgement.stuck, key=lambda one: one.ended)[:SHOWN_STUCK_MAX]
+
+
+def shrink_history(operations: Sequence[Operation], steps_max: int = STEPS_MAX) -> list[Operation]:
+    """Reduce a non-linearizable history to a small part that is still non-linearizable."""
+    kept = _shortest_violating_prefix(operations, steps_max)
+    size = max(1, len(kept) // 2)
+    while size:
+        at = 0
+        while at < len(kept):
+            fewer = kept[:at] + [one for one in kept[at : at + size] if one.may_have_written] + kept[at + size :]
+            if len(fewer) < len(kept) and _violates_linearizability(fewer, steps_max):
+                kept = fewer
+            else:
+                at += size
+        size //= 2
+    return kept
+
+
+def _shortest_violating_prefix(operations: Sequence[Operation], steps_max: int) -> list[Operation]:
+    ends = sorted({one.ended for one in operations if one.ended != NEVER})
+    low, high = 0, len(ends) - 1
+    while low < high:
+        middle = (low + high) // 2
+        if _violates_linearizability(history_until(operations, ends[middle]), steps_max):
+            high = middle
+        else:
+            low = middle + 1
+    return history_until(operations, ends[high])
+
+
+def history_until(operations: Sequence[Operation], end: float) -> list[Operation]:
+    seen: list[Operation] = []
+    for one in operations:
+        if one.began > end:
+            continue
+        if one.ended <= end:
+            seen.append(one)
+        elif one.may_have_written:
+            seen.append(attrs.evolve(one, ended=NEVER, ending=Ending.UNKNOWN, version=None))
+    return seen
+
+
+def _violates_linearizability(operations: Sequence[Operation], steps_max: int) -> bool:
+    return check_key_history(operations, steps_max).verdict is Verdict.VIOLATED

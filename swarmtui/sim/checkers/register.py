@@ -1,0 +1,87 @@
+"""The sequential model of one `kv` key, used to check linearizability.
+
+A version is the log index of a write, so it only increases, even across a deletion. The version of a write with an
+unknown outcome stays unknown until a later response reveals it.
+"""
+
+from __future__ import annotations
+
+import attrs
+
+from swarmtui.sim.checkers.history import Ending, Kind, Operation
+
+
+@attrs.frozen
+class Register:
+    """The state of one key.
+
+    `version` is 0 if the key does not exist, and None if it is unknown. `floor` is a lower bound on the version of the
+    key's last change.
+    """
+
+    version: int | None = 0
+    value: bytes | None = None
+    floor: int = 0
+
+    def __str__(self) -> str:
+        if self.version == 0:
+            return "no such key"
+        shown = "an unknown version" if self.version is None else f"version {self.version}"
+        return f"{shown} = {self.value!r}"
+
+
+def apply_operation(register: Register, operation: Operation) -> Register | None:
+    """Return the register after the operation, or None if the operation's response is impossible in this state."""
+    if operation.kind is Kind.GET:
+        found = _register_at_version(register, operation.version)
+        return found if found is not None and found.value == operation.value else None
+    if operation.ending is Ending.ABSENT:
+        return register if register.version == 0 else None
+    if operation.ending is Ending.CONFLICT:
+        found = _register_at_version(register, operation.version)
+        return None if found is None or found.version == operation.expected else found
+    return _apply_write(register, operation)
+
+
+def _apply_write(register: Register, operation: Operation) -> Register | None:
+    """Return the register after a write that succeeded or may have, or None if it is impossible in this state."""
+    if operation.expected is not None:
+        found = _register_at_version(register, operation.expected)
+        if found is None:
+            return None
+        register = found
+    if operation.kind is Kind.DELETE and register.version == 0:
+        return None
+    version = operation.version
+    if version is not None and version <= register.floor:
+        return None
+    floor = register.floor + 1 if version is None else version
+    if operation.kind is Kind.DELETE:
+        return Register(0, None, floor)
+    return Register(version, operation.value, floor)
+
+
+def _register_at_version(register: Register, version: int | None) -> Register | None:
+    """Return the register at `version`, or None if it cannot have that version. A `version` of None always fits."""
+    if version is None or version == register.version:
+        return register
+    if register.version is None and version >= register.floor > 0 and version != 0:
+        return Register(version, register.value, version)
+    return None
+
+
+def why_impossible(register: Register, operation: Operation) -> str:
+    """Explain why `apply_operation` rejects the operation."""
+    if operation.kind is Kind.GET:
+        return f"the key is at {register}"
+    if operation.ending is Ending.ABSENT:
+        return f"the key exists, at {register}"
+    if operation.ending is Ending.CONFLICT:
+        if operation.version == operation.expected:
+            return "it reported a conflict with the version that it expected"
+        return f"it found version {operation.version}, the key is at {register}"
+    if operation.expected is not None and _register_at_version(register, operation.expected) is None:
+        return f"it expected version {operation.expected}, the key is at {register}"
+    if operation.kind is Kind.DELETE and register.version == 0:
+        return "there is nothing to delete"
+    return f"its version {operation.version} is not above {register.floor}"

@@ -1,0 +1,1 @@
+"""Simulated clients that write, read, watch and lock keys."""

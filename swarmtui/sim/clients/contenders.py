@@ -1,0 +1,151 @@
+"""Simulated clients that take turns at one lock, with the real `Claim` and the real store.
+
+A contender repeatedly reads the lock's keys and takes the step that its standing calls for. A request that gets no
+answer in time is abandoned, and may still commit. Leases outlast the run, so a contender that overlooks its own key
+blocks the lock for good, which the final check reports. Expiry is left to the nemesis, because the simulated clocks
+drift by more than any lease allows.
+"""
+
+from __future__ import annotations
+
+import random
+from collections.abc import Callable
+from typing import TypeVar
+
+from swarmtui.client.lock_claim import Claim, LockKeys, Standing
+from swarmtui.objects.operations import LEASE_TTL_MAX_S, Result, Transaction, Verdict
+from swarmtui.objects.records import Lease
+from swarmtui.sim.checkers.lock_history import Hold, check_holds
+from swarmtui.sim.nodes.machine import StoreMachine
+from swarmtui.sim.nodes.node import SimulatedNode
+from swarmtui.sim.nodes.testbed import Testbed
+
+LOCK = "job"
+PAUSE_S = 0.03  # mean time between a contender's steps, and of holding the lock
+PATIENCE_S = 0.5  # mean time until a request is abandoned
+LEADER_SHARE = 0.8  # chance that a request goes to the leader rather than to a random node
+FINISH_S = 60.0  # time for all contenders to finish once the cluster has recovered
+
+T = TypeVar("T")
+
+
+class Contenders:
+    def __init__(self, cluster: Testbed) -> None:
+        self.cluster = cluster
+        self.holds: list[Hold] = []
+        self.all = [Contender(self, f"l{n}") for n in range(1, cluster.parameters.contenders + 1)]
+        self.is_active = True
+
+    def begin(self) -> None:
+        for contender in self.all:
+            contender.start_claim()
+
+    def end(self) -> None:
+        """Start no more claims."""
+        self.is_active = False
+
+    def finish(self) -> None:
+        """Let the claims in progress end in a recovered cluster, and check the lock. Raises InvariantViolation."""
+        if self.all:
+            self.cluster.run_until(self.cluster.now + FINISH_S, lambda: not self._unfinished())
+            check_holds(self.holds, self._unfinished())
+            self.cluster.counts["locks held"] += len(self.holds)
+
+    def _unfinished(self) -> list[str]:
+        return [contender.name for contender in self.all if not contender.is_finished]
+
+
+class Contender:
+    """A client with one request in flight. `request` numbers it, so that a late answer is ignored."""
+
+    def __init__(self, contenders: Contenders, name: str) -> None:
+        self.contenders = contenders
+        self.cluster = contenders.cluster
+        self.name = name
+        self.rng = random.Random(f"contender {self.cluster.seed} {name}")
+        self.request = 0
+        self.is_finished = False
+
+    def start_claim(self) -> None:
+        self.is_finished = not self.contenders.is_active
+        if not self.is_finished:
+            lease = Lease(id=f"{self.name}r{self.request}".ljust(25, "x"), holder=self.name, ttl_s=LEASE_TTL_MAX_S)
+            self._read(Claim(LOCK, lease))
+
+    # ---- steps ----
+
+    def _on_keys(self, claim: Claim, keys: LockKeys) -> None:
+        match claim.standing(keys):
+            case Standing.HOLDING:
+                assert keys.holder is not None
+                self._hold(claim, keys.holder.version)
+            case Standing.NEXT:
+                self._acquire(claim, claim.take_turn())
+            case Standing.OUTSIDE if keys.is_free:
+                self._acquire(claim, claim.take_free_lock())
+            case Standing.OUTSIDE:
+                self._write(claim.join_queue(), lambda result: self._read(claim))
+            case Standing.WAITING:
+                self._read(claim)
+
+    def _acquire(self, claim: Claim, transaction: Transaction) -> None:
+        def on_result(result: Result | None) -> None:
+            if result is not None and result.verdict is Verdict.DONE:
+                self._hold(claim, result.index)
+            else:
+                self._read(claim)
+
+        self._write(transaction, on_result)
+
+    def _hold(self, claim: Claim, fence: int) -> None:
+        now = self.cluster.now
+        hold = Hold(self.name, now, now + self.rng.expovariate(1 / PAUSE_S), fence)
+        self.cluster.note("", f"{self.name} holds the lock with {fence}", None)
+        self.contenders.holds.append(hold)
+        self.cluster.at(hold.ended, self._release, claim)
+
+    def _release(self, claim: Claim) -> None:
+        self._write(claim.release(), lambda result: self._release(claim) if result is None else self.start_claim())
+
+    # ---- requests ----
+
+    def _read(self, claim: Claim) -> None:
+        """Read the lock's keys linearizably, as often as it takes."""
+
+        def on_answer(keys: LockKeys | None) -> None:
+            if keys is None:
+                self._read(claim)
+            else:
+                self._on_keys(claim, keys)
+
+        answer, node = self._expect_answer(on_answer), self._choose_node()
+
+        def serve(refusal: str) -> None:
+            assert isinstance(node.machine, StoreMachine)
+            answer(None if refusal else claim.select_keys(node.machine.store.keys(claim.key)))
+
+        node.requests.read(serve)
+
+    def _write(self, transaction: Transaction, then: Callable[[Result | None], None]) -> None:
+        """Write once. `then` gets None if the transaction was not applied, or may still be."""
+        answer, node = self._expect_answer(then), self._choose_node()
+        node.run_when_unpaused(lambda: node.requests.write(transaction, lambda outcome: answer(outcome.result)))
+
+    def _expect_answer(self, then: Callable[[T | None], None]) -> Callable[[T | None], None]:
+        """Return the function that takes a new request's answer. `then` is called once: with it, or None if late."""
+        self.request += 1
+        number = self.request
+
+        def answer(value: T | None) -> None:
+            if number == self.request:
+                self.request += 1
+                self.cluster.after(self.rng.expovariate(1 / PAUSE_S), then, value)
+
+        self.cluster.after(self.rng.expovariate(1 / PATIENCE_S), answer, None)
+        return answer
+
+    def _choose_node(self) -> SimulatedNode:
+        leader = self.cluster.leader
+        if leader is not None and self.rng.random() < LEADER_SHARE:
+            return leader
+        return self.rng.choice(list(self.cluster.nodes.values()))

@@ -1,0 +1,1 @@
+"""Random load and faults, and faults that rare states trigger."""

@@ -1,0 +1,121 @@
+"""Injects network faults between simulated nodes."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from itertools import combinations, permutations
+
+from swarmtui.raft.inputs import Reachable, Unreachable
+from swarmtui.sim.nodes.node import SimulatedNode
+from swarmtui.sim.nodes.testbed import Testbed
+
+NOTICED_SHARE = 0.3  # chance that the transport notices a network cut and reports Unreachable
+REDIAL_S = 0.01  # mean time to reconnect
+
+Paths = set[tuple[str, str]]
+
+
+class LinkFaults:
+    """Network faults: partitions, one-way cuts, congestion and broken connections."""
+
+    def __init__(self, cluster: Testbed) -> None:
+        self.cluster = cluster
+        self.rng = cluster.rng
+
+    def _shuffled_ids(self) -> list[str]:
+        ids = list(self.cluster.nodes)
+        self.rng.shuffle(ids)
+        return ids
+
+    def _fault_duration(self) -> float:
+        return self.rng.expovariate(1.0) * self.cluster.parameters.fault_s
+
+    # ---- cuts ----
+
+    def partition(self) -> None:
+        """Split the nodes into two groups, isolate each, or form a ring in which each reaches only its neighbors."""
+        ids = self._shuffled_ids()
+        shape = self.rng.choice(["halves", "halves", "ring", "all alone"])
+        if shape == "halves":
+            some = set(ids[: self.rng.randint(1, len(ids))])
+            self.cut({(a, b) for a, b in permutations(ids, 2) if (a in some) != (b in some)})
+        elif shape == "ring":
+            reach = len(ids) // 2 // 2
+            far = {
+                pair
+                for (at, a), (other_at, b) in combinations(enumerate(ids), 2)
+                if min(other_at - at, len(ids) - other_at + at) > reach
+                for pair in ((a, b), (b, a))
+            }
+            self.cut(far)
+        else:
+            self.cut(set(permutations(ids, 2)))
+
+    def cut_one_way(self) -> None:
+        """Cut one node off from some others, in one direction only."""
+        one, *others = self._shuffled_ids()
+        outward = self.rng.random() < 0.5
+        chosen = [other for other in others if self.rng.random() < 0.7]
+        self.cut({(one, other) if outward else (other, one) for other in chosen})
+
+    def cut(self, paths: Paths) -> None:
+        """Cut the paths, and restore them together after a random time."""
+        if not paths:
+            return
+        cluster = self.cluster
+        cluster.counts["cuts"] += 1
+        cluster.note("", "cut " + " ".join(f"{a}>{b}" for a, b in sorted(paths)), None)
+        cluster.network.cuts |= paths
+        if self.rng.random() < NOTICED_SHARE:
+            for source, target in sorted(paths):
+                cluster.nodes[source].feed(Unreachable(target))
+        cluster.after(self._fault_duration(), self._restore_paths, paths)
+
+    def _restore_paths(self, paths: Paths) -> None:
+        self.cluster.network.cuts -= paths
+        if self.rng.random() < 0.5:
+            self._report_reachable(sorted(paths))
+
+    def _report_reachable(self, paths: Iterable[tuple[str, str]]) -> None:
+        for source, target in paths:
+            node = self.cluster.nodes.get(source)
+            if node is not None and (source, target) not in self.cluster.network.cuts:
+                node.feed(Reachable(target))
+
+    # ---- clogs and breaks ----
+
+    def congest_paths(self) -> None:
+        """Hold back the messages on some paths for a while, then deliver them all at once."""
+        network = self.cluster.network
+        until = min(self.cluster.now + self._fault_duration(), self.cluster.parameters.duration_s)
+        one, *others = self._shuffled_ids()
+        chosen = [other for other in others if self.rng.random() < 0.5]
+        self.cluster.counts["clogs"] += 1
+        self.cluster.note("", f"clog {one} and {' '.join(chosen)} until {until:.6f}", None)
+        for other in chosen:
+            for path in ((one, other), (other, one)):
+                network.clogs[path] = max(network.clogs.get(path, 0.0), until)
+
+    def reset(self) -> None:
+        """Break one connection and lose its messages in flight. Both ends notice and reconnect."""
+        if len(self.cluster.nodes) < 2:
+            return
+        one, other, *_ = self._shuffled_ids()
+        self.cluster.counts["resets"] += 1
+        self.cluster.note("", f"reset {one} {other}", None)
+        self.cluster.network.reset(one, other)
+        self.cluster.nodes[one].feed(Unreachable(other))
+        self.cluster.nodes[other].feed(Unreachable(one))
+        redialled = self.rng.expovariate(1 / REDIAL_S)
+        self.cluster.after(redialled, self._report_reachable, [(one, other), (other, one)])
+
+    def connect_to_all(self, node: SimulatedNode) -> None:
+        for peer in self.cluster.nodes.values():
+            if peer is not node:
+                self.connect(node, peer)
+
+    def connect(self, one: SimulatedNode, other: SimulatedNode) -> None:
+        """Report two running nodes as reachable to each other, in each direction that is not cut."""
+        for here, there in ((one, other), (other, one)):
+            if here.core is not None and there.core is not None:
+                self._report_reachable([(here.id, there.id)])

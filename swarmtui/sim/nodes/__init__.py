@@ -1,0 +1,1 @@
+"""The simulated nodes, the event queue that drives them, and the invariants that hold across them."""

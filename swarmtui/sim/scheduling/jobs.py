@@ -1,0 +1,103 @@
+"""Simulates job commands and clock changes, and checks the invariants of job runs."""
+
+from __future__ import annotations
+
+from collections import Counter
+
+import attrs
+
+from swarmtui.objects.jobs import NEVER_RUN, is_run_requested, job_status_of
+from swarmtui.objects.records import JobStatus, Service, Task
+from swarmtui.objects.specs import GlobalJobMode, JobMode, ReplicatedJobMode, ServiceMode, with_forced_update
+from swarmtui.objects.states import TaskState
+from swarmtui.objects.updates import apply_rollback, apply_start, apply_stop, with_spec
+from swarmtui.raft.errors import require
+from swarmtui.sim.scheduling.state import SchedulingState
+from swarmtui.store import Store
+
+SCHEDULE = "*/2 * * * * *"
+JOB_MODES: tuple[ServiceMode, ...] = (
+    ReplicatedJobMode(3, 2),
+    GlobalJobMode(),
+    ReplicatedJobMode(2, 1, schedule=SCHEDULE, timezone="UTC"),
+    GlobalJobMode(schedule=SCHEDULE, timezone="UTC"),
+)
+SLOTS_MAX = 4
+CLOCK_ERRORS_S = (0.0, -3.0, 3.0, -86_400.0, 86_400.0)
+
+
+class Jobs:
+    """Changes and checks the jobs of a run. `clock_errors` is each node's wall clock error in seconds."""
+
+    def __init__(self, scheduling: SchedulingState) -> None:
+        self.scheduling = scheduling
+        self.rng, self.counts = scheduling.rng, scheduling.cluster.counts
+        self.clock_errors: dict[str, float] = {}
+        self._statuses: dict[str, JobStatus] = {}
+        self._done: set[tuple[str, int, int | str]] = set()  # (service, run, slot or node)
+        self._ran_since_healing: set[str] = set()
+
+    def random_change(self, job: Service) -> Service:
+        """Return the job rerun, scaled, rolled back, stopped or started. Sometimes also change the leader's clock."""
+        leader, chance = self.scheduling.cluster.leader, self.rng.random()
+        if job.schedule and leader is not None and self.rng.random() < 0.5:
+            self.clock_errors[leader.id] = self.rng.choice(CLOCK_ERRORS_S)
+            self.counts["clocks set"] += 1
+        if job.stopped or chance < 0.15:
+            return apply_start(job) if job.stopped else apply_stop(job)
+        if chance < 0.3 and job.previous_spec is not None:
+            return apply_rollback(job, self.scheduling.wall_time)
+        if chance < 0.6 and isinstance(job.mode, ReplicatedJobMode):
+            mode = attrs.evolve(job.mode, replicas=self.rng.randint(0, SLOTS_MAX))
+            return with_spec(job, attrs.evolve(job.spec, mode=mode))
+        return with_spec(job, with_forced_update(job.spec))
+
+    def prepare_for_recovery(self, job: Service) -> Service:
+        """Return the job as the recovery phase needs it: start it, and remove its schedule once it has run again."""
+        if job.stopped:
+            return apply_start(job)
+        if job.id in self._ran_since_healing and isinstance(job.mode, JobMode):
+            return attrs.evolve(job, spec=attrs.evolve(job.spec, mode=attrs.evolve(job.mode, schedule="", timezone="")))
+        return job
+
+    def on_applied(self, store: Store) -> None:
+        for job in store.all(Service):
+            if job.is_job:
+                self._check_status(job)
+                self._check_tasks(job, list(store.tasks(service_id=job.id)), store.index)
+
+    def _check_status(self, job: Service) -> None:
+        before, now = self._statuses.get(job.id, NEVER_RUN), job_status_of(job)
+        self._statuses[job.id] = now
+        require(now.iteration - before.iteration in (0, 1), "runs are counted one by one", before=before, now=now)
+        self.counts["runs over"] += before.is_running and not now.is_running
+        if now.iteration > before.iteration and not now.ordered_by:
+            is_once = 0 < before.next_at <= now.started_at < now.next_at
+            require(is_once, "a time gives one run, and not before it has come", before=before, now=now)
+            require(not before.is_running, "a schedule never cuts a run short", before=before, now=now)
+            self.counts["runs by schedule"] += 1
+            if not self.scheduling.in_fault_phase:
+                self._ran_since_healing.add(job.id)
+
+    def _check_tasks(self, job: Service, tasks: list[Task], index: int) -> None:
+        runs = Counter(task.job_iteration for task in tasks if task.desired_state <= TaskState.RUNNING)
+        require(len(runs) <= 1, "the tasks of one run at a time", job=job.name, runs=runs)
+        if isinstance(job.mode, ReplicatedJobMode):
+            require(runs.total() <= job.mode.max_concurrent, "no more at once than allowed", job=job.name, runs=runs)
+        newest: dict[tuple[str, int, int | str], Task] = {}
+        for task in sorted(tasks, key=lambda task: task.spec_version):
+            newest[job.id, task.job_iteration, task.slot or task.node_id] = task
+        for slot, task in newest.items():
+            require(task.spec_version < index or slot not in self._done, "what is done is not done again", task=task)
+            if task.desired_state is TaskState.REMOVE:
+                self._done.discard(slot)
+            elif task.status.state is TaskState.COMPLETE and task.desired_state is TaskState.SHUTDOWN:
+                self._done.add(slot)
+
+
+def why_unfinished(job: Service, eligible_node_count: int) -> str:
+    """Describe what the job has yet to do, or return "". A global job must complete once per eligible node."""
+    status = job_status_of(job)
+    wanted = job.mode.replicas if isinstance(job.mode, ReplicatedJobMode) else eligible_node_count
+    is_over = not (job.stopped or job.schedule or status.is_running or is_run_requested(job))
+    return "" if is_over and status.completed >= wanted else f"{job.name}: {wanted} completed, not {status}"

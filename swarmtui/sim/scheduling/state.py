@@ -1,0 +1,25 @@
+"""State shared by the simulated managers, agents and operator: phase, wall clock, IDs and program runs."""
+
+from __future__ import annotations
+
+from swarmtui.sim.nodes.testbed import Testbed
+from swarmtui.sim.scheduling.programs import Execution
+
+WALL = 1_700_000_000.0
+
+
+class SchedulingState:
+    def __init__(self, cluster: Testbed) -> None:
+        self.cluster = cluster
+        self.rng = cluster.rng
+        self.is_active = self.in_fault_phase = cluster.parameters.services > 0
+        self.ids = 0
+        self.executions: list[Execution] = []
+
+    @property
+    def wall_time(self) -> float:
+        return WALL + self.cluster.now
+
+    def new_id(self) -> str:
+        self.ids += 1
+        return f"id{self.ids:06d}"

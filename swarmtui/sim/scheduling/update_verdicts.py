@@ -1,0 +1,140 @@
+"""Checks that each rolling update ends in the right state, called its verdict.
+
+Each verdict is compared with what the programs actually did (`programs.Execution`), not with what agents reported.
+
+- An update completes only if every slot has run the new version healthily for the monitor period.
+- It pauses or rolls back only if the version is bad, or its restart policy does not replace lost tasks.
+- Starting or restarting a service begins no update. A completed update is never rolled back automatically.
+- Once the faults are healed, every update has a verdict, and any service still set to a bad version is paused.
+"""
+
+from __future__ import annotations
+
+import attrs
+
+from swarmtui.manager.tasks import SlotKey, slot_key
+from swarmtui.objects.records import Node, Service, UpdateStatus
+from swarmtui.objects.specs import GlobalMode, TaskSpec
+from swarmtui.objects.states import Availability, NodeState, RestartCondition, TaskState, UpdateState
+from swarmtui.objects.updates import is_automatic_rollback
+from swarmtui.raft.errors import require
+from swarmtui.sim.scheduling.programs import Program, task_program
+from swarmtui.sim.scheduling.state import SchedulingState
+from swarmtui.sim.scheduling.update_operator import FORCED_LABEL, MONITOR_S
+from swarmtui.store import Store
+
+
+@attrs.frozen
+class Deployment:
+    """A version that was deployed at log `index`.
+
+    The slots in `untouched` already had that version, as happens in a rollback. `has_completed` stays true if the
+    service is restarted without a change.
+    """
+
+    spec: TaskSpec
+    index: int
+    untouched: frozenset[SlotKey]
+    has_completed: bool
+
+
+class UpdateVerdicts:
+    def __init__(self, scheduling: SchedulingState) -> None:
+        self.scheduling = scheduling
+        self._deployments: dict[str, Deployment] = {}
+        self._states: dict[str, UpdateState] = {}
+
+    def on_applied(self, store: Store) -> None:
+        for service in store.all(Service):
+            status, deployment = service.update_status, self._deployments.get(service.id)
+            if deployment is None:
+                self._deployments[service.id] = _build_deployment(store, service, has_completed=True)
+                continue
+            is_news = status is not None and status.state is not self._states.get(service.id)
+            is_by_hand = is_news and status is not None and _is_manual_rollback(status)
+            if is_news and status is not None:
+                self.scheduling.cluster.counts[f"updates {status.state}"] += 1
+                deployment = self._check_update(store, service, status, deployment)
+                self._states[service.id] = status.state
+            if is_by_hand or deployment.spec != service.spec.task_template:
+                has_completed = deployment.has_completed and _has_deployed_spec(service, deployment) and not is_by_hand
+                deployment = _build_deployment(store, service, has_completed=has_completed)
+            self._deployments[service.id] = deployment
+
+    def _check_update(self, store: Store, service: Service, status: UpdateStatus, deployment: Deployment) -> Deployment:
+        if status.completed_at:
+            self._check_completed(store, service, deployment)
+            return attrs.evolve(deployment, has_completed=True)
+        if status.state is UpdateState.UPDATING:
+            is_forced = service.spec.labels.get(FORCED_LABEL) == str(service.spec.task_template.force_update)
+            was_settled = deployment.has_completed and _has_deployed_spec(service, deployment)
+            is_resumed = self._states.get(service.id) is UpdateState.PAUSED
+            require(is_forced or is_resumed or not was_settled, "a restart is no update", status=status)
+        elif not _is_manual_rollback(status):
+            may_be_lost = deployment.spec.restart_policy.condition is RestartCondition.NONE
+            is_bad = task_program(deployment.spec) is not Program.GOOD
+            require(is_bad or may_be_lost, "an interruption fails no good update", status=status)
+            stays = _has_deployed_spec(service, deployment)
+            require(stays or not deployment.has_completed, "a version that has completed stays", status=status)
+        return deployment
+
+    def _check_completed(self, store: Store, service: Service, deployment: Deployment) -> None:
+        proven = deployment.untouched | {
+            slot_key(one.task)
+            for one in self.scheduling.executions
+            if one.task.spec == deployment.spec and one.task.spec_version > deployment.index
+            if one.healthy_s >= MONITOR_S
+        }
+        unproven = _assigned_slots(store, service, deployment.index) - proven
+        require(
+            bool(proven) and not unproven,
+            "completed means that every slot has run the version healthily for the monitor period",
+            service=service.name,
+            program=task_program(deployment.spec),
+            unproven=sorted(unproven),
+        )
+
+    def why_not_converged(self, store: Store) -> str:
+        """Return why the services have not converged after recovery, or ""."""
+        for service in store.all(Service):
+            status = service.update_status
+            if service.wants_none:
+                return f"{service.name}: a start"
+            if status is not None and status.state.is_under_way:
+                return f"{service.name}: a verdict"
+            is_paused = status is not None and status.state.is_paused
+            if task_program(service.spec.task_template) is not Program.GOOD and not is_paused:
+                return f"{service.name}: the failure action"
+        return ""
+
+
+def _has_deployed_spec(service: Service, deployment: Deployment) -> bool:
+    return service.spec.task_template.container_spec == deployment.spec.container_spec
+
+
+def _is_manual_rollback(status: UpdateStatus) -> bool:
+    return status.state is UpdateState.ROLLBACK_STARTED and not is_automatic_rollback(status)
+
+
+def _build_deployment(store: Store, service: Service, *, has_completed: bool) -> Deployment:
+    tasks = sorted(store.tasks(service_id=service.id), key=lambda task: task.spec_version)
+    newest = {slot_key(task): task for task in tasks}
+    current = [*newest.values(), *(task for task in tasks if task.desired_state <= TaskState.RUNNING)]
+    spec = service.spec.task_template
+    done = frozenset(slot_key(task) for task in current if task.spec == spec)
+    return Deployment(spec, store.index, done, has_completed)
+
+
+def _assigned_slots(store: Store, service: Service, since_index: int) -> set[SlotKey]:
+    tasks = sorted(store.tasks(service_id=service.id), key=lambda task: task.spec_version)
+    newest = {slot_key(task): task for task in tasks if task.desired_state is not TaskState.REMOVE}
+    if not isinstance(service.mode, GlobalMode):
+        return {slot for slot, task in newest.items() if task.node_id}
+    # Skip a recently changed node that has no task: it may have come back after the leader judged the update.
+    return {
+        slot
+        for node in store.all(Node)
+        if node.spec.availability is Availability.ACTIVE and node.status.state is not NodeState.DOWN
+        for slot in [(service.id, 0, node.id)]
+        if node.version <= since_index or (slot in newest and newest[slot].desired_state <= TaskState.RUNNING)
+    }

@@ -1,0 +1,193 @@
+"""The screen shows what each lesson's text describes, on a real cluster and an 80x24 terminal."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from typing import TypeVar
+
+import pytest
+
+from swarmtui.commands.teaching.catalogue import packaged_lessons
+from tests.cluster.conftest import RealCluster
+from tests.console.real_terminal import RealTerminal, on_terminal
+from tests.support.waiting import wait_for
+
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
+
+T = TypeVar("T")
+PAGE_DOWN = "\x1b[6~"
+OFF_COURSE = "gone off course"
+ANSWER = r"The answer is (\d+)"
+LAST_MAJORITY = r"AT RISK.*2 of 3"
+NO_ALARMS = r"(?s)\A(?!.*(NO QUORUM|no quorum|NO LEADER|LEADER\?|AT RISK|writes stopped|pre-vote|△))"
+
+
+def logs_end_with(box: str, managers: int) -> str:
+    return rf"(?s)(n\d  [^\n]*{box} [ a-z]*│.*){{{{{managers}}}}}"
+
+
+# For each lesson: a pattern in its text, and the patterns that the console must then show. {0} is the first group.
+CLAIMS = {
+    "first-election": {
+        "restarted as followers": ["(follower.*){{3}}", "( ▮.*){{3}}", "TIMERS STOPPED", NO_ALARMS],
+        r"(n\d)'s timer ran out first": ["{0} leads", "◆ LEADER", "voted for {0}", NO_ALARMS],
+        ANSWER: ["leads term {0}", "(term {0} .*){{3}}"],
+        "resets them with heartbeats": ["( ▮.*){{2}}"],
+        r"every \[(\d+)] comes from": [logs_end_with(r"\[{0}]", 3)],
+    },
+    "kill-leader": {
+        "a row for each manager": ["◆ n1 .*leader", logs_end_with("]", 5)],
+        r"Entry (\d+) is committed": ["{0} put colour = blue", logs_end_with("]", 5)],
+        r"(n\d) sent RequestVote": ["{0} leads", "✗ n1 .*killed", "KILLED"],
+        ANSWER: ["leads term {0}", r"] \[{0}]"],
+        r"n1 adopted term (\d+)": [logs_end_with(r"\[{0}]", 5)],
+    },
+    "lose-quorum": {
+        "committed by n1 and n2": ["colour=blue: acknowledged", "n1: blue +n2: blue ", "✗ n3 .* · ", LAST_MAJORITY],
+        "stepped down": ["NO QUORUM", "║ △ pre-vote", "△ n1 "],
+        "The answer is 2": ["web.1 +n4 +● running", "web.2 +n4 +● running"],
+        r"(n\d) leads term (\d+)": ["{0} leads term {1}"],
+    },
+    "partition": {
+        "in n1's row only": [r"n1 .*] \(\d+\)", "n2 .*] +· ", "n3 .*] +· ", "red at n1: pending", NO_ALARMS],
+        ANSWER: ["{0} put colour = red"],
+        r"leads term (\d+) .* marked with !": [r"n1 .*!\d+!", r"n2 .*\[{0}]", r"n3 .*\[{0}]"],
+        "Two copies of three": ["colour=green: acknowledged", "n1: unset +n2: green +n3: green"],
+        "red is gone": [logs_end_with("]", 3), r"(?s)\A(?!.*!\d+!)", "red at n1: refused"],
+    },
+    "two-leaders": {
+        r"have elected (n\d)": ["{0} leads", "‖ n1 .*paused"],
+        r"Two leaders: n1 and (n\d)": ["◆ n1 ", "◆ {0} ", "(◆ LEADER .*){{2}}"],
+        ANSWER: ["━ term {0} ━"],
+        "The ! marks": [r"n1 .*!\d+!", "red at n1: pending", "green at n.: acknowledged"],
+        "Red was overwritten": [logs_end_with("]", 5), "(n[1-5]: green +){{5}}"],
+    },
+    "split-vote": {
+        "waiting for their timers": ["NO LEADER", "(follower.*){{2}}", "( ▮.*){{2}}", "TIMERS STOPPED"],
+        "each refusing the other": ["refused.*voted for n2", "refused.*voted for n3"],
+        ANSWER: ["(▲ candidate.*){{2}}", "(═ term {0} .*){{2}}"],
+        r"(n\d) timed out first and won term (\d+). Term (\d+)": [
+            "{0} leads term {1}",
+            r"\[{1}]",
+            r"(?s)\A(?!.*\[{2}])",
+        ],
+    },
+    "drain": {
+        "one each": ["n1 +● running", "n2 +● running", "n3 +● running"],
+        "stopped gracefully": ["n3 +○ shutdown", "(follower.*){{2}}", "drained", "3 of 3"],
+        "does not replace a healthy task": [
+            r"web.3 +n[12] +● running",
+            r"[│┃] ● web\.3",
+            r"(?s)\A(?!.*(drained|n3 +● running))",
+        ],
+        "n3 has a task again": ["web.4 +n3 +● running"],
+        "n3 was gone": ["web.4 +n[12] +● running", LAST_MAJORITY],
+        ANSWER: ["(?s)(n1 +● running.*){{{0}}}"],
+    },
+    "rolling-update": {
+        r"their settings: (\w+)": [r"(?s)(running +\w+ +{0}.*){{3}}"],
+        r"shown as (\w+)": [r"(?s)(running +\w+ +{0}.*){{3}}"],
+        r"rolled back to VERSION=2 \((\w+)\)": [r"(?s)(running +\w+ +{0}.*){{3}}"],
+        ANSWER: ["(?s)(✗ failed.*){{{0}}}"],
+        "which end with the rollback": ["web update completed", "web rolling back", "web rollback completed"],
+    },
+    "catch-up": {
+        "matchIndex lagged": ["count = 10", logs_end_with("]", 3)],
+        r"ends at (\d+). The others are at (\d+)": ["✗ n3 .*] +· .*killed", "index .* {0} ", "newest: {1} ", NO_ALARMS],
+        r"a snapshot at (\d+)": ["n1 .*snapshot at {0}"],
+        ANSWER: ["n3 .*snapshot {0} installed"],
+    },
+    "one-write": {
+        "the row colour": ["(n[1-5]: blue +){{5}}", "put colour=blue: acknowledged"],
+        r"added entry (\d+)": ["{0} put colour = green", r"n1 .*] \(", r"n2: blue\?", "at n1: pending", NO_ALARMS],
+        "Replicate:": [r"n2 .*] \(", "n1: blue +n2: blue ", "green at n1: pending", "n1 leads", NO_ALARMS],
+        ANSWER: [r"index .* {0} +\d+ +│", NO_ALARMS],
+        "Commit:": ["n1 .*] +leader", "n1: green", "green at n1: acknowledged", NO_ALARMS],
+        "even a heartbeat": ["(n[1-5]: green +){{5}}"],
+    },
+    "reads": {
+        "and answered blue": ["get colour at n1: blue"],
+        ANSWER: ["◆ n1 .*] +· ", "n1: blue ", "n[23]: green", "put colour=green: acknowledged", NO_ALARMS],
+        "answered blue at once": ["green: acknowledged.*get --stale colour at n1: blue, stale"],
+        "The read is pending": ["get colour at n1: pending"],
+        "The result: green": ["(follower.*){{2}}", "get colour at n1: green"],
+    },
+    "membership": {
+        "That took two entries": ["voters n1 n2 n3 learners n4", "voters n1 n2 n3 n4 .*committed 4/4"],
+        "The answer is 3": ["4 of 4"],
+        "still a voter": ["AT RISK.*3 of 4", "✗ n3 .*killed", "colour=blue: acknowledged"],
+        "The voters are": ["voters n1 n2 n4 .*committed 3/3", "3 of 3"],
+        "yet green is committed": [LAST_MAJORITY, "n4: green", "put colour=green: acknowledged"],
+    },
+}
+
+
+class Student:
+    def __init__(self, terminal: RealTerminal, heading: str = "─ Lesson ") -> None:
+        self.terminal, self._caption = terminal, re.compile(f"(?s){heading}(.*?)╰[^\n]*")
+
+    def checks(self, claims: dict[str, list[str]]) -> None:
+        for claim, patterns in claims.items():
+            groups = self.read_until(claim)
+            for pattern in patterns:
+                self.sees(pattern.format(*groups))
+
+    def read_until(self, pattern: str) -> tuple[str, ...]:
+        """Turn pages until the text matches, and return the pattern's groups."""
+        page = self._wait("a page", self._page)
+        while not (found := re.search(pattern, page)):
+            assert OFF_COURSE not in page, self.terminal.read()
+            self.terminal.type(PAGE_DOWN)
+            page = self._wait(f"a page with {pattern!r}", lambda old=page: (new := self._page()) != old and new)
+        return found.groups()
+
+    def sees(self, pattern: str) -> None:
+        self._wait(repr(pattern), lambda: re.search(pattern, self._caption.sub("", self.terminal.read())))
+
+    def _page(self) -> str:
+        """Return the lesson's text, or "" while a step runs or the panel is being redrawn."""
+        screens = [self.terminal.read() for _ in range(2)]
+        first, second = ("".join(self._caption.findall(screen)) for screen in screens)
+        text = re.split("type .* here", first)[0].replace("│", "")
+        return " ".join(text.split()) if first == second and all("PgUp" in screen for screen in screens) else ""
+
+    def _wait(self, what: str, look: Callable[[], T]) -> T:
+        try:
+            return wait_for(what, look)
+        except BaseException as error:
+            error.add_note(self.terminal.read())
+            raise
+
+
+@contextmanager
+def student_of(cluster: RealCluster, name: str) -> Iterator[Student]:
+    with on_terminal(cluster, f"lesson run {name}", 80, 24) as terminal:
+        yield Student(terminal)
+        terminal.type("q", "deleted the lesson's cluster")
+    assert not list(cluster.directory.glob("state/*/lessons/*"))
+
+
+@pytest.mark.parametrize(
+    "name",
+    [
+        pytest.param(name, marks=() if name in ("kill-leader", "partition") else pytest.mark.soak)
+        for name in packaged_lessons()
+    ],
+)
+def test_the_screen_shows_what_the_lesson_describes(cluster, name):
+    with student_of(cluster, name) as student:
+        student.checks(CLAIMS[name])
+        student.read_until("That was the lesson")
+
+
+def test_healing_too_early_stops_the_lesson_and_it_can_be_restarted(cluster):
+    with student_of(cluster, "partition") as student:
+        student.read_until("in n1's row only")
+        student.terminal.type(":offer n1 colour pink\r", "not acknowledged", "pink at n1: pending")
+        student.sees("put colour = pink")
+        student.terminal.type("H", "LIVE")
+        student.terminal.type(PAGE_DOWN, OFF_COURSE, "restart")
+        student.terminal.type(PAGE_DOWN, "A partition will separate", "n1 leads")
+        assert "put colour" not in student.terminal.read()
