@@ -77,6 +77,6 @@ def test_both_create_the_same_objects(case: Path, project: Project, engine: OwnE
 
 
 def test_the_manual_lists_the_intended_differences() -> None:
-    page = (ROOT / "docs/reference/compose-containers.md").read_text()
+    page = (ROOT / "docs/reference/compose.md").read_text().partition("## Fields of `docker inspect`")[2]
     rows = [f"| {', '.join(f'`{field}`' for field in fields)} | {reason} |" for fields, reason in INTENDED.items()]
     assert [line for line in page.splitlines() if line.startswith("| `")] == rows

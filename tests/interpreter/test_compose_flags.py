@@ -14,7 +14,7 @@ from swarmtui.interpreter.compose_alternatives import COMMANDS, OPTIONS
 from swarmtui.interpreter.global_options import BY_FLAG
 from swarmtui.interpreter.grammar import UsageProblem, parse, split_line
 
-MANUAL = Path(__file__).parents[2] / "docs/reference/compose-commands.md"
+MANUAL = Path(__file__).parents[2] / "docs/reference/compose.md"
 OPTION = re.compile(r"^(?:  (-\w), | {6})(--[\w-]+)( \w+)?", re.MULTILINE)
 
 

@@ -14,7 +14,7 @@ from tests.sequences.model import Project
 from tests.sequences.state import Power
 from tests.sequences.steps import WITH_PRODUCTION
 
-COMMANDS = "docs/reference/compose-commands.md"
+COMMANDS = "docs/reference/compose.md"
 
 
 @dataclass

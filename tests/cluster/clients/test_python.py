@@ -46,11 +46,12 @@ def end_lease(client: swarmtui.BlockingCluster, lock: str) -> None:
     client.transact(Transaction((Remove("lease", client.kv.get(f"locks/{lock}").lease),)))
 
 
-@pytest.mark.parametrize("page", ["python-scripts.md", "python-asyncio.md"])
-def test_the_manuals_examples_print_the_documented_output(page, place, monkeypatch, capsys) -> None:
+@pytest.mark.parametrize("heading", ["Plain scripts", "asyncio"])
+def test_the_manuals_examples_print_the_documented_output(heading, place, monkeypatch, capsys) -> None:
     monkeypatch.chdir(place)
-    examples = re.findall(r"```python\n(.*?)```", (ROOT / "docs/guides" / page).read_text(), flags=re.DOTALL)
-    text = "\n".join(example for example in examples if "fastapi" not in example)
+    section = (ROOT / "docs/guides/python.md").read_text().split(f"## {heading}\n")[1].split("\n## ")[0]
+    examples = re.findall(r"```python\n(.*?)```", section, flags=re.DOTALL)
+    text = "\n".join(examples)
     exec(text, {})
     assert capsys.readouterr().out.splitlines() == re.findall(r"print\(.*  # (.*)", text) != []
 
