@@ -85,9 +85,9 @@ def assess_quorum(
     if leading is None:
         reachable = max((len(reachable_from(one)) for one in by_id.values()), default=0)
         silent = voters - set(by_id) - set(off) - set(refusing)
-        return QuorumAssessment(
-            Quorum(len(voters), needed, reachable, False, len(silent) < needed), "", term, frozenset()
-        )
+        # Without a report the voters are a guess. After a recovery, a silent manager may be the only one.
+        is_certain = len(silent) < (needed if known is not None else 1)
+        return QuorumAssessment(Quorum(len(voters), needed, reachable, False, is_certain), "", term, frozenset())
     if leading.holds_quorum:
         heard = reachable_from(leading)
         return QuorumAssessment(Quorum(len(voters), needed, len(heard), True), leading.node_id, term, heard)

@@ -63,9 +63,10 @@ def test_the_leader_of_the_later_term_wins():
     assert (found.leader, found.term) == ("d", 3)
 
 
-def test_the_manifests_managers_are_the_voters_if_there_is_no_report():
-    assert assess_quorum([], VOTERS, "abc").quorum.known
-    assert not assess_quorum([], VOTERS, "ab").quorum.known
+def test_without_a_report_the_quorum_is_unknown_while_any_manager_may_answer():
+    """After --force-new-cluster, the manifest still lists the old managers, and the last one is the only voter."""
+    assert not assess_quorum([], VOTERS, "abcd").quorum.known
+    assert assess_quorum([], VOTERS, "abcd", refusing="e").quorum.known
 
 
 @pytest.mark.parametrize(("cut_off", "leader", "reachable"), [("a", "", 4), ("b", "a", 4), ("ab", "", 3)])
