@@ -49,8 +49,7 @@ def seconds_until_met(dependency: Dependency, lookup: RecordLookup) -> float:
     service = lookup.service(dependency.service)
     if service is None or _is_waived(dependency, service):
         return 0.0
-    own = [task for task in lookup.tasks(service.id) if matches_spec(task, service, lookup.node(task.node_id))]
-    own = [task for task in own if not predates_start(task, service)]
+    own = _current_tasks(service, lookup)
     if not dependency.required and any(map(_has_failed, _last_attempts(own))):
         return 0.0
     match dependency.condition:
@@ -61,6 +60,22 @@ def seconds_until_met(dependency: Dependency, lookup: RecordLookup) -> float:
             return min((_seconds_until_healthy(task, lookup) for task in own), default=math.inf)
         case Condition.COMPLETED:
             return 0.0 if _is_complete(service, own) else math.inf
+
+
+def _current_tasks(service: Service, lookup: RecordLookup) -> list[Task]:
+    """Return the tasks of the current spec, except those from an earlier time at which the service had that spec."""
+    matching = []
+    others: dict[str, list[Task]] = {}  # by slot
+    for task in lookup.tasks(service.id):
+        if not matches_spec(task, service, lookup.node(task.node_id)):
+            others.setdefault(task.name, []).append(task)
+        elif not predates_start(task, service):
+            matching.append(task)
+    return [task for task in matching if not any(_has_replaced(other, task) for other in others.get(task.name, ()))]
+
+
+def _has_replaced(new: Task, old: Task) -> bool:
+    return old.status.state.is_terminal and new.spec_version > old.spec_version and new.version > old.version
 
 
 def _is_waived(dependency: Dependency, service: Service) -> bool:

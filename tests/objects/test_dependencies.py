@@ -196,3 +196,14 @@ def test_a_container_has_started_only_once_it_exists(container_id: str, expected
     starting = task(TaskState.STARTING, spec=template)
     starting = attrs.evolve(starting, status=attrs.evolve(starting.status, container_id=container_id))
     assert seconds_until_met(Dependency("db", STARTED), lookup(db(template=template), starting)) == expected
+
+
+@pytest.mark.parametrize(("condition", "state"), [(STARTED, TaskState.FAILED), (COMPLETED, TaskState.COMPLETE)])
+@pytest.mark.parametrize(("ended_at", "expected"), [(10, math.inf), (30, 0)], ids=["replaced", "ended last"])
+def test_a_task_that_another_spec_has_replaced_does_not_count_when_its_spec_returns(
+    condition, state, ended_at, expected
+):
+    first = task(state, spec_version=1, version=ended_at)
+    other = task(TaskState.SHUTDOWN, id="other", spec=CHECKED, spec_version=2, version=20)
+    service = attrs.evolve(db(), spec_version=3)
+    assert seconds_until_met(Dependency("db", condition), lookup(service, first, other)) == expected
