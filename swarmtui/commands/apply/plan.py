@@ -10,9 +10,14 @@ Each service that the command selects gets the first action that applies:
     RESTART     this shell's PATH leads to another program
     LEAVE       otherwise
 
-An update also runs the service again if that applies. A stopped service that is not to start stays stopped, whatever
-its action. What the user has changed by hand, such as the number of replicas, stays until the file changes the same
-key. A service is never written before its dependencies, because their old tasks would satisfy its `depends_on`.
+An update replaces the tasks whose settings or values change, and also runs the service again if that applies.
+
+A service is stopped either by the user or because it is left out, which lasts until an `up` selects it. The user's stop
+stays, whatever the action, unless `_stopped_services_to_start` has the service.
+
+What the user has changed by hand, such as the number of replicas, stays until the file changes the same key.
+
+A service is never written before its dependencies, because their old tasks would satisfy its `depends_on`.
 """
 
 from __future__ import annotations
@@ -82,8 +87,8 @@ def decide_services(request: Request, facts: Facts) -> list[Decision]:
 def _stopped_services_to_start(request: Request, facts: Facts) -> list[Service]:
     """The user may be running a stopped service by hand, so it starts only for one of two reasons.
 
-    Either `up` names it or a service that depends on it, or all services of a running Compose project are stopped,
-    as after `docker compose stop`.
+    Either `up` names it or a service that depends on it, or all selected services of a running Compose project are
+    stopped, as after `docker compose stop`.
     """
     selected = [service for service in facts.tables.services if service.name in facts.wanted]
     are_all_stopped = request.is_compose and request.was_running and all(service.stopped for service in selected)
@@ -109,7 +114,7 @@ def _decide(request: Request, facts: Facts, file: ServiceSpec, verdict: Verdict 
     if (limit := why_limited_to_one_task(spec)) and not why_limited_to_one_task(stored.spec):
         return replace(decision, action=Action.REJECT, reason=f"the file conflicts with a change made by hand: {limit}")
 
-    action, reason, again = _run_again(request, facts, verdict, starts)
+    action, reason, again = _action_for_same_spec(request, facts, verdict, starts)
     if spec != without_file_labels(stored.spec):  # a new value of a secret has a new ID, which is part of the spec
         action = Action.UPDATE
         reason = "the file, a secret or a config has changed"
@@ -128,7 +133,7 @@ def _why_incompatible(stored: Service, file: ServiceSpec) -> str:
 
 
 def _with_manual_changes(request: Request, stored: Service, file: ServiceSpec) -> tuple[ServiceSpec, tuple[str, ...]]:
-    """Return the spec to write, and the keys of the manual changes that end. As in Docker, a stack keeps none."""
+    """Return the spec to write, and the keys of the manual changes that end. A stack and `up --reset` keep none."""
     if request.stack or file.name in request.reset:
         return reset_to_file(stored, file)
     spec, overridden = merge_with_file(stored, file)
@@ -137,7 +142,9 @@ def _with_manual_changes(request: Request, stored: Service, file: ServiceSpec) -
     return spec, overridden
 
 
-def _run_again(request: Request, facts: Facts, verdict: Verdict, starts: bool) -> tuple[Action, str, RunAgain]:
+def _action_for_same_spec(
+    request: Request, facts: Facts, verdict: Verdict, starts: bool
+) -> tuple[Action, str, RunAgain]:
     """Decide which tasks the service gets again even if its spec stays the same, and why."""
     service = verdict.service
     again = RunAgain(image_id=facts.newer_images.get(service.name, ""), renewal=request.recreate)
@@ -159,7 +166,7 @@ def _run_again(request: Request, facts: Facts, verdict: Verdict, starts: bool) -
         reason = f"its command now resolves to {program}"
     again = replace(again, running=action is not Action.LEAVE)
 
-    # As in Compose, a finished migration runs again. A backup, however, is restored as it was saved.
+    # As in Compose, a finished migration runs again. `up --restore`, however, keeps what the backup had completed.
     if verdict.has_ended and not (request.is_restore and verdict.has_completed):
         return Action.RUN_AGAIN, "it has ended", replace(again, ended=verdict.tasks)
     return action, reason, again
@@ -206,7 +213,7 @@ def _preparation(request: Request, facts: Facts, removed: Sequence[Service]) -> 
     for shared in facts.orphan_data:
         if shared.writer.is_database and not shared.is_running and shared.orphan not in removed:
             steps.append(LeaveOut(shared.orphan))
-    # If this command is interrupted after it has started some of them, the next `up` starts the rest.
+    # End the user's stop of all of them first. If this command is then interrupted, the next `up` starts the rest.
     steps += map(LeaveOut, _stopped_services_to_start(request, facts))
     return steps
 

@@ -17,7 +17,7 @@ from swarmtui.commands.query.views import fetch
 from swarmtui.commands.waiting.dependencies import wait_for_one_shots
 from swarmtui.commands.waiting.services import wait_for_changed_services, wait_for_services
 from swarmtui.objects.compose_containers import is_compose_container
-from swarmtui.objects.dependencies import dependency_graph, topological_groups
+from swarmtui.objects.dependencies import dependency_graph, starting_order, topological_groups
 from swarmtui.objects.records import Service
 from swarmtui.objects.secret_references import service_references
 from swarmtui.objects.specs import ServiceSpec
@@ -111,11 +111,10 @@ class Restarts:
 
 def _restarted_dependents(restarted: Sequence[Service], services: Sequence[Service]) -> list[Service]:
     """Return the services that the leader restarts along with `restarted`, in dependency order."""
-    by_name = {service.name: service for service in services}
     names = {service.name for service in restarted}
     found = []
-    for group in topological_groups(by_name, dependency_graph(service.spec for service in services)):
-        for service in (by_name[name] for name in group if name not in names):
+    for group in starting_order(services):
+        for service in (service for service in group if service.name not in names):
             restarts_too = any(one.restart and one.service in names for one in service.spec.depends_on)
             if not service.stopped and not service.is_job and restarts_too:
                 names.add(service.name)

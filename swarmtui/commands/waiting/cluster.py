@@ -11,6 +11,7 @@ cluster file count; problems of other services are shown as notes.
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from contextlib import suppress
 from pathlib import Path
 
 import attrs
@@ -26,7 +27,7 @@ from swarmtui.commands.framework.output import Failure, Note, ProgressLine
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.progress.starting import UpProgress, nodes_line, service_line, trouble_line
 from swarmtui.commands.query.port_notes import pending_ports, port_problems
-from swarmtui.commands.query.views import Tables, fetch
+from swarmtui.commands.query.views import Tables, fetch, tables_from_records
 from swarmtui.commands.waiting.dependencies import is_any_service_running, unfinished_one_shots
 from swarmtui.commands.waiting.env_notes import outdated_env_notes
 from swarmtui.commands.waiting.jobs import next_run_text
@@ -36,7 +37,6 @@ from swarmtui.commands.waiting.startup import (
     explain_lost_node,
     fail_if_cluster_stopped,
     is_retryable,
-    try_fetch_status,
 )
 from swarmtui.datadir.markers.shell_variables import withheld_names
 from swarmtui.health.obstacles import diagnose_unmet
@@ -70,6 +70,7 @@ class HealthOutcome(Struct, frozen=True):
 
     lost_nodes: tuple[str, ...] = ()
     troubles: tuple[Trouble, ...] = ()
+    status: ClusterStatus | None = None  # of the last poll, if it has counted the tasks
 
     @property
     def failures(self) -> tuple[Failure, ...]:
@@ -160,14 +161,18 @@ class HealthWait:
     async def _poll(self) -> HealthOutcome | None:
         """Poll once. Return the outcome, or None to keep waiting."""
         context = self._context
-        status = await try_fetch_status(context)
+        status = records = report = None
+        with suppress(ExpectedError):
+            status, records, report = await context.cluster.status_with_sources()
         if status is None or status.leader is None or not status.quorum.held:
             fail_if_cluster_stopped(context)
             self.reasons, self._healthy_since = ["no leader"], None
             self._progress.show_cluster_starting("no leader")
             return None
-        report = await context.cluster.host.report()
-        tables = await fetch(context, "service", "task", "node")
+        # On a busy machine, either may have missed the short timeout of the status.
+        report = report or await context.cluster.host.report()
+        tables = tables_from_records(records) if records else await fetch(context, "service", "task", "node")
+        counted_status = status if records else None
         if tables.frozen:  # a task that has exited would still seem to run
             raise CommandFailed(f"the tasks' states are not known: {tables.frozen}")
         self._ports = [
@@ -193,7 +198,7 @@ class HealthWait:
         incomplete = filter(None, (diagnose_unmet(one, known, tables.nodes) for one in stopped))
         if fatal := (*self._fatal_troubles(troubles, states), *incomplete):
             self._show_progress(nodes, states, fatal)
-            return HealthOutcome(lost_nodes, fatal)
+            return HealthOutcome(lost_nodes, fatal, counted_status)
         waiting = self._reasons_to_wait(status, report, states, [name for name in unready if not away.get(name)])
         recoverable = [one for one in troubles if one.kind in (Kind.CRASHING, Kind.NOT_STARTING)]
         unproven = (one.service for one in recoverable if one.kind is Kind.CRASHING)
@@ -220,7 +225,7 @@ class HealthWait:
             loop = crash_loop(list_exits(one.service, one.tasks), now)
             if loop is not None and loop.failed and loop.ran and one.verdict.convergence.wanted:
                 context.out.show(Note(f"{one.service.name} crashed recently but is running now"))
-        return HealthOutcome(lost_nodes, lasting)
+        return HealthOutcome(lost_nodes, lasting, counted_status)
 
     def _is_awaited(self, service: Service) -> bool:
         """Whether to wait for the service. Scheduled jobs are excluded, or an earlier failed run would fail `up`."""
@@ -349,7 +354,7 @@ def _why_not_ready(node: NodeStatus, power: NodePower | None) -> str:
 
 async def final_status_line(context: Context, outcome: HealthOutcome, rejected_count: int) -> str:
     """Return the last line of `up`, such as "shop is up: …". `rejected_count` counts the rejected changes."""
-    status = await context.cluster.status()
+    status = outcome.status or await context.cluster.status()
     ready = sum(_is_ready(node) for node in status.nodes)
     running = counted(status.tasks.get("running", 0), "task")
     names = ", ".join(sorted({trouble.service for trouble in outcome.troubles}))

@@ -58,7 +58,9 @@ class StartupWait:
     async def wait_for_leader(self) -> None:
         """Wait until there is a leader with a quorum. Raises CommandFailed if no quorum can form."""
         async for _ in Poller(FIRST_POLL_S):
-            status = await try_fetch_status(self._context)
+            status = None
+            with suppress(ExpectedError):
+                status = await self._context.cluster.status()
             if status is not None:
                 quorum = status.quorum
                 if status.leader is not None and quorum.held:
@@ -130,13 +132,6 @@ async def _fail_if_quorum_impossible(context: Context, status: ClusterStatus) ->
     if managers and can_run < (status.quorum.needed if status.term else 1):
         way = await recovery_advice(context.cluster)  # preferred, as replacing a manager needs a quorum
         raise CommandFailed(way or "; ".join(off))
-
-
-async def try_fetch_status(context: Context) -> ClusterStatus | None:
-    try:
-        return await context.cluster.status()
-    except ExpectedError:
-        return None
 
 
 def _explain_node_off(node: NodePower, report: HostReport) -> str:

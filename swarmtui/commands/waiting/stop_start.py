@@ -21,7 +21,7 @@ from swarmtui.commands.query.views import fetch
 from swarmtui.commands.waiting.polling import Poller
 from swarmtui.commands.waiting.services import UpdateOutcome, wait_for_service
 from swarmtui.objects.counting import down_nodes
-from swarmtui.objects.dependencies import dependency_graph, topological_groups
+from swarmtui.objects.dependencies import starting_order
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.run_state import RunState
 from swarmtui.objects.specs import TaskSpec
@@ -109,12 +109,12 @@ async def start_lost_services(context: Context, names: Collection[str]) -> set[s
     """
     tables = await fetch(context, "service", "task", "node")
     services = [verdict.service for verdict in tables.verdicts() if verdict.convergence.lost_in_restart]
-    lost = {service.name: service for service in services if service.name in names and not service.schedule}
-    for group in topological_groups(lost, dependency_graph(one.spec for one in lost.values())):
-        for name in group:
-            await change_service(context.cluster, lost[name], apply_start)
-            context.out.show(Line(f"started {name}"))
-    return set(lost)
+    lost = [service for service in services if service.name in names and not service.schedule]
+    for group in starting_order(lost):
+        for service in group:
+            await change_service(context.cluster, service, apply_start)
+            context.out.show(Line(f"started {service.name}"))
+    return {service.name for service in lost}
 
 
 def report_stopped(context: Context, services: Iterable[Service]) -> None:
