@@ -46,6 +46,15 @@ def test_a_leader_is_drawn_before_a_follower_that_reported_it_sooner():
     assert rows == [(1.006, "n5 becomes leader"), (1.006, "n4 hears from leader n5")]
 
 
+def test_a_closed_port_is_drawn_only_if_it_started_the_election():
+    closed = Why("dial-refused", leader="n1", left_ms=400)
+    noticed = became("n4", Role.FOLLOWER, closed)
+    after_timer = [noticed, became("n5", Role.PRE_CANDIDATE)]
+    hurried = [noticed, became("n5", Role.PRE_CANDIDATE, closed)]
+    assert [row.source for _, row in election_rows(after_timer)] == ["n5"]
+    assert [row.source for _, row in election_rows(hurried)] == ["n4", "n5"]
+
+
 def test_a_refusal_is_drawn_once_whichever_end_reports_it():
     voter, candidate = narrated("n4", "vote refused", BEHIND, to="n2"), narrated("n2", "vote refused", BEHIND, by="n4")
     for events in ([voter], [candidate], [voter, candidate]):

@@ -99,6 +99,15 @@ def election_steps(events: Iterable[Event]) -> list[Step]:
     return steps
 
 
+def notices_closed_port(event: Event) -> bool:
+    return new_role(event) == "follower" and event.data.get("rule") == "dial-refused"
+
+
+def began_with_closed_port(events: Iterable[Event]) -> bool:
+    """Whether a node started a pre-vote because the leader's port was closed, without waiting for its timer."""
+    return any(starts_pre_vote(event) and event.data.get("rule") == "dial-refused" for event in events)
+
+
 def _idle_rivals(campaign: Sequence[Event]) -> set[str]:
     """Return the nodes whose pre-votes only repeat that of the first node, and led to nothing."""
     askers = [event.node for event in campaign if starts_pre_vote(event)]
@@ -141,12 +150,11 @@ def _campaign(events: Sequence[Event], win: Event, last_term: int) -> list[Event
     pre_votes: set[tuple[object, ...]] = set()
     of_elections = [event for event in events if event.kind == "election" and not _is_late_answer(event, last_term)]
     candidates = {event.node for event in of_elections if new_role(event) in ("candidate", "leader")}
-    is_hurried = any(starts_pre_vote(event) and event.data.get("rule") == "dial-refused" for event in of_elections)
+    is_hurried = began_with_closed_port(of_elections)
     has_candidate = False
     for event in without_earlier_attempts(of_elections, win.term):
         # A closed port matters only if it starts the election, and not once the cards show votes.
-        notices = new_role(event) == "follower" and event.data.get("rule") == "dial-refused"
-        is_idle_notice = notices and (has_candidate or not is_hurried)
+        is_idle_notice = notices_closed_port(event) and (has_candidate or not is_hurried)
         is_in_vain = event.data.get("what") == "pre-vote granted" and event.data.get("to") not in candidates
         if event.time < oldest or is_idle_notice or is_in_vain or not _predicate(event):
             continue

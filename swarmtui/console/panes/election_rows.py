@@ -13,6 +13,7 @@ from collections.abc import Hashable, Iterable, Iterator, Sequence
 
 import attrs
 
+from swarmtui.console.model.election_steps import began_with_closed_port, notices_closed_port
 from swarmtui.console.panes.sequence_diagram import Row
 from swarmtui.explain.campaigns import without_earlier_attempts
 from swarmtui.explain.elections import describe_reason, new_role
@@ -65,6 +66,8 @@ def participants(events: Sequence[Event]) -> list[str]:
 
 def election_rows(events: Sequence[Event]) -> Iterator[tuple[float, Row]]:
     """Yield the rows of one election, each with the time of the event that it is drawn from."""
+    if not began_with_closed_port(events):
+        events = [event for event in events if not notices_closed_port(event)]
     events = _leader_first(events)
     arrived, repeated = _match_answers(events)
     # Draw the request before the voter's change of term, because the request caused that change.
