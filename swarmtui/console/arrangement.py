@@ -104,11 +104,14 @@ def _arrange_narrow_raft(needs: Needs, area: Region) -> Regions:
     story = STORY_ROWS + 2 if needs.height + 2 >= TALL else STORY_ROWS - 1
     nodes += rows_for_tasks(needs, nodes, spare - max(story, needs.notice))
     spare = area.height - nodes - pane
+    shows_services = needs.services and spare >= STORY_ROWS and area.width >= STORY_WIDTH_MIN + BRIEF_SERVICES_WIDTH
+    if shows_services:
+        story = STORY_ROWS + 2
     writes = 5 if spare >= 2 * STORY_ROWS + 1 else int(spare > max(story, needs.notice))
     if spare - writes >= 2 * STORY_ROWS + needs.managers:
         pane += needs.managers - 1
     regions = stack_panes(area, [(NODES, nodes), (RAFT, pane), (WRITES, writes), (STORY, area.height)])[0]
-    if needs.services and spare >= STORY_ROWS and area.width >= STORY_WIDTH_MIN + BRIEF_SERVICES_WIDTH:
+    if shows_services:
         regions[STORY], regions[SERVICES] = regions[STORY].split_vertical(area.width - BRIEF_SERVICES_WIDTH)
     return regions
 

@@ -11,7 +11,7 @@ import attrs
 import pytest
 from rich.cells import cell_len
 
-from swarmtui.console.arrangement import Needs, arrange
+from swarmtui.console.arrangement import WRITES, Needs, arrange
 from swarmtui.console.layouts import EVENTS, OUTPUT, RAFT, SERVICES, TASKS, Layout
 from swarmtui.console.panes.too_small import HEIGHT_MIN, WIDTH_MIN
 from tests.console.driver import lines_after, on_cluster, press
@@ -50,6 +50,13 @@ def needs_for(width: int, height: int, managers: int, dice: random.Random) -> Ne
 def in_each_layout(needs: Needs) -> Iterator[Needs]:
     for layout in Layout:
         yield attrs.evolve(needs, layout=layout, active=max(needs.active, RAFT if layout is Layout.RAFT else SERVICES))
+
+
+def test_the_services_of_a_replay_at_100x30_get_their_rows_before_the_writes() -> None:
+    needs = attrs.evolve(needs_for(98, 27, 5, random.Random(0)), active=RAFT, lists_entries=False, notice=0)
+    placed = arrange(attrs.evolve(needs, nodes=range(5, 9), task_rows=4, services=4))
+    assert WRITES not in placed
+    assert placed[SERVICES].height == 5
 
 
 def check_layouts(widths) -> None:
