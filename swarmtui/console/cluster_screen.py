@@ -146,6 +146,7 @@ class ClusterScreen(Screen[None]):
         self.story.hint = self._replay_hint() if self.key_bar.offers_replay else ()
         if self.shows_hint and not view.watch and not self.story.hint:
             self.story.hint = self._kill_leader_hint(picture)
+        self.story.drawn_tasks = self.nodes.drawn_tasks if self.nodes.display else set()
         self.story.show(view)
         self._clear_stale_notifications(view)
         self.key_bar.is_output = current_pane is self.output_view

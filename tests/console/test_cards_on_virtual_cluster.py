@@ -123,7 +123,7 @@ async def test_the_cards_follow_drains_kills_and_scaling(world: World):
         assert re.search("‖ web.2 +paused", await steps.run("pause web.2"))
         await steps.run("resume web.2")
         screen = await steps.run("service create -d --name db --constraint node.labels.disk==ssd -- sleep infinity")
-        assert re.search(r"waiting +db.1 no node fits: 4 nodes .* constraints \(node.labels.disk==ssd\)", screen)
+        assert re.search(r"waiting +db.1 no node fits: 4 nodes do not satisfy node.labels.disk==ssd", screen)
         assert "waiting" not in await steps.run("node update --label-add disk=ssd n2")
         await steps.run("stop web")
         await steps.run("service rm agent")

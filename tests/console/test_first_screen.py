@@ -93,12 +93,15 @@ def test_panes_that_a_wider_window_reveals_are_current(ui) -> None:
     ui(scene, size=(160, 48))
 
 
-def test_a_service_in_trouble_is_shown_beside_a_fault_at_80x24(ui) -> None:
+def test_a_service_in_trouble_is_shown_once_beside_a_fault_at_80x24(ui) -> None:
     async def scene(app, cluster, pilot):
         await troubled(app, cluster, pilot)
         await lines_after(app, cluster, pilot)
         assert "n5 paused → " in shown(app)
-        assert "✗ web: no node fits" in shown(app)
+        assert shown(app).count("constraints not satisfied") == 1
+        assert re.search("waiting +web.6 no node fits", shown(app))
+        await pilot.press("v")  # this layout has no row for waiting tasks
+        assert "✗ web: no node fits" in "".join(await lines_after(app, cluster, pilot))
 
     ui(scene)
 

@@ -13,6 +13,7 @@ from swarmtui.console.drawing.ink import to_ascii
 from swarmtui.console.drawing.move_arrows import Arrow, arrow_rows
 from swarmtui.console.drawing.task_boxes import Rank, TaskBox, boxes_on_card, row_width
 from swarmtui.console.panes.node_tasks import why_moved, with_selection
+from swarmtui.console.panes.task_notes import task_notes
 from swarmtui.objects.records import UpdateStatus
 from swarmtui.objects.states import TaskCause, TaskState, UpdateState
 from tests.console.cards import card_rows, row_text
@@ -87,6 +88,31 @@ def test_an_update_of_a_hidden_value_still_has_old_and_new_tasks(observed, varia
     cluster.emit_records()
     assert observed.picture().service("web").text == progress
     assert sum(task.generation == "old" for task in observed.picture().tasks) == old
+
+
+@pytest.mark.parametrize(
+    ("reason", "width", "told"),
+    [
+        ("7 nodes do not satisfy the placement constraints", 80, "no node fits: 7 nodes do not satisfy disk==ssd"),
+        ("scheduling constraints not satisfied on 7 nodes", 60, "disk==ssd not satisfied on 7 nodes"),
+        ("7 nodes not ready", 80, "no node fits: 7 nodes not ready"),
+    ],
+)
+def test_a_waiting_task_names_its_constraint_if_that_is_the_reason(observed, reason, width, told) -> None:
+    picture = observed.picture()
+    task = next(task for task in picture.tasks if task.name == "web.1")
+    task = attrs.evolve(task, state=TaskState.PENDING, error=f"no node fits: {reason}", constraints="disk==ssd")
+    (row,) = task_notes(attrs.evolve(picture, tasks=(task,)), (), "", width, 1)
+    assert row_text(row) == f"waiting web.1 {told}"
+
+
+def test_a_restart_on_the_same_node_shows_on_a_narrow_card(observed) -> None:
+    cluster = observed.cluster
+    task = cluster.place("web", 6, "n2", cluster.now)
+    cluster.tasks[task.id] = attrs.evolve(task, restarts=1)
+    cluster.emit_records()
+    assert card_rows(observed.picture(), "n2", 11, 4) == ["● web.2", "● web.6", "restarted", "● agent"]
+    assert card_rows(observed.picture(), "n2", 11, 3) == ["● web.2", "● web.6", "● agent"]
 
 
 def test_a_node_that_is_only_cut_off_is_not_said_to_be_down(observed) -> None:

@@ -284,7 +284,7 @@ def task_rows(
                     is_global=not task.slot,
                     is_unhealthy=is_unhealthy(task),
                     generation=generations.get(task.id, Generation.NONE),
-                    constraints="" if node else ", ".join(task.spec.placement.constraints),
+                    constraints="" if node else " and ".join(task.spec.placement.constraints),
                 )
             )
     return tuple(rows)

@@ -227,11 +227,16 @@ class NodeStrip(FramedPane, can_focus=True):
         return self._cursor_line
 
     @property
+    def drawn_tasks(self) -> set[str]:
+        """The IDs of the tasks that have a name or a cell on the screen."""
+        return {piece.task_id for _, _, row in self._task_rows for piece in row if piece.task_id}
+
+    @property
     def target(self) -> Target | None:
         """The selected node or task. If the task is gone, there is none, or a second K would kill its node."""
         if not self.chosen_task:
             return Target("node", self.chosen) if self.chosen else None
-        is_drawn = any(piece.task_id == self.chosen_task for _, _, row in self._task_rows for piece in row)
+        is_drawn = self.chosen_task in self.drawn_tasks
         task = self.view.picture.task(self.chosen_task) if self.view is not None and is_drawn else None
         return None if task is None else Target("task", task.name, task.id)
 

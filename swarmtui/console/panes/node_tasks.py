@@ -113,8 +113,9 @@ def _task_box(task: TaskRow, node: NodeRow, picture: Picture, moves: Mapping[str
     tags = _tags(task, look, picture)
     glyph = OLD_GLYPH if look is RUNNING and task.generation is Generation.OLD else look.glyph
     state = "" if look in (RUNNING, STILL_RUNS) else look.word
-    if look is RUNNING and task.restarts and picture.now - task.since < MOVE_SHOWN_S:
-        state = "restarted"
+    brief = tags[-1] if tags else ""
+    if look is RUNNING and task.restarts and task.id not in moves and picture.now - task.since < MOVE_SHOWN_S:
+        tags += ("restarted",)
     rank = Rank.GLOBAL if task.is_global else Rank.STEADY
     if state or len(tags) > bool(task.generation):
         rank = Rank.CHANGED
@@ -127,7 +128,7 @@ def _task_box(task: TaskRow, node: NodeRow, picture: Picture, moves: Mapping[str
         ink=_box_ink(task, look, has_arrived=task.id in moves and moves[task.id].new_id == task.id),
         rank=rank,
         tags=tags,
-        brief=tags[-1] if tags else "",
+        brief=brief,
         state=state,
         is_global=task.is_global,
     )

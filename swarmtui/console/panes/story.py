@@ -9,10 +9,12 @@ from swarmtui.console.drawing.frame import FRAME_CELLS
 from swarmtui.console.drawing.ink import Line, Pen, Span, line_width, one_line, shorten
 from swarmtui.console.model.faults import fault_glyph
 from swarmtui.console.model.picture import Banner, Connection, Picture
+from swarmtui.console.model.services import ServiceRow
 from swarmtui.console.panes.framed_pane import FramedPane
 from swarmtui.console.panes.retelling_rows import retelling_rows
 from swarmtui.console.view import View
 from swarmtui.health.faults import ActiveFault
+from swarmtui.health.troubles import Kind
 from swarmtui.objects.states import TaskState
 from swarmtui.util.durations import clock_text, format_age
 
@@ -31,6 +33,7 @@ class Story(FramedPane):
         super().__init__(id=id)
         self.service = ""  # the selected service, whose problem is shown first
         self.shows_trouble = True
+        self.drawn_tasks: set[str] = set()  # the IDs of the tasks that the node strip shows
         self.hint: Line = ()  # shown until the first fault
         self._dismissed_since = 0.0
 
@@ -97,6 +100,7 @@ class Story(FramedPane):
 
     def _trouble_rows(self, picture: Picture, width: int, room: int) -> list[Line]:
         troubled = [service for service in picture.services if service.is_failing and self.shows_trouble]
+        troubled = [service for service in troubled if not self._is_told_by_strip(service, picture)]
         if room <= 0:
             return []
         if not troubled:
@@ -105,6 +109,12 @@ class Story(FramedPane):
         service = min(troubled, key=lambda service: service.name != self.service)
         text = one_line(f"{service.name}: {service.text}")
         return _draw_paragraph("✗", [text], "error", width, min(room, NOTICE_ROWS_MAX))
+
+    def _is_told_by_strip(self, service: ServiceRow, picture: Picture) -> bool:
+        """Whether the service's trouble is a waiting task, whose reason stands beside the nodes."""
+        if service.trouble is None or service.trouble.kind is not Kind.STUCK:
+            return False
+        return any(task.is_waiting and task.id in self.drawn_tasks for task in picture.tasks_by_service[service.name])
 
     def dismiss(self) -> None:
         """Hide the current banner and all earlier ones."""

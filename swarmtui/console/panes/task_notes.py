@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 
@@ -30,6 +31,7 @@ SCHEDULING_S = 1.0  # every new task is without a node for a moment, which is no
 BAR_SHARE = 4  # a progress bar takes at most a quarter of its row
 NAMES_SHARE = 5  # the names of waiting tasks get at least a fifth of their row
 MORE_WIDTH = len(" +999 more")
+CONSTRAINTS = re.compile("the placement constraints|scheduling constraints")  # in our wording, and in Docker's
 SYMBOLS = "   ".join(f"{look.glyph} {look.word}" for look in (RUNNING, STARTING, UNHEALTHY, STOPPING, LOST))
 
 
@@ -82,9 +84,9 @@ def _worth_telling(arrivals: Sequence[Arrival]) -> list[Arrival]:
 
 def _waiting_rows(tasks: Sequence[TaskRow], selected_id: str, width: int, height: int) -> list[Row]:
     """Return a row for each reason. The last one counts the tasks whose reasons have no room."""
-    by_reason: dict[tuple[str, str], list[TaskRow]] = defaultdict(list)
+    by_reason: dict[str, list[TaskRow]] = defaultdict(list)
     for task in tasks:
-        by_reason[task.brief_reason, task.constraints].append(task)
+        by_reason[_why_waiting(task)].append(task)
     groups = list(by_reason.values())
     selected = next((at for at, group in enumerate(groups) if any(task.id == selected_id for task in group)), 0)
     shown = groups[max(0, selected - height + 1) :][:height]
@@ -95,13 +97,18 @@ def _waiting_rows(tasks: Sequence[TaskRow], selected_id: str, width: int, height
 def _waiting_row(tasks: Sequence[TaskRow], selected_id: str, width: int, hidden: int) -> Row:
     title = f" waiting, {len(tasks)} of {len(tasks) + hidden} " if hidden else " waiting "
     start = SPACE, Piece(title, "warn-fill"), SPACE
-    reason = Piece(f" {one_line(tasks[0].brief_reason) or 'no node has been chosen yet'}", "warn")
+    why = _why_waiting(tasks[0])
+    if row_width(start) + len(f"{tasks[0].name} {why}") > width:
+        why = why.removeprefix("no node fits: ")
+    reason = Piece(f" {why}", "warn")
     boxes = tuple(with_selection(_waiting_box(task), selected_id) for task in tasks)
-    row = *start, *boxes_on_line(boxes, max(width // NAMES_SHARE, width - row_width([*start, reason]))), reason
-    constraints = Piece(f" ({one_line(tasks[0].constraints)})")
-    if tasks[0].constraints and row_width([*row, constraints]) <= width:
-        return *row, constraints
-    return row
+    return *start, *boxes_on_line(boxes, max(width // NAMES_SHARE, width - row_width([*start, reason]))), reason
+
+
+def _why_waiting(task: TaskRow) -> str:
+    """Return the scheduler's reason, with the task's constraints spelled out."""
+    reason = CONSTRAINTS.sub(lambda words: task.constraints or words[0], task.brief_reason)
+    return one_line(reason) or "no node has been chosen yet"
 
 
 def _waiting_box(task: TaskRow) -> TaskBox:
