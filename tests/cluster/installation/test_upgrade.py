@@ -11,6 +11,47 @@ STACK = """
 services: {db: {image: db, deploy: {replicas: 0}, volumes: ["data:/data"]}}
 volumes: {data: {driver_opts: {type: tmpfs, device: tmpfs}}}
 """
+WRITER = """
+[services.db]
+command = ["sh", "-c", 'echo start >> {{.Volume "data"}}/starts; exec sleep 1000']
+"""
+RELEASES = {
+    "0.1.0": "c1c5c96",
+    "0.2.0": "5ca41169",
+    "0.4.0": "8d59ebf8",
+    "0.5.0": "8717235",
+    "0.6.0": "36d8ad85",
+    "0.7.0": "e695105d",
+    "0.8.0": "93f2099e",
+}
+
+
+@pytest.fixture
+def start_release(cluster, tmp_path_factory, monkeypatch):
+    def start(commit, file):
+        release = tmp_path_factory.mktemp("release")
+        if not unpack_commit(commit, release, "swarmtui"):
+            pytest.skip(NO_HISTORY)
+        with monkeypatch.context() as patch:
+            patch.setitem(cluster.environment, "PYTHONPATH", str(release))
+            cluster.up(file)
+            cluster.run("kv", "put", "color", "green")
+
+    return start
+
+
+@pytest.mark.soak
+@pytest.mark.parametrize("version", RELEASES)
+def test_up_takes_over_a_running_cluster_with_its_data(cluster, start_release, version):
+    has_volumes = version >= "0.4.0"
+    start_release(RELEASES[version], FILE + WRITER * has_volumes)
+    cluster.run("scale", "web=2")
+    assert "restarting it with its data" in cluster.run("up", "-d").stdout
+    assert "older" not in cluster.run("status").stdout
+    assert cluster.run("kv", "get", "color").stdout.strip() == "green"
+    cluster.wait_running("web", 2)
+    if has_volumes:
+        assert (cluster.data / "volumes/data/starts").read_text().split() == ["start", "start"]
 
 
 @pytest.mark.slow
@@ -23,14 +64,9 @@ volumes: {data: {driver_opts: {type: tmpfs, device: tmpfs}}}
     ids=["0.1.0", "0.5.0"],
 )
 def test_a_newer_option_is_refused_until_up_upgrades_the_cluster(
-    cluster, tmp_path_factory, monkeypatch, commit, version, newer, missing
+    cluster, start_release, commit, version, newer, missing
 ):
-    release = tmp_path_factory.mktemp("release")
-    if not unpack_commit(commit, release, "swarmtui"):
-        pytest.skip(NO_HISTORY)
-    with monkeypatch.context() as patch:
-        patch.setitem(cluster.environment, "PYTHONPATH", str(release))
-        cluster.up(FILE)
+    start_release(commit, FILE)
     (cluster.directory / "stack.yaml").write_text(STACK)
 
     older = f"older swarmtui ({version})"
