@@ -65,7 +65,7 @@ def unpack_with_current_package(commit: str, tree: Path) -> bool:
 def run_tests(tree: Path, files: Sequence[str] = (), workers: int = WORKERS) -> dict[str, Outcome]:
     """Run these files of the tree, or all. Raises CalledProcessError if pytest does not get through them."""
     report = tree / "report.xml"
-    paths = [TESTS / file for file in files] or [TESTS]
+    paths = [path for file in files for path in (tree / TESTS).rglob(file)] or [TESTS]
     command = [sys.executable, "-m", "pytest", "-q", "--tb=short", f"-n{workers}", "-m", "not soak", *paths]
     command += ["--continue-on-collection-errors", f"--junitxml={report}"]
     environment = {name: value for name, value in os.environ.items() if not name.startswith("PYTEST_")}
@@ -116,8 +116,8 @@ def main() -> int:
         if not unpack_with_current_package(commit, tree):
             parser.error(NO_HISTORY)
         for file in options.files:
-            if not (tree / TESTS / file).is_file():
-                parser.error(f"the release has no {TESTS / file}")
+            if not any((tree / TESTS).rglob(file)):
+                parser.error(f"the release has no {file} in {TESTS}")
         outcomes = run_tests(tree, options.files, options.workers)
     problems = find_problems(outcomes, listed, options.files)
     print("\n".join(problems) or f"the results agree with {LIST.name}")
