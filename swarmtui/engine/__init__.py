@@ -1,7 +1,8 @@
 """A client for the container engine (Docker or Podman), and the engine objects that belong to a cluster.
 
 address, registry_login             settings from the environment and Docker's config.json
-api, responses                      the Engine API's requests and responses
+api                                 the endpoints of the Engine API
+transport, responses                sending its requests over HTTP, and reading its responses
 virtual_machine                     what differs for an engine in a VM
 image_platform, image_pull          an image's platform, and the progress of a pull
 pin_tags                            the tags that keep a cluster's pinned images

@@ -1,28 +1,22 @@
 """A client for the parts of the Docker Engine API that tasks need, with one method per request.
 
-Podman serves the same API. Requests use API version 1.41, the oldest with all required features. If the engine has
-dropped 1.41, they use its oldest version. `EngineAway` means that the engine is unreachable, which may be temporary.
+Podman serves the same API. `EngineAway` means that the engine is unreachable, which may be temporary.
 `EngineRefused` carries the engine's own error message.
 """
 
 from __future__ import annotations
 
 import json
-import os
-import re
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
 from contextlib import aclosing, asynccontextmanager, suppress
 from datetime import datetime
 from typing import IO, Any
-from urllib.parse import quote, urlencode, urlsplit
 
-import httpcore
 import outcome
 import trio
 
 from swarmtui.engine.image_platform import parse_platform
 from swarmtui.engine.responses import (
-    CONNECTION_ERRORS,
     LINE_BYTES_MAX,
     Attachment,
     EngineAway,
@@ -30,38 +24,24 @@ from swarmtui.engine.responses import (
     Output,
     Signals,
     demultiplex,
-    describe_error,
     parse_json_object,
     read_body,
     read_chunks,
     read_lines,
     read_link_target,
 )
+from swarmtui.engine.transport import CONNECT_LIMIT_S, EngineRefused, Transport
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 
-__all__ = ["Attachment", "Engine", "EngineAway", "EngineRefused", "Output", "Signals"]
+__all__ = ["CONNECT_LIMIT_S", "Attachment", "Engine", "EngineAway", "EngineRefused", "Output", "Signals"]
 
-API_MINOR = 41
 IMAGE_PLATFORM_MINOR = 49  # from this version on, an image can be inspected for a platform
 CONNECT_MAC_MINOR = 54  # before this version, connecting to a network ignores the MAC address
 PODMAN_WAIT_INTERVAL = "250ms"  # Podman's own default
-_TOO_OLD = re.compile(r"Minimum supported API version is 1\.(\d+)")  # the error of an engine that rejects our version
-RESPONSE_TIMEOUT_S = 60.0  # for ordinary requests; generous, because a removal from a slow disk takes long
-CONNECT_LIMIT_S = 5.0
 REMOVAL_TIMEOUT_S = 10.0  # how long to wait for a removal that is already in progress
 EVENTS_TIMEOUT_S = 3.0  # how long to wait for past events, which the engine may have discarded
 OOM_EVENT_TIMEOUT_S = 1.0  # on a busy machine, the `oom` event comes about 0.1 s after the exit
 NO_DETACH_KEYS = "ctrl-@,ctrl-^,ctrl-_,ctrl-^"  # rarely typed; Docker's default would delay every Ctrl-P
-PIECE_BYTES = 64 * 1024
-CONNECTIONS_MAX = 4096  # each running container uses three
-
-
-class EngineRefused(Exception):
-    """The engine returned an error. `status` is the HTTP status, such as 404 (not found) or 409 (conflict)."""
-
-    def __init__(self, status: int, text: str) -> None:
-        super().__init__(text)
-        self.status = status
 
 
 class Engine:
@@ -69,29 +49,23 @@ class Engine:
 
     def __init__(self, address: str) -> None:
         self.address = address
-        self._minor = API_MINOR
+        self._http = Transport(address)
         self._last_version: Json = {}
-        parts = urlsplit(address)
-        is_socket = parts.scheme == "unix"
-        self._base = "http://engine" if is_socket else address
-        self._pool = httpcore.AsyncConnectionPool(
-            uds=parts.path if is_socket else None,
-            max_connections=CONNECTIONS_MAX,
-            max_keepalive_connections=2,
-            keepalive_expiry=5.0,
-        )
 
     async def aclose(self) -> None:
-        await self._pool.aclose()
+        await self._http.aclose()
+
+    async def ping(self) -> None:
+        await self._http.ping()
 
     async def use_version(self, minor: int) -> bool:
         """Use at least API version 1.`minor` from now on. Return False if the engine is older."""
         if await self.newest_version() >= minor:
-            self._minor = max(self._minor, minor)
-        return self._minor >= minor
+            self._http.minor = max(self._http.minor, minor)
+        return self._http.minor >= minor
 
     async def version(self) -> Json:
-        self._last_version = await self._request("GET", "/version")
+        self._last_version = await self._http.request("GET", "/version")
         return self._last_version
 
     async def newest_version(self) -> int:
@@ -104,21 +78,20 @@ class Engine:
 
     # --------------------------------------------------------------------------------------------------------- images
 
-    async def ping(self) -> None:
-        await self._request("GET", "/_ping")
-
     async def image(self, name: str, platform: str = "") -> Json | None:
         """Inspect an image, or return None if it is missing. Newer engines describe the variant for `platform`."""
         if (wanted := parse_platform(platform)) and await self.use_version(IMAGE_PLATFORM_MINOR):
-            return await self._get_or_none(f"/images/{name}/json", {"platform": json.dumps(wanted)})
-        return await self._get_or_none(f"/images/{name}/json")
+            return await self._http.get_or_none(f"/images/{name}/json", {"platform": json.dumps(wanted)})
+        return await self._http.get_or_none(f"/images/{name}/json")
 
     async def pull(self, name: str, login: str, platform: str = "") -> AsyncIterator[Json]:
         """Pull an image and yield the engine's progress reports. `login` is the X-Registry-Auth header."""
         base, tag = _split_image(name)
         headers = {"X-Registry-Auth": login} if login else {}
         query = {"fromImage": base, "tag": tag, **_platform_query(platform)}
-        async with self._open_response("POST", "/images/create", query, headers=headers, may_block=True) as response:
+        async with self._http.open_response(
+            "POST", "/images/create", query, headers=headers, may_block=True
+        ) as response:
             async for line in read_lines(response):
                 result = parse_json_object(line)
                 if error := (result.get("errorDetail") or {}).get("message") or result.get("error"):
@@ -126,14 +99,16 @@ class Engine:
                 yield result
 
     async def tags(self, repository: str) -> list[str]:
-        listed = await self._request_json("GET", "/images/json", {"filters": json.dumps({"reference": [repository]})})
+        listed = await self._http.request_json(
+            "GET", "/images/json", {"filters": json.dumps({"reference": [repository]})}
+        )
         names = (_split_image(name) for image in listed or () for name in image.get("RepoTags") or ())
         return sorted({tag for base, tag in names if base == repository})
 
     async def add_tag(self, image: str, repository: str, tag: str) -> None:
         """Give an image one more name, unless the image is gone."""
         try:
-            await self._request("POST", f"/images/{image}/tag", {"repo": repository, "tag": tag})
+            await self._http.request("POST", f"/images/{image}/tag", {"repo": repository, "tag": tag})
         except EngineRefused as error:
             if error.status != 404:
                 raise
@@ -144,7 +119,7 @@ class Engine:
         The image's parents stay, because they are the classic builder's cache.
         """
         try:
-            await self._request("DELETE", f"/images/{repository}:{tag}", {"noprune": "1"})
+            await self._http.request("DELETE", f"/images/{repository}:{tag}", {"noprune": "1"})
         except EngineRefused as error:
             if error.status not in (404, 409):
                 raise
@@ -159,12 +134,12 @@ class Engine:
             if (options := mount.get("VolumeOptions")) and mount["Source"]:
                 await self.create_volume(mount["Source"], options)
         query = {"name": name, **_platform_query(platform)}
-        return str((await self._request("POST", "/containers/create", query, config))["Id"])
+        return str((await self._http.request("POST", "/containers/create", query, config))["Id"])
 
     async def start(self, id: str) -> None:
         """Start a container, unless it is already running."""
         try:
-            await self._request("POST", f"/containers/{id}/start")
+            await self._http.request("POST", f"/containers/{id}/start")
         except EngineRefused as error:
             if error.status != 304:
                 raise
@@ -172,15 +147,15 @@ class Engine:
     async def extract_archive(self, id: str, archive: IO[bytes]) -> None:
         """Extract a tar archive at the container's root. Replacing a directory with a file is refused."""
         query = {"path": "/", "noOverwriteDirNonDir": "true"}
-        response = await self._send("PUT", f"/containers/{id}/archive", query, archive)
+        response = await self._http.send("PUT", f"/containers/{id}/archive", query, archive)
         await response.aclose()
 
     async def link_target(self, id: str, path: str) -> str:
-        async with self._open_response("HEAD", f"/containers/{id}/archive", {"path": path}) as response:
+        async with self._http.open_response("HEAD", f"/containers/{id}/archive", {"path": path}) as response:
             return read_link_target(response)
 
     async def inspect(self, id: str) -> Json:
-        return await self._request("GET", f"/containers/{id}/json")
+        return await self._http.request("GET", f"/containers/{id}/json")
 
     async def wait(self, id: str) -> int:
         """Wait until a container has exited, and return its exit code."""
@@ -213,7 +188,7 @@ class Engine:
 
     async def _wait_with_podman(self, id: str) -> int:
         query = {"interval": PODMAN_WAIT_INTERVAL}
-        async with self._open_response("POST", f"/libpod/containers/{id}/wait", query, may_block=True) as response:
+        async with self._http.open_response("POST", f"/libpod/containers/{id}/wait", query, may_block=True) as response:
             try:
                 return int(await read_body(response))
             except ValueError:
@@ -221,7 +196,7 @@ class Engine:
 
     @asynccontextmanager
     async def _begin_docker_wait(self, id: str) -> AsyncIterator[Callable[[], Awaitable[int]]]:
-        async with self._open_response("POST", f"/containers/{id}/wait", may_block=True) as response:
+        async with self._http.open_response("POST", f"/containers/{id}/wait", may_block=True) as response:
 
             async def exit_code() -> int:
                 result = parse_json_object(await read_body(response))
@@ -232,13 +207,13 @@ class Engine:
             yield exit_code
 
     async def stats(self, id: str) -> Json:
-        return await self._request("GET", f"/containers/{id}/stats", {"stream": "0", "one-shot": "1"})
+        return await self._http.request("GET", f"/containers/{id}/stats", {"stream": "0", "one-shot": "1"})
 
     async def resize(self, id: str, rows: int, columns: int) -> None:
-        await self._request("POST", f"/containers/{id}/resize", {"h": str(rows), "w": str(columns)})
+        await self._http.request("POST", f"/containers/{id}/resize", {"h": str(rows), "w": str(columns)})
 
     async def signal(self, id: str, name: str) -> None:
-        await self._request("POST", f"/containers/{id}/kill", {"signal": name})
+        await self._http.request("POST", f"/containers/{id}/kill", {"signal": name})
 
     async def received_signals(self, id: str, started_at: str = "") -> list[str]:
         """Return the signals that a stopped container received since `started_at`, as far as the engine remembers.
@@ -254,14 +229,14 @@ class Engine:
         """Subscribe to a container's signals, from the time `since` or else from now. The caller must close them."""
         query = {"filters": json.dumps({"container": [id], "event": ["kill", "die"]})}
         query |= {} if since is None else {"since": _unix_time(since)}
-        return Signals(await self._send("GET", "/events", query))
+        return Signals(await self._http.send("GET", "/events", query))
 
     async def wait_for_oom_event(self, id: str, started_at: str) -> bool:
         """Wait briefly for the engine to report an out-of-memory kill since `started_at`. Return whether it did."""
         query = {"since": _unix_time(started_at), "filters": json.dumps({"container": [id], "event": ["oom"]})}
         with trio.move_on_after(OOM_EVENT_TIMEOUT_S), suppress(EngineRefused, EngineAway):
             async with (
-                self._open_response("GET", "/events", query) as response,
+                self._http.open_response("GET", "/events", query) as response,
                 aclosing(read_lines(response)) as lines,
             ):
                 async for line in lines:
@@ -270,24 +245,24 @@ class Engine:
         return False
 
     async def rename(self, id: str, name: str) -> None:
-        await self._request("POST", f"/containers/{id}/rename", {"name": name})
+        await self._http.request("POST", f"/containers/{id}/rename", {"name": name})
 
     async def pause(self, id: str) -> None:
-        await self._request("POST", f"/containers/{id}/pause")
+        await self._http.request("POST", f"/containers/{id}/pause")
 
     async def unpause(self, id: str) -> None:
-        await self._request("POST", f"/containers/{id}/unpause")
+        await self._http.request("POST", f"/containers/{id}/unpause")
 
     async def remove(self, id: str, *, with_volumes: bool = False) -> None:
         """Force the removal of a container. Ignore a missing container, and wait for a removal in progress."""
         try:
-            await self._request("DELETE", f"/containers/{id}", {"force": "1", "v": str(int(with_volumes))})
+            await self._http.request("DELETE", f"/containers/{id}", {"force": "1", "v": str(int(with_volumes))})
         except EngineRefused as error:
             if error.status not in (404, 409):
                 raise
             if error.status == 409:
                 with trio.move_on_after(REMOVAL_TIMEOUT_S), suppress(EngineRefused):
-                    await self._request("POST", f"/containers/{id}/wait", {"condition": "removed"})
+                    await self._http.request("POST", f"/containers/{id}/wait", {"condition": "removed"})
 
     async def containers(self, labels: Mapping[str, str]) -> list[str]:
         """Return the IDs of all containers with these labels, running or not."""
@@ -295,35 +270,35 @@ class Engine:
 
     async def list_containers(self, labels: Mapping[str, str], **filters: Sequence[str]) -> list[Json]:
         query = {"all": "1", "filters": _label_filter(labels, **filters)}
-        return list(await self._request_json("GET", "/containers/json", query))
+        return list(await self._http.request_json("GET", "/containers/json", query))
 
     async def output(self, id: str, *, is_terminal: bool = False) -> Output:
         """Stream a container's output from now until it exits. The caller must close the result."""
         query = {"stream": "1", "stdout": "1", "stderr": "1"}
-        response = await self._send("POST", f"/containers/{id}/attach", query, may_block=True)
+        response = await self._http.send("POST", f"/containers/{id}/attach", query, may_block=True)
         return Output(response, read_chunks(response), is_terminal)
 
     async def logs(self, id: str, since: str, *, is_terminal: bool = False) -> Output:
         """Like `output`, but from the time `since`. The engine refuses this if the logging driver keeps nothing."""
         query = {"follow": "1", "stdout": "1", "stderr": "1", "since": _unix_time(since)}
-        response = await self._send("GET", f"/containers/{id}/logs", query, may_block=True)
+        response = await self._http.send("GET", f"/containers/{id}/logs", query, may_block=True)
         return Output(response, read_chunks(response), is_terminal)
 
     async def attach(self, id: str, *, is_terminal: bool) -> Attachment:
         """Like `output`, but also connected to the container's standard input."""
         query = {"stream": "1", "stdin": "1", "stdout": "1", "stderr": "1", "detachKeys": NO_DETACH_KEYS}
         headers = {"Connection": "Upgrade", "Upgrade": "tcp"}
-        response = await self._send("POST", f"/containers/{id}/attach", query, headers=headers)
+        response = await self._http.send("POST", f"/containers/{id}/attach", query, headers=headers)
         return Attachment(response, is_terminal)
 
     # -------------------------------------------------------------------------------------------------------- volumes
 
     async def list_volumes(self, labels: Mapping[str, str]) -> list[Json]:
-        result = await self._request("GET", "/volumes", {"filters": _label_filter(labels)})
+        result = await self._http.request("GET", "/volumes", {"filters": _label_filter(labels)})
         return sorted(result.get("Volumes") or (), key=lambda volume: str(volume["Name"]))
 
     async def volume(self, name: str) -> Json | None:
-        return await self._get_or_none(f"/volumes/{name}")
+        return await self._http.get_or_none(f"/volumes/{name}")
 
     async def create_volume(self, name: str, options: Json) -> None:
         """Create a volume unless it exists, even if another client creates it at the same time."""
@@ -331,19 +306,19 @@ class Engine:
         if driver := options.get("DriverConfig"):
             body |= {"Driver": driver["Name"], "DriverOpts": driver["Options"]}
         try:
-            await self._request("POST", "/volumes/create", None, body)
+            await self._http.request("POST", "/volumes/create", None, body)
         except EngineRefused:
             if await self.volume(name) is None:
                 raise
 
     async def volume_sizes(self) -> dict[str, int]:
         """Return the size in bytes of every volume that the engine can measure, by name."""
-        found = (await self._request("GET", "/system/df")).get("Volumes") or ()
+        found = (await self._http.request("GET", "/system/df")).get("Volumes") or ()
         return {one["Name"]: size for one in found if (size := (one.get("UsageData") or {}).get("Size", -1)) >= 0}
 
     async def remove_volume(self, name: str) -> None:
         """Remove a volume. The engine refuses this while a container uses it."""
-        await self._request("DELETE", f"/volumes/{name}")
+        await self._http.request("DELETE", f"/volumes/{name}")
 
     # ------------------------------------------------------------------------------------------------------- networks
 
@@ -351,33 +326,33 @@ class Engine:
         return [str(one["Id"]) for one in await self.list_networks(labels)]
 
     async def list_networks(self, labels: Mapping[str, str]) -> list[Json]:
-        return list(await self._request_json("GET", "/networks", {"filters": _label_filter(labels)}))
+        return list(await self._http.request_json("GET", "/networks", {"filters": _label_filter(labels)}))
 
     async def network(self, name: str) -> Json | None:
-        return await self._get_or_none(f"/networks/{name}")
+        return await self._http.get_or_none(f"/networks/{name}")
 
     async def create_network(self, name: str, settings: Mapping[str, Any]) -> Json:
         request_body = {"Name": name, "CheckDuplicate": True, **settings}
-        created = await self._request("POST", "/networks/create", None, request_body)
-        return await self._request("GET", f"/networks/{created['Id']}")
+        created = await self._http.request("POST", "/networks/create", None, request_body)
+        return await self._http.request("GET", f"/networks/{created['Id']}")
 
     async def connect_network(self, name: str, container: str, endpoint: Mapping[str, Any]) -> None:
         request_body = {"Container": container, "EndpointConfig": endpoint}
         # Only this request gets the newer version, in which `create` no longer has the container's `MacAddress`.
         minor = CONNECT_MAC_MINOR if "MacAddress" in endpoint and await self.can_connect_with_mac() else 0
-        response = await self._send("POST", f"/networks/{name}/connect", None, request_body, minor=minor)
+        response = await self._http.send("POST", f"/networks/{name}/connect", None, request_body, minor=minor)
         await response.aclose()
 
     async def can_connect_with_mac(self) -> bool:
         return await self.newest_version() >= CONNECT_MAC_MINOR
 
     async def disconnect_network(self, name: str, container: str) -> None:
-        await self._request("POST", f"/networks/{name}/disconnect", None, {"Container": container})
+        await self._http.request("POST", f"/networks/{name}/disconnect", None, {"Container": container})
 
     async def remove_network(self, id: str) -> None:
         """Remove a network if it exists."""
         try:
-            await self._request("DELETE", f"/networks/{id}")
+            await self._http.request("DELETE", f"/networks/{id}")
         except EngineRefused as error:
             if error.status != 404:
                 raise
@@ -387,17 +362,17 @@ class Engine:
     async def create_exec(self, container: str, argv: Sequence[str], settings: Json | None = None) -> str:
         """Create an exec instance for a command in a container, and return its ID."""
         body = {"Cmd": list(argv), "AttachStdout": True, "AttachStderr": True, **(settings or {})}
-        return str((await self._request("POST", f"/containers/{container}/exec", None, body))["Id"])
+        return str((await self._http.request("POST", f"/containers/{container}/exec", None, body))["Id"])
 
     async def start_exec(self, id: str) -> None:
         """Start an exec instance without waiting for it."""
-        await self._request("POST", f"/exec/{id}/start", None, {"Detach": True, "Tty": False})
+        await self._http.request("POST", f"/exec/{id}/start", None, {"Detach": True, "Tty": False})
 
     async def run_exec(self, id: str) -> str:
         """Run an exec instance and return its last line of output. The API cannot stop it, even on cancellation."""
         written = b""
         body = {"Detach": False, "Tty": False}
-        async with self._open_response("POST", f"/exec/{id}/start", None, body, may_block=True) as response:
+        async with self._http.open_response("POST", f"/exec/{id}/start", None, body, may_block=True) as response:
             async for _, data in demultiplex(read_chunks(response)):
                 written = (written + data)[-LINE_BYTES_MAX:]
         lines = written.decode("utf-8", "replace").strip().splitlines()
@@ -406,121 +381,12 @@ class Engine:
     async def attach_exec(self, id: str) -> Attachment:
         """Start an exec instance and connect to its streams. Closing the result ends the instance's input."""
         headers, body = {"Connection": "Upgrade", "Upgrade": "tcp"}, {"Detach": False, "Tty": False}
-        return Attachment(await self._send("POST", f"/exec/{id}/start", None, body, headers=headers), False)
+        return Attachment(await self._http.send("POST", f"/exec/{id}/start", None, body, headers=headers), False)
 
     async def exec_exit_code(self, id: str) -> int | None:
         """Return an exec instance's exit code, or None while it runs."""
-        result = await self._request("GET", f"/exec/{id}/json")
+        result = await self._http.request("GET", f"/exec/{id}/json")
         return None if result.get("Running") else int(result.get("ExitCode") or 0)
-
-    # ------------------------------------------------------------------------------------------------------- requests
-
-    async def _get_or_none(self, path: str, query: Mapping[str, str] | None = None) -> Json | None:
-        try:
-            return await self._request("GET", path, query)
-        except EngineRefused as error:
-            if error.status == 404:
-                return None
-            raise
-
-    async def _request(
-        self,
-        method: str,
-        path: str,
-        query: Mapping[str, str] | None = None,
-        body: Mapping[str, Any] | None = None,
-        *,
-        may_block: bool = False,
-    ) -> Json:
-        result = await self._request_json(method, path, query, body, may_block=may_block)
-        return result if isinstance(result, dict) else {}
-
-    async def _request_json(
-        self,
-        method: str,
-        path: str,
-        query: Mapping[str, str] | None = None,
-        body: Mapping[str, Any] | None = None,
-        *,
-        may_block: bool = False,
-    ) -> Any:
-        async with self._open_response(method, path, query, body, may_block=may_block) as response:
-            data = await read_body(response)
-        try:
-            return json.loads(data) if data.startswith((b"{", b"[")) else None
-        except ValueError:
-            raise EngineAway(f"{self.address} did not return a valid Engine API response") from None
-
-    @asynccontextmanager
-    async def _open_response(
-        self,
-        method: str,
-        path: str,
-        query: Mapping[str, str] | None = None,
-        body: Mapping[str, Any] | None = None,
-        *,
-        headers: Mapping[str, str] | None = None,
-        may_block: bool = False,
-    ) -> AsyncIterator[httpcore.Response]:
-        response = await self._send(method, path, query, body, headers=headers, may_block=may_block)
-        try:
-            yield response
-        finally:
-            await response.aclose()
-
-    async def _send(
-        self,
-        method: str,
-        path: str,
-        query: Mapping[str, str] | None = None,
-        body: Mapping[str, Any] | IO[bytes] | None = None,
-        *,
-        headers: Mapping[str, str] | None = None,
-        may_block: bool = False,
-        minor: int = 0,
-    ) -> httpcore.Response:
-        """Send a request and return the successful response, which the caller must close.
-
-        `may_block` disables the read timeout, for responses that arrive only when something has finished. `minor` is
-        the oldest API version that this request can use.
-        """
-        content, length, kind = _encode_body(body)
-        minor = max(minor, self._minor)
-        # Docker Desktop rejects `/version` under an old prefix without naming the oldest one that it accepts.
-        prefix = "" if path == "/version" else f"/v1.{minor}"
-        url = f"{self._base}{prefix}{quote(path, safe='/:@')}" + (f"?{urlencode(query)}" if query else "")
-        heads: list[tuple[bytes | str, bytes | str]] = [
-            ("Host", "engine"),
-            ("Content-Type", kind),
-            ("Content-Length", str(length)),
-            *(headers or {}).items(),
-        ]
-        limits = {"connect": CONNECT_LIMIT_S, "write": RESPONSE_TIMEOUT_S, "pool": RESPONSE_TIMEOUT_S}
-        if not may_block:
-            limits["read"] = RESPONSE_TIMEOUT_S
-        request = httpcore.Request(method, url, headers=heads, content=content, extensions={"timeout": limits})
-        try:
-            response = await self._pool.handle_async_request(request)
-        except CONNECTION_ERRORS as error:
-            raise EngineAway(f"{self.address}: {describe_error(error)}") from None
-        if response.status < 300:
-            return response
-        try:
-            result = parse_json_object(await read_body(response))
-        finally:
-            await response.aclose()
-        text = str(result.get("message") or f"HTTP {response.status}")
-        if response.status == 400 and (oldest := _TOO_OLD.search(text)) and int(oldest[1]) > minor:
-            self._minor = int(oldest[1])
-            return await self._send(method, path, query, body, headers=headers, may_block=may_block)
-        # Docker Desktop answers by itself while its engine is away. An engine's own errors have a message.
-        if response.status >= 500:
-            is_bare = method != "HEAD" and not result.get("message")
-            if is_bare or path == "/_ping":
-                raise EngineAway(f"{self.address}: {text}")
-            if method == "HEAD" or response.status in (502, 503):
-                await self.ping()  # Either of them may have sent this.
-        raise EngineRefused(response.status, text)
 
 
 def _is_podman(version: Json) -> bool:
@@ -530,20 +396,6 @@ def _is_podman(version: Json) -> bool:
 def _spins_on_wait(version: Json) -> bool:
     """Whether the engine may serve Docker's `wait` with a busy loop, as Podman did until some release of version 4."""
     return _is_podman(version) and str(version.get("Version")).startswith(("3.", "4."))
-
-
-def _encode_body(body: Mapping[str, Any] | IO[bytes] | None) -> tuple[bytes | AsyncIterator[bytes], int, str]:
-    """Return a request body with its length and content type. A file is sent as a tar archive."""
-    if body is None or isinstance(body, Mapping):
-        data = json.dumps(body).encode() if body is not None else b""
-        return data, len(data), "application/json"
-
-    async def pieces() -> AsyncIterator[bytes]:
-        body.seek(0)
-        while piece := body.read(PIECE_BYTES):
-            yield piece
-
-    return pieces(), body.seek(0, os.SEEK_END), "application/x-tar"
 
 
 def _unix_time(time: str) -> str:

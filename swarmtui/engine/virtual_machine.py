@@ -5,7 +5,7 @@ Only the engine's answers decide, because Linux can have such an engine too. It 
 - Its bridges are not ours, so its containers reach this machine through a relay that hides them (`has_local_bridge`).
 - It releases a port some seconds after the container has stopped (`wait_for_release`).
 - It reports the sources of mounts as paths in the VM (`bind_source`).
-- While it is away, its socket answers with a bare server error (`api`).
+- While it is away, its socket answers with a bare server error (`transport`).
 - It binds a mounted file once, when the container is created (`agent.containers.reuse`).
 """
 
