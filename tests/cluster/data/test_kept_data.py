@@ -154,7 +154,10 @@ def test_a_project_takes_its_volumes_back_after_git_clean(project: RealCluster, 
     assert engine.names(f"label=swarmtui.cluster={id}") == [f"{state}-db-1"]
 
     project.kill_everything()
-    shutil.rmtree(project.data)
+    moved = project.data.rename(project.directory.parent / "moved")
+    assert "still exists" in project.run("down", "-v", expect=1).stderr
+    assert f"{state}_data" in volumes(engine)
+    shutil.rmtree(moved)
     project.run("down", "-v")
     assert not [name for name in volumes(engine) if name.startswith(state)]
     assert state not in engine.docker("network", "ls").stdout.decode()
