@@ -56,7 +56,6 @@ class PortWarning:
     port: int
     text: str
     has_listener: bool = True  # if not, a variable has the port's number, which may mean something else
-    is_foreign: bool = False  # the listener is not part of the project's development cluster
 
 
 @attrs.frozen(kw_only=True)

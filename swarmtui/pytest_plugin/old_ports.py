@@ -1,7 +1,6 @@
-"""Decides whether a listener on a port that was replaced fails a test.
+"""Fails a test on evidence that its tasks use a port that was replaced, and otherwise warns.
 
-The development cluster does so only on evidence: it has refused a task, or a task is connected to it. Any other
-listener, such as the system's database, fails the start, because evidence would come only after a migration had run.
+The evidence is a task that the development cluster has refused, or a task's open connection to another listener.
 """
 
 from __future__ import annotations
@@ -13,7 +12,7 @@ from pathlib import Path
 
 import psutil
 
-from swarmtui.client import OldPortWarning, StartFailed
+from swarmtui.client import OldPortWarning
 from swarmtui.client.temporary import PortWarning, warn_without_failing
 from swarmtui.datadir.host_info import running_host
 from swarmtui.datadir.old_port_uses import OldPortUse
@@ -29,14 +28,11 @@ class OldPorts:
         self._unguarded: set[int] = set()
 
     def warn(self, found: PortWarning) -> None:
-        """Raises StartFailed for a foreign listener, which ends the start before any task runs."""
         if found.port in self._accepted:
             return
         if found.has_listener:
             self._unguarded.add(found.port)
         text = f"{found.text}; if no service uses that port, {_how_to_accept(found.port)}"
-        if found.is_foreign:
-            raise StartFailed(text)
         warn_without_failing(OldPortWarning(text, found.port))
 
     def judge(self, port_uses: Sequence[OldPortUse], directory: Path) -> str:

@@ -39,8 +39,7 @@ def shop(tmp_path_factory: pytest.TempPathFactory, engine: OwnEngine, port: int)
     shop = RealCluster(tmp_path_factory.mktemp("shop"))
     shop.environment["DOCKER_HOST"] = engine.address
     (shop.directory / "token").write_text("sesame")
-    ports = [f"{port}:80", f"0.0.0.0:{free_port()}:81"]  # The engine itself publishes the second.
-    web = box(SERVE, ports=ports, secrets=["token"], healthcheck={"http": "/word"})
+    web = box(SERVE, ports=[f"{port}:80"], secrets=["token"], healthcheck={"http": "/word"})
     db = box(volumes=["./pgdata:/data"], profiles=["db"])
     compose(shop, {"web": web, "db": db}, name="shop", secrets={"token": {"file": "token"}})
     try:

@@ -270,14 +270,13 @@ def test_each_worker_has_one_cluster_unless_they_must_take_turns(
 
 
 @pytest.mark.slow
-def test_another_program_on_a_replaced_port_fails_every_test_before_a_task_can_reach_it(tmp_path: Path) -> None:
+def test_another_program_on_a_replaced_port_fails_the_tests_of_a_task_that_connects_to_it(tmp_path: Path) -> None:
     port, tests = free_port(), HELPERS + MANY.format(count=2)
     connect = f"import socket; held = socket.create_connection(('127.0.0.1', {port}))"
     files = {"compose.yaml": project(f"{port}:auto"), "echo.py": connect + ECHO}
     with socket.create_server(("127.0.0.1", port)):
         run = run_pytest(tmp_path, tests, "-Wignore", "-o", "swarmtui_accept_ports=1", files=files)
         assert [f"add {port} to swarmtui_accept_ports" in text for text in run.problems.values()] == [True, True]
-        assert not (tmp_path / "started").exists()
         run = run_pytest(tmp_path, tests, "-o", f"swarmtui_accept_ports=1 {port}", files=files)
         assert run.passed == 2
         assert "OldPortWarning" not in run.output

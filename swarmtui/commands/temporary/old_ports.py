@@ -8,23 +8,18 @@ from __future__ import annotations
 
 import errno
 from collections.abc import Mapping, Sequence
-from functools import partial
 from itertools import product
 from pathlib import Path
 
 from swarmtui.client.temporary import PortWarning
 from swarmtui.commands.deploy.declared_volumes import ask_engine
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.machine.port_holders import cluster_at_port, host_at_port
+from swarmtui.commands.machine.port_holders import host_at_port
 from swarmtui.commands.temporary.addresses import PortChange, variables_with_old_port
 from swarmtui.commands.temporary.ports import moved_ports
 from swarmtui.datadir.host_info import is_same_directory, running_host
-from swarmtui.datadir.manifest_file import UnreadableCluster, read_manifest
 from swarmtui.datadir.temporary_clusters import is_test_of, project_directory
-from swarmtui.engine.api import Engine
-from swarmtui.engine.labels import DIRECTORY, TEMPORARY
 from swarmtui.engine.virtual_machine import has_local_bridge
-from swarmtui.objects.specs import ServiceSpec
 from swarmtui.platforms.ports import bind_error
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.util import loopback
@@ -47,8 +42,7 @@ async def survey_old_ports(
         moved = f"{service} has a new port instead of {port}, which is taken by {holder}"
         advice = f"take the address of {service} from a variable"
         text = f"{moved}; a service that still uses port {port} can change its data, so {advice}"
-        is_foreign = not await _is_development_port(context, port, project, file.services[service])
-        warnings.append(PortWarning(port, text, is_foreign=is_foreign))
+        warnings.append(PortWarning(port, text))
     return warnings
 
 
@@ -73,26 +67,6 @@ async def _are_tasks_visible(context: Context, file: ClusterFile) -> bool:
     return bool(await ask_engine(context, has_local_bridge))
 
 
-async def _is_development_port(context: Context, port: int, project: Path, spec: ServiceSpec) -> bool:
-    """Whether the development cluster has the port, through its host, a process or the engine."""
-    if (directory := cluster_at_port(port)) is not None:
-        return _is_development_cluster(context, directory, project)
-    if not spec.task_template.is_container:
-        return False
-    publisher = await ask_engine(context, partial(_find_publishing_project, port))
-    return publisher is not None and is_test_of(publisher, project, context.place.start)
-
-
-async def _find_publishing_project(port: int, engine: Engine) -> Path | None:
-    """Return the directory of the project for whose development cluster the engine publishes the port."""
-    for container in await engine.list_containers({}, status=["running"]):
-        labels = container.get("Labels") or {}
-        published = {(binding.get("PublicPort"), binding.get("Type")) for binding in container.get("Ports") or ()}
-        if (port, "tcp") in published and DIRECTORY in labels and TEMPORARY not in labels:
-            return Path(labels[DIRECTORY])
-    return None
-
-
 def _is_guarded(context: Context, port: int, project: Path) -> bool:
     """Whether the port is forwarded by a host that refuses the tasks of this project's temporary clusters."""
     directory = host_at_port(port)
@@ -102,14 +76,7 @@ def _is_guarded(context: Context, port: int, project: Path) -> bool:
     # A cluster that is not listed here has another state directory, so it does not find the temporary clusters.
     if not any(is_same_directory(one.directory, directory) for one in context.machine.clusters()):
         return False
-    return _is_development_cluster(context, directory, project)
-
-
-def _is_development_cluster(context: Context, directory: Path, project: Path) -> bool:
-    try:
-        manifest = read_manifest(directory)
-    except (UnreadableCluster, OSError):
-        return False
+    manifest = context.machine.manifest(directory)
     return not manifest.is_temporary and is_test_of(
         project_directory(directory, manifest), project, context.place.start
     )
