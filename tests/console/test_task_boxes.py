@@ -13,7 +13,9 @@ from swarmtui.console.drawing.ink import to_ascii
 from swarmtui.console.drawing.move_arrows import Arrow, arrow_rows
 from swarmtui.console.drawing.task_boxes import Rank, TaskBox, boxes_on_card, row_width
 from swarmtui.console.panes.node_tasks import why_moved, with_selection
+from swarmtui.console.panes.task_list import TaskList
 from swarmtui.console.panes.task_notes import task_notes
+from swarmtui.console.view import View
 from swarmtui.objects.records import UpdateStatus
 from swarmtui.objects.states import TaskCause, TaskState, UpdateState
 from tests.console.cards import card_rows, row_text
@@ -120,6 +122,22 @@ def test_a_node_that_is_only_cut_off_is_not_said_to_be_down(observed) -> None:
     observed.cluster.count_down("n2")
     picture = observed.picture()
     assert [why_moved(move, picture) for move in picture.moves] == ["n2 is cut off"]
+
+
+def test_tasks_does_not_scroll_away_when_the_selected_task_ends(observed) -> None:
+    def rows() -> list[tuple[str, str]]:
+        view = pane.view = View(observed.picture(), observed.model.log, (), observed.model.output, observed.now)
+        return re.findall(r"(▸?agent.n\d) +n\d +. (\w+)", "\n".join(text_of(pane.draw(view, 100, 6))))
+
+    cluster, pane = observed.cluster, TaskList()
+    pane.is_current_pane = True
+    assert rows()[0] == ("▸agent.n1", "running")
+    cluster.change(cluster.tasks[pane.chosen_id], TaskState.FAILED)
+    cluster.place("agent", 0, "n1", cluster.now)
+    cluster.emit_records()
+    assert rows() == rows() == [("agent.n1", "running"), ("▸agent.n1", "failed"), ("agent.n2", "running")]
+    pane.action_move(1)
+    assert rows() == [("agent.n1", "running"), ("▸agent.n2", "running"), ("agent.n3", "running")]
 
 
 async def click_on(app, pilot, text: str) -> None:

@@ -27,6 +27,7 @@ class TaskList(ListPane):
     """One row per task, with the finished ones last. `a` toggles those.
 
     If the rows do not fit, the oldest finished tasks are hidden until `a` or a filter requests them.
+    A task that ends while it is selected keeps its place, or the list would scroll to its end.
     """
 
     HAS_CURSOR: ClassVar[bool] = True
@@ -41,6 +42,7 @@ class TaskList(ListPane):
         self.with_past = True
         self._shows_all = False
         self._left_out = 0
+        self._in_place = ""  # the ID of the selected task, unless it had already ended when it was selected
         self._now = 0.0
         self._columns: list[Column] = []
         self._loaded: object = None
@@ -50,8 +52,10 @@ class TaskList(ListPane):
     def load(self, view: View) -> int:
         picture = view.picture
         self._now, self._is_swarm = view.now, not picture.can.is_local
-        chosen = self.chosen() if self.is_current_pane else None
-        kept = chosen.id if chosen is not None and _is_finished(chosen) else ""
+        chosen = self.chosen()
+        if chosen is not None and chosen.id != self._in_place:
+            self._in_place = "" if chosen.past else chosen.id
+        kept = chosen.id if self.is_current_pane and chosen is not None and chosen.past else ""
         settings = (self.filter, self.sorting.order, self.with_past, self._shows_all, self.window, kept)
         if (inputs := (picture.tasks, picture.usage, settings)) != self._loaded:
             self._loaded = inputs
@@ -72,7 +76,7 @@ class TaskList(ListPane):
         self._left_out = len(spare)
         if spare:
             self.tasks = [task for task in self.tasks if task.id not in spare]
-        self.tasks.sort(key=attrgetter("past"))
+        self.tasks.sort(key=lambda task: task.past and task.id != self._in_place)
         self.sorting.sort(self.tasks, lambda task: _sort_values(task, picture))
         self._longest = {
             field: max(map(len, map(attrgetter(field), self.tasks)), default=0)
