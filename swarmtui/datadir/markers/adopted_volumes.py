@@ -8,7 +8,7 @@ from __future__ import annotations
 import contextlib
 from pathlib import Path
 
-from swarmtui.datadir.markers.marker import text_marker
+from swarmtui.datadir.markers.marker import list_keys, text_marker
 
 DIRECTORY_NAME = "adopted-volumes"
 
@@ -31,4 +31,5 @@ def claim_volume(directory: Path, key: str, name: str) -> str:
 
 def adopted_volumes(directory: Path) -> dict[str, str]:
     """Return each volume's name, with the key or name that it stands in for."""
-    return {record.read_text("utf-8"): record.name for record in (directory / DIRECTORY_NAME).glob("*")}
+    records = directory / DIRECTORY_NAME
+    return {(records / key).read_text("utf-8"): key for key in list_keys(records)}

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from swarmtui.datadir.markers.marker import text_marker
+from swarmtui.datadir.markers.marker import list_keys, text_marker
 
 DIRECTORY_NAME = "kept-volumes"
 
@@ -30,4 +30,4 @@ def recorded_volume_name(directory: Path, key: str) -> str:
 
 
 def kept_volumes(directory: Path) -> set[str]:
-    return {record.name for record in (directory / DIRECTORY_NAME).glob("*")}
+    return list_keys(directory / DIRECTORY_NAME)

@@ -13,6 +13,7 @@ from swarmtui.objects.codec import MalformedObject, decode_json, encode_json
 from swarmtui.storage.files import replace_file
 
 T = TypeVar("T")
+UNFINISHED = "~"  # ends the name of a file that is being written, and is in no key
 
 
 class Marker(Generic[T]):
@@ -34,7 +35,7 @@ class Marker(Generic[T]):
         if value is None:
             self.path.unlink(missing_ok=True)
         elif value != self.read():
-            replace_file(self.path, self._encode(value), durable=durable, suffix=f".{os.getpid()}.tmp")
+            replace_file(self.path, self._encode(value), durable=durable, suffix=f".{os.getpid()}{UNFINISHED}")
 
     def write_with_parent(self, value: T, *, durable: bool = True) -> None:
         """Like `write`, for a marker in a directory that has one for each key."""
@@ -45,6 +46,14 @@ class Marker(Generic[T]):
         """Add to the file in place, which loses nothing that another process adds. Raises OSError."""
         with self.path.open("ab") as file:
             file.write(self._encode(value))
+
+
+def list_keys(directory: Path) -> set[str]:
+    """Return the keys of a directory that has one marker for each key. Raises OSError."""
+    try:
+        return {name for name in os.listdir(directory) if not name.endswith(UNFINISHED)}
+    except FileNotFoundError:
+        return set()
 
 
 def text_marker(path: Path) -> Marker[str]:

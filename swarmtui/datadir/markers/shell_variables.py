@@ -15,7 +15,7 @@ import re
 from collections.abc import Callable, Collection, Mapping
 from pathlib import Path
 
-from swarmtui.datadir.markers.marker import json_marker, lines_marker
+from swarmtui.datadir.markers.marker import json_marker, lines_marker, list_keys
 
 NAMES = ("PATH", "VIRTUAL_ENV")
 FILE_NAME = "shell.json"
@@ -72,7 +72,4 @@ def _release(directory: Path, names: Collection[str], is_released: Callable[[str
 
 def withheld_names(directory: Path) -> set[str]:
     """Return the names of the withheld variables. Raises OSError."""
-    try:
-        return set(os.listdir(directory / WITHHELD_NAME))
-    except FileNotFoundError:
-        return set()
+    return list_keys(directory / WITHHELD_NAME)
