@@ -15,10 +15,10 @@ from tests.support.waiting import wait_for
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 SERVER = """
-import os, socket
+import contextlib, os, socket
 server = socket.create_server(("127.0.0.1", int(os.environ["PORT"])))
 while True:
-    with server.accept()[0] as client:
+    with server.accept()[0] as client, contextlib.suppress(OSError):  # `up` probes the port and hangs up
         client.sendall(b"ready")
         client.sendall(client.recv(100))
 """
