@@ -78,6 +78,12 @@ def test_the_logs_of_dependencies_remain_after_run(run: Run) -> None:
     assert "from-server" in run("logs db")
 
 
+@pytest.mark.parametrize("run", ["swarmtui"], indirect=True)
+def test_a_run_that_stops_its_cluster_leaves_no_container(run: Run, engine: OwnEngine) -> None:
+    run("run --rm tests")
+    assert containers(engine, "--all") == set()
+
+
 def volumes(engine: OwnEngine) -> set[str]:
     names = engine.docker("volume", "ls", "--quiet").stdout.decode().split()
     named = {f"shop_{key}": key for key in ("data", "shared", "uploads", "reports")}

@@ -1,7 +1,7 @@
 """Saves and reads the records of a cluster that `up --foreground` or `run` has stopped, for `logs` and `ps`.
 
-The records are saved to a file before the shutdown, because the nodes and the host keep stopped containers only if
-that file exists. It therefore lacks each task's final status, which is read from the task's own directory instead.
+The nodes and the host keep stopped containers only if the records' file exists when they shut down. The records are
+read before the shutdown, so each task's final status comes from the task's own directory instead.
 `down` and the next start delete the file.
 """
 
@@ -30,6 +30,7 @@ from swarmtui.wire.node_calls import Consistency, Records
 from swarmtui.wire.task_calls import OutputLines, TaskOutput
 
 SAVE_LIMIT_S = 5.0
+NOT_KEPT = "logs and containers will not be kept"
 
 
 @attrs.frozen
@@ -39,20 +40,29 @@ class SavedRun:
     records: Records
 
 
-async def save_run(context: Context, directory: Path) -> None:
-    """Save the cluster's status and records. A failure is only reported, because the cluster must still be stopped."""
+async def read_run(context: Context, directory: Path) -> SavedRun | None:
+    """Read the cluster's status and records. A failure is only reported, because the cluster must still be stopped."""
     why = "the cluster does not respond"
     try:
         with trio.move_on_after(SAVE_LIMIT_S):
             async with context.machine.connect(directory) as cluster:
                 status, records, host = await cluster.status_with_sources()
             if records is None or host is None:
-                return  # the cluster was stopped while starting, so nothing has run
-            _write_saved_run(directory, SavedRun(host.started_at, status, records))
-            return
+                return None  # the cluster was stopped while starting, so nothing has run
+            return SavedRun(host.started_at, status, records)
     except ExpectedError as error:
         why = str(error)
-    context.out.show(Note(f"logs and containers will not be kept: {why}"))
+    context.out.show(Note(f"{NOT_KEPT}: {why}"))
+    return None
+
+
+def save_run(context: Context, directory: Path, run: SavedRun | None) -> None:
+    if run is None:
+        return
+    try:
+        _write_saved_run(directory, run)
+    except CommandFailed as error:
+        context.out.show(Note(f"{NOT_KEPT}: {error}"))
 
 
 def _marker(directory: Path) -> Marker[SavedRun]:

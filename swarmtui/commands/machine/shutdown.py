@@ -10,7 +10,7 @@ import trio
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note
-from swarmtui.commands.machine.last_run import save_run
+from swarmtui.commands.machine.last_run import read_run, save_run
 from swarmtui.commands.progress.stopping import DownProgress
 from swarmtui.datadir.host_info import running_host
 from swarmtui.datadir.manifest_file import UnreadableCluster, read_manifest
@@ -29,7 +29,7 @@ async def shut_down(
 ) -> None:
     """Shut the cluster down and wait until it has exited. `keep_run` keeps containers and data for `logs` and `ps`."""
     if keep_run:
-        await save_run(context, directory)
+        save_run(context, directory, await read_run(context, directory))
     else:
         clear_exited_marker(directory)
     if with_progress:

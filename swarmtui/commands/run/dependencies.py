@@ -9,7 +9,7 @@ from __future__ import annotations
 import fcntl
 import itertools
 import signal
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncIterator
 from contextlib import ExitStack, asynccontextmanager, suppress
 from pathlib import Path
 
@@ -23,11 +23,11 @@ from swarmtui.commands.apply.plan import decide_services
 from swarmtui.commands.apply.steps import Action, Decision
 from swarmtui.commands.deploy.project import LoadedProject
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.framework.concurrently import gather
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith, SomeFailed
 from swarmtui.commands.framework.output import Item, Line, Note, Output
 from swarmtui.commands.images.provide import provide_images
 from swarmtui.commands.machine.child import SIGNALED
+from swarmtui.commands.machine.last_run import read_run, save_run
 from swarmtui.commands.machine.shutdown import shut_down
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.query.views import Tables, fetch
@@ -42,6 +42,7 @@ from swarmtui.objects.records import Service
 from swarmtui.objects.run_state import RunState
 from swarmtui.objects.specs import Dependency
 from swarmtui.project.selection import select_services
+from swarmtui.util.exception_groups import open_unwrapping_nursery
 
 
 @attrs.frozen
@@ -65,33 +66,37 @@ async def running_dependencies(
     needs = _Dependencies(context, options, project, name)
     try:
         with ExitStack() as locks:
-            await _wait_for_shared_lock(context, marker, locks)
-            if not await needs.are_met():
-                await _run_until_signal(needs.start)
-                _try_lock(marker, fcntl.LOCK_SH, locks)  # `start` may have just created the marker
-                await _run_until_signal(needs.wait)
-            yield
+            async with _raising_on_signal():
+                await _wait_for_shared_lock(context, marker, locks)
+                if not await needs.are_met():
+                    await needs.start()
+                    _try_lock(marker, fcntl.LOCK_SH, locks)  # `start` may have just created the marker
+                    await needs.wait()
+                yield
     finally:
         with ExitStack() as locks, trio.CancelScope(shield=True):
             if _try_lock(marker, fcntl.LOCK_EX, locks) and context.machine.is_running(directory):
-                await shut_down(context, directory, context.machine.manifest(directory).name, keep_run=True)
+                run = await read_run(context, directory)
+                await shut_down(context, directory, context.machine.manifest(directory).name)
+                save_run(context, directory, run)  # only now, so that the logs stay but the containers do not
 
 
-async def _run_until_signal(step: Callable[[], Awaitable[None]]) -> None:
-    """Run `step`, turning SIGTERM and SIGHUP into an exception so that the caller can still shut the cluster down."""
+@asynccontextmanager
+async def _raising_on_signal() -> AsyncIterator[None]:
+    """Turn SIGTERM and SIGHUP into an exception, except while the block forwards them to a program."""
     handled = [one for one in (signal.SIGTERM, signal.SIGHUP) if signal.getsignal(one) is not signal.SIG_IGN]
-    listening = trio.CancelScope()
+    if not handled:
+        yield
+        return
 
     async def raise_on_signal() -> None:
-        if handled:
-            with listening, trio.open_signal_receiver(*handled) as signals:
-                raise FailedWith("", SIGNALED + await anext(signals))
+        raise FailedWith("", SIGNALED + await anext(signals))
 
-    async def run_step() -> None:
-        await step()
-        listening.cancel()
-
-    await gather(raise_on_signal, run_step)
+    with trio.open_signal_receiver(*handled) as signals:
+        async with open_unwrapping_nursery() as nursery:
+            nursery.start_soon(raise_on_signal)
+            yield
+            nursery.cancel_scope.cancel()
 
 
 async def _wait_for_shared_lock(context: Context, marker: Path, exit_stack: ExitStack) -> None:

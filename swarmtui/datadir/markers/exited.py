@@ -1,4 +1,4 @@
-"""Marks a cluster that a foreground `up` or a `run` stopped. Its containers stay until `down` or the next start.
+"""Marks a cluster that a foreground `up` or a `run` stopped. What it left stays until `down` or the next start.
 
 The file holds the last run's records; see `commands.machine.last_run`.
 """
