@@ -42,15 +42,17 @@ async def test_a_second_file_deletes_nothing_while_the_first_is_unreadable(world
     assert volumes(world) == ["data"]
 
 
-@pytest.mark.parametrize("options", ["", "-v"])
+@pytest.mark.parametrize("command", ["down", "down -v", "rm -sf"])
 @simulated
-async def test_down_with_a_second_file_keeps_a_named_service_of_the_first(world: World, options: str) -> None:
+async def test_a_second_file_cannot_remove_a_service_of_the_first(world: World, command: str) -> None:
     compose(world, db="data")
     compose(world, "test.yaml", db="scratch", tests="")
     await world.must("up -d")
     await world.must("-f test.yaml up -d tests")
     for names in ("db", "db tests"):
-        assert "keeping db" in await warnings_of(world, f"-f test.yaml down {options} {names}")
+        assert "also have db" in await world.must_fail(f"-f test.yaml {command} {names}")
+    assert running(world) == ["db", "tests"]
+    await world.must(f"-f test.yaml {command} tests")
     assert (running(world), volumes(world)) == (["db"], ["data"])
 
 
@@ -58,7 +60,7 @@ async def test_down_with_a_second_file_keeps_a_named_service_of_the_first(world:
 async def test_rm_with_a_second_file_removes_only_that_files_services(world: World) -> None:
     compose(world, db="", web="")
     compose(world, "test.yaml", db="", tests="")
-    for line in ("up -d", "-f test.yaml up -d", "-f test.yaml rm -sf", "-f test.yaml rm -sf db"):
+    for line in ("up -d", "-f test.yaml up -d", "-f test.yaml rm -sf"):
         await world.must(line)
     assert running(world) == ["db", "web"]
 

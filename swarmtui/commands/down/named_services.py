@@ -23,7 +23,7 @@ from swarmtui.commands.down.option_steps import remove_images
 from swarmtui.commands.down.plan import DownFacts, DownOptions, Kept, Rules, Target, down_refusal, why_kept
 from swarmtui.commands.down.report import KEPT_REASONS, confirm_deletion
 from swarmtui.commands.down.rules import rules_of_services
-from swarmtui.commands.down.second_file import without_other_files
+from swarmtui.commands.down.second_file import refuse_services_of_other_files
 from swarmtui.commands.down.unsaved_state import read_records
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed, TryLater
@@ -54,9 +54,7 @@ async def bring_down_services(context: Context, found: Found, options: DownOptio
         project = replace(context.place.project, profiles=(ALL_PROFILES,))
         context = attrs.evolve(context, place=attrs.evolve(context.place, project=project))
     file = _read_file(context, found, options.services)
-    options = replace(options, services=_without_services_of_other_files(context, found, options.services))
-    if not options.services:
-        return
+    _check_second_file(context, found, options.services)
     named = {name: spec for name, spec in file.services.items() if name in options.services}
     with try_lock(found.directory, alone=True) if options.volumes else nullcontext(True) as is_free:
         facts = await read_down_facts(context, found, options)
@@ -80,17 +78,12 @@ async def bring_down_services(context: Context, found: Found, options: DownOptio
         await remove_images(context, found.directory, options)
 
 
-def _without_services_of_other_files(context: Context, found: Found, names: tuple[str, ...]) -> tuple[str, ...]:
-    """With a second file, the `db` that it names may be the development one. Report and drop such services."""
+def _check_second_file(context: Context, found: Found, names: Collection[str]) -> None:
     manifest = found.record.manifest
     selection = found.selection or select_files_of(context, found.directory)
     identity = read_identity(context, found.directory, manifest, selection)
-    if identity.other_name or not identity.names_second_file:  # another name is refused later
-        return names
-    own = without_other_files(context, selection, manifest, Rules(services=frozenset(names)), ()).services
-    if shared := [name for name in names if name not in own]:
-        context.out.show(Note(f"keeping {', '.join(shared)}, which other files have"))
-    return tuple(name for name in names if name in own)
+    if identity.names_second_file and not identity.other_name:  # another name is refused later
+        refuse_services_of_other_files(context, selection, manifest, names)
 
 
 def only_of_services(

@@ -5,7 +5,7 @@ The services of both files share one cluster. Only what belongs to the named fil
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 
 import attrs
 from msgspec.structs import replace
@@ -38,6 +38,16 @@ def without_other_files(
     for other in others:
         rules = rules.without(other)
     return rules
+
+
+def refuse_services_of_other_files(
+    context: Context, selection: Selection, cluster: Manifest, names: Collection[str]
+) -> None:
+    """Raise CommandFailed unless only this file has these services. Its `db` may be the development one."""
+    own = without_other_files(context, selection, cluster, Rules(services=frozenset(names)), ()).services
+    if shared := ", ".join(name for name in names if name not in own):
+        problem = f"the project's other files also have {shared}, so nothing was removed"
+        raise CommandFailed(f"{problem}; without -f, this would remove it for them too")
 
 
 def _read_other_files(context: Context, selection: Selection, cluster: Manifest) -> list[Rules]:

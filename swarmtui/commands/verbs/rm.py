@@ -36,8 +36,13 @@ def choose_services(
     """Return which of these services to remove, once that is confirmed. Raises CommandFailed."""
     if not services:
         context.out.show(Note("no stopped services"))
-    elif not arguments.repeated(SERVICES) or read_identity(context, directory, cluster).names_second_file:
+    elif not arguments.repeated(SERVICES):
         services = _without_unused_services(context, directory, cluster, services)
+    elif read_identity(context, directory, cluster).names_second_file:
+        from swarmtui.commands.down.second_file import refuse_services_of_other_files  # loads the project's parsers
+
+        names = [service.name for service in services]
+        refuse_services_of_other_files(context, select_files_of(context, directory), cluster, names)
     if services:
         _confirm_removal(context, arguments, (service.name for service in services))
     return services
