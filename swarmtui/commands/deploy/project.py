@@ -198,6 +198,8 @@ def _load_selected_project(context: Context, options: UpOptions) -> LoadedProjec
     if selection.is_packaged:
         return _load_default_cluster(context, base)
     project, cluster = _identify(context, selection, may_take_back=options.restore is None)
+    if options.takes_new_name and project.identity is not None and project.identity.new_name:
+        cluster = None
     name = cluster.name if cluster is not None else cluster_name_for(project.directory_name)
     if selection.files:
         return _with_files(context, options, project, name, cluster)

@@ -6,6 +6,8 @@ import os
 import shlex
 from pathlib import Path
 
+import attrs
+
 from swarmtui.commands.deploy.project import load_project
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.errors import CommandFailed
@@ -21,7 +23,7 @@ STANDARD_OUTPUT = 1
 
 async def show_config(context: Context, arguments: Arguments) -> None:
     """Print the project as a cluster.toml on stdout, and any notes on stderr."""
-    project = load_project(context, UpOptions.from_arguments(arguments))
+    project = load_project(context, attrs.evolve(UpOptions.from_arguments(arguments), takes_new_name=True))
     if project.file is None or not project.paths:
         raise CommandFailed(f"{NO_PROJECT}; specify one with -f")
     _refuse_redirect_to_input(project.paths[0])

@@ -62,6 +62,7 @@ class UpOptions:
     no_color: bool = False  # handled by the code that prints the output, not by `up`
 
     for_run: bool = False  # not a flag: `run` is starting a service's dependencies
+    takes_new_name: bool = False  # not a flag: the file's `name` applies even if the cluster keeps another
 
     def __attrs_post_init__(self) -> None:
         if self.build and self.no_build:

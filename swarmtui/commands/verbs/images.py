@@ -37,11 +37,14 @@ def _with_build_progress(context: Context, progress: str) -> Context:
 
 
 def _service_selection(arguments: Arguments) -> UpOptions:
-    return attrs.evolve(UpOptions.from_arguments(arguments), no_deps=not arguments.if_declared(INCLUDE_DEPS))
+    options = UpOptions.from_arguments(arguments)
+    return attrs.evolve(options, no_deps=not arguments.if_declared(INCLUDE_DEPS), takes_new_name=True)
 
 
 async def run_build(context: Context, arguments: Arguments) -> None:
-    file, directory = read_project(context, _service_selection(arguments))
+    options = _service_selection(arguments)
+    file, directory = read_project(context, options)
+    of_cluster, _ = read_project(context, attrs.evolve(options, takes_new_name=False))
     if not built_images(file):
         context.out.show(Note("no services to build"))
     switches = {"no_cache": "--no-cache", "pull_base": "--pull", "quiet": "--quiet"}
@@ -54,6 +57,8 @@ async def run_build(context: Context, arguments: Arguments) -> None:
     elif progress:
         context = _with_build_progress(context, progress)
     await with_built_images(context, file, directory, rebuild=True, message_type=Note, flags=flags)
+    if built_images(of_cluster) != built_images(file):  # or the next `up` would run the old build
+        await with_built_images(context, of_cluster, directory, rebuild=True, message_type=Note, flags=flags)
     if arguments.get_flag("push"):
         await run_push(context, arguments)
 

@@ -145,3 +145,15 @@ def test_a_sync_changes_nothing_in_a_directory_of_the_host(project: RealCluster)
             watch.terminate()
     assert [name for name in photos if not (project.directory / name).exists()] == []
     assert [*project.directory.glob("uploads/.keep"), *project.directory.glob("media/**/.keep")] == []
+
+
+def test_after_a_name_is_added_build_serves_that_name_and_the_cluster(project: RealCluster, engine: OwnEngine) -> None:
+    services = "services: {web: {build: ., command: sleep 300, stop_signal: SIGKILL}}"
+    for name, words in (("before", ["up", "-d"]), ("after", ["build"])):
+        (project.directory / "Dockerfile").write_text(f"FROM {IMAGE}\nENV BUILT={name}")
+        (project.directory / "compose.yaml").write_text(f"name: {name}\n{services}")
+        project.run(*words)
+    assert project.run("config", "--images").stdout == "after-web\n"
+    assert b"BUILT=after" in engine.docker("image", "inspect", "after-web").stdout
+    project.run("up", "-d")
+    assert "BUILT=after" in project.run("exec", "web", "env").stdout
