@@ -18,6 +18,7 @@ from swarmtui.client.tasks import Tasks
 from swarmtui.client.waiting import POLL_INTERVAL_S
 from swarmtui.health.readiness import TEST, is_younger, names_to_complete, why_not_ready
 from swarmtui.health.verdict import judge_service
+from swarmtui.objects.addresses import slot_port
 from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.health import is_unhealthy
 from swarmtui.objects.records import Node, Service, Task
@@ -42,12 +43,33 @@ async def wait_healthy(state: ReplicatedState, names: Collection[str], timeout_s
             except TryAgain as error:
                 reasons = [str(error)]
             else:
-                if not found:
-                    return
                 reasons, unhealthy = list(found.values()), list(found)
+                if not found:
+                    await wait_for_procfile_servers(Tasks(state), names)
+                    break
             await trio.sleep(POLL_INTERVAL_S)
+    if not reasons:
+        return
     output = await last_output(Tasks(state), unhealthy)
     raise NotHealthy("\n".join([f"not healthy after {timeout_s:g} s: {'; '.join(reasons)}", *output]))
+
+
+async def wait_for_procfile_servers(tasks: Tasks, names: Collection[str] = ()) -> None:
+    """Give the new tasks of these services, or of all, time to listen on a Procfile's `PORT`. They need not do so."""
+    with suppress(TryAgain):
+        for task in await tasks.list():
+            is_awaited = not names or task.service_name in names or task.service_id in names
+            port = _expected_port(task) if is_awaited else 0
+            while port and is_younger(task, LISTEN_TIMEOUT_S, time.time()):
+                if await is_port_listening(port):
+                    break
+                await trio.sleep(POLL_INTERVAL_S)
+
+
+def _expected_port(task: Task) -> int:
+    """Every line of a Procfile gets a `PORT`, but only `web` and those that mention it are likely to use it."""
+    is_server = task.service_name == "web" or any("PORT" in word for word in task.spec.container_spec.args)
+    return slot_port(task.spec, task.slot) if is_server and task.status.state is TaskState.RUNNING else 0
 
 
 async def _find_unhealthy(state: ReplicatedState, names: Collection[str]) -> dict[str, str]:

@@ -54,17 +54,14 @@ def find_database_sign(points: Iterable[MountPoint], directory: Path | None) -> 
             return f"the image declares {target} as a VOLUME"
         if _matches(target, DATA_DIRECTORIES):
             return f"it is mounted at {target}"
-    if directory is not None and (name := find_database_file(directory)):
+    if directory is not None and (name := next(database_files(directory), "")):
         return f"it has the file {name}"
     return ""
 
 
-def find_database_file(directory: Path) -> str:
-    """Return the name of a database's file in the directory or directly below it, or ""."""
-    for name in islice(_list_names(directory), NAMES_MAX):
-        if _matches(name, DATABASE_FILES):
-            return name
-    return ""
+def database_files(directory: Path) -> Iterator[str]:
+    """Yield the names of databases' files in the directory or directly below it."""
+    return (name for name in islice(_list_names(directory), NAMES_MAX) if _matches(name, DATABASE_FILES))
 
 
 def _list_names(directory: Path) -> Iterator[str]:

@@ -14,7 +14,7 @@ import trio
 
 from swarmtui.agent.task.other_user import can_switch_user
 from swarmtui.client.errors import ClientError
-from swarmtui.client.health import has_failed, last_output
+from swarmtui.client.health import has_failed, last_output, wait_for_procfile_servers
 from swarmtui.client.temporary import PortWarning, StartReply, StartRequest
 from swarmtui.commands.deploy.cluster_files import Choice, read_project_files
 from swarmtui.commands.deploy.declared_volumes import ask_engine
@@ -33,6 +33,7 @@ from swarmtui.commands.selection.variables import read_dot_env
 from swarmtui.commands.temporary.isolation import isolate_project
 from swarmtui.commands.temporary.old_ports import survey_old_ports, survey_variables
 from swarmtui.commands.temporary.ports import Reservations, fixed_ports, tcp_port_changes, with_own_ports
+from swarmtui.commands.temporary.working_directory import shared_database_warnings, with_own_redis_data
 from swarmtui.commands.up.bring_up import prepare, start_host, up_detached
 from swarmtui.datadir.old_port_uses import OldPortReader
 from swarmtui.engine.virtual_machine import wait_for_release
@@ -96,11 +97,12 @@ async def start_project(
     await _reserve_fixed_ports(context, request, file, reservations)
     inherited = _inherited_variables(file, directory, context.place.environment)
     moved = with_own_ports(file, reservations.reserve_range, inherited, free_ports=request.free_ports)
-    loaded = LoadedProject(base, moved, project.paths)
+    loaded = LoadedProject(base, with_own_redis_data(moved, base), project.paths)
     for warning in await survey_old_ports(context, file, directory, free_ports=request.free_ports):
         warn(warning)
     for warning in survey_variables(moved, tcp_port_changes(file, free_ports=request.free_ports), inherited):
         warn(warning)
+    databases = shared_database_warnings(file, directory)
     recorder = Recorder()
     context = attrs.evolve(context, out=recorder)
     try:
@@ -108,24 +110,25 @@ async def start_project(
         with trio.CancelScope(shield=True):  # until the host has taken its lock, cleanup could not find it
             await start_host(context, loaded.directory, options.timeout_s)
         await up_detached(context, deployment, plan)
-        early_exits = await _check_exits(context, loaded.directory)
+        async with context.machine.connect(loaded.directory) as cluster:
+            await wait_for_procfile_servers(cluster.tasks)
+            early_exits = await _check_exits(attrs.evolve(context, found=cluster))
     except (CommandFailed, ClientError) as error:
         raise CommandFailed(await _describe_failure(context, loaded, error, recorder)) from None
     return StartReply(
         directory=str(loaded.directory),
         fixed_ports=tuple(fixed_ports(file, free_ports=request.free_ports)),
         notes=tuple(item.text for item in recorder.items if isinstance(item, Note)),
-        cautions=(*deployment.shared_data, *early_exits),
+        cautions=(*deployment.shared_data, *databases, *early_exits),
     )
 
 
-async def _check_exits(context: Context, directory: Path) -> list[str]:
+async def _check_exits(context: Context) -> list[str]:
     """Raise CommandFailed if a server has exited, and return a warning for each service that may be such a server.
 
     `up` accepts any exit with code 0, but a test would take such a server for one that its fault has ended.
     """
-    async with context.machine.connect(directory) as cluster:
-        tables = await fetch(attrs.evolve(context, found=cluster), "service", "task", "node", consistent=True)
+    tables = await fetch(context, "service", "task", "node", consistent=True)
     one_shots = names_to_complete(tables.services)
     verdicts = [verdict for verdict in tables.verdicts() if verdict.service.name not in one_shots]
     if reasons := list(filter(None, map(why_server_exited, verdicts))):

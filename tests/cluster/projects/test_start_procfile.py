@@ -1,0 +1,42 @@
+"""`swarmtui.start` with a Procfile, which declares neither volumes nor health checks."""
+
+from __future__ import annotations
+
+import shutil
+import socket
+import subprocess
+from pathlib import Path
+
+import pytest
+
+import swarmtui
+
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
+
+
+@pytest.fixture(autouse=True)
+def _in_project(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+
+
+@pytest.mark.skipif(not shutil.which("redis-server"), reason="not installed: redis-server")
+def test_redis_keeps_its_own_data_and_leaves_the_development_data(recwarn: pytest.WarningsRecorder) -> None:
+    Path("Procfile").write_text("redis: redis-server --bind 127.0.0.1 --port $PORT")
+    Path("dump.rdb").write_text("precious")
+    with swarmtui.start() as cluster:
+        client = ["redis-cli", "-p", cluster.services.address("redis").split(":")[1]]
+        subprocess.run(client, input=b"flushall\nset color blue\nsave\n", check=True)
+        cluster.services.stop("redis")
+        cluster.services.start("redis")
+        cluster.services.wait_healthy()
+        assert subprocess.check_output([*client, "get", "color"]) == b"blue\n"
+    assert Path("dump.rdb").read_text() == "precious"
+    assert not [warning for warning in recwarn if warning.category is UserWarning]
+
+
+def test_start_waits_until_web_listens_and_warns_of_a_database_in_its_directory() -> None:
+    Path("Procfile").write_text("web: sh serve")
+    Path("serve").write_text("sleep 3; exec python -m http.server -b 127.0.0.1 $PORT")
+    Path("db.sqlite3").touch()
+    with pytest.warns(UserWarning, match="a test can change db.sqlite3"), swarmtui.start() as cluster:
+        socket.create_connection(tuple(cluster.services.address("web").split(":"))).close()

@@ -1,0 +1,41 @@
+"""A test's Redis process gets its own directory, unless that could change what one of its paths means."""
+
+from pathlib import Path
+
+import attrs
+import pytest
+
+from swarmtui.commands.temporary.working_directory import shared_database_warnings, with_own_redis_data
+from tests.commands.temporary.test_isolation import container, read
+
+
+@pytest.mark.parametrize(
+    ("line", "is_moved"),
+    [
+        ("redis-server", True),
+        ('exec valkey-server --port "${PORT:-6379}" --bind 127.0.0.1 --appendonly yes', True),
+        ("redis-server redis.conf", False),
+        ("redis-server --dir data", False),
+        ("redis-server --logfile log/redis", False),
+        ("redis-server | cat", False),
+        ("postgres -D pg", False),
+    ],
+)
+def test_data_is_either_moved_or_warned_of(tmp_path: Path, line: str, is_moved: bool) -> None:
+    file = read(f"db: {line}", "Procfile")
+    assert shared_database_warnings(file, tmp_path) == []
+    (tmp_path / "dump.rdb").touch()
+    moved = container(with_own_redis_data(file, Path("/my test")), "db").args[-1]
+    assert moved == (f"{line} --dir '/my test'" if is_moved else line)
+    assert bool(shared_database_warnings(file, tmp_path)) != is_moved
+    assert shared_database_warnings(attrs.evolve(file, allow_volumes=(".",)), tmp_path) == []
+
+
+def test_only_a_process_in_the_projects_directory_is_moved() -> None:
+    text = """services:
+      plain: {command: [redis-server, --save, ""]}
+      elsewhere: {command: redis-server, working_dir: data}
+      boxed: {command: redis-server, image: redis}
+    """
+    file = with_own_redis_data(read(text), Path("/test"))
+    assert [name for name in file.services if container(file, name).args[-2:] == ("--dir", "/test")] == ["plain"]
