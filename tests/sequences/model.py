@@ -70,6 +70,7 @@ class Project:
         force_recreate: bool = False,
         remove_orphans: bool = False,
         no_deps: bool = False,
+        default_files: bool = False,
     ) -> Codes:
         require(self.files.services.keys() >= set(names))
         if self.production is None:
@@ -82,6 +83,8 @@ class Project:
             self.promise.touched.add(name)
         if not self._take_volumes(chosen):
             return FAILED
+        if default_files:  # Naming exactly these makes the cluster keep them.
+            self.production = False
         if names or self._are_all_stopped(chosen):
             self._resume(name for name in chosen if name in self.services)
         mode = "prod" if production or self.production else "dev"
@@ -215,10 +218,6 @@ class Project:
         """Allow for a second command like the last, which asks for the same jobs again."""
         for name, allowed in self.promise.runs.items():
             self.promise.runs[name] = range(allowed.start, allowed.stop + 1)
-
-    def use_default_files(self) -> None:
-        """An `up` that names exactly the default files makes the cluster keep those."""
-        self.production = False
 
     def restore(self, saved: Project) -> Codes:
         """Restore a backup. The files must match it, because `up --restore` also applies them."""

@@ -66,8 +66,7 @@ class User:
 
     def up_with_default_files(self) -> list[Action]:
         require(self.project.production)
-        self.project.use_default_files()
-        return [self._command(self.project.up(), *WITH_OVERRIDE, "up", "-d")]
+        return [self._command(self.project.up(default_files=True), *WITH_OVERRIDE, "up", "-d")]
 
     def interrupted_up(self, signal: Signals) -> list[Action]:
         """Signal `up` while a new version of `web` starts. The next `up` must finish the work."""

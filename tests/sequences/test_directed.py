@@ -101,6 +101,16 @@ def test_a_refused_up_leaves_a_stopped_service_as_it_was() -> None:
     check(UP, move(User.stop, "web"), move(User.rename, "db", "store"), move(User.up, "web"), move(User.start))
 
 
+@pytest.mark.parametrize("between", [(), (DOWN,), (STOP,), (STOP, DOWN)], ids=["running", "down", "stop", "both"])
+def test_a_start_first_update_that_was_rolled_back_is_rolled_back_again(between: tuple[Move, ...]) -> None:
+    services = {
+        "db": SERVICES["db"],
+        "web": Definition("web0", needs=(Need("db"),), starts_first=True, rolls_back=True),
+    }
+    files = Files(MAIN, containers=False, compose=True, services=services)
+    assert_passed(run_virtually(steps_of([files], (UP, move(User.edit, "web", "bad1"), UP, *between, UP)), SEED))
+
+
 @pytest.mark.parametrize("name", KILLED_IN_CI)
 def test_a_command_that_is_killed_after_any_write_can_be_repeated_at_once(name: str) -> None:
     check_each_kill(KILLED_IN_CI[name], pause_s=0.0)
