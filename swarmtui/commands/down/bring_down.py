@@ -19,6 +19,7 @@ from swarmtui.commands.machine.shutdown import shut_down
 from swarmtui.commands.selection.project import ProjectNotStarted
 from swarmtui.datadir.cluster_records import describe_cluster, remember_cluster
 from swarmtui.datadir.markers.exited import clear_exited_marker
+from swarmtui.datadir.markers.home import exists_elsewhere
 from swarmtui.datadir.volume_lock import try_lock
 
 
@@ -31,6 +32,10 @@ async def bring_down(context: Context, options: DownOptions) -> None:
     if options.rmi and (found is None or found.target is not Target.CLUSTER):
         context.out.show(Note("the images stay, because --rmi needs the project's cluster; see: swarmtui images"))
     if found is None:
+        return
+    if options.volumes and found.target is Target.DELETED and exists_elsewhere(found.record.manifest.id):
+        problem = f"{found.directory} was moved and still exists, perhaps in the trash, so nothing was deleted"
+        context.out.show(Note(f"{problem}; to delete its volumes, first put it back or delete it for good"))
         return
     if options.services:
         from swarmtui.commands.down.named_services import bring_down_services  # loads the project's parsers

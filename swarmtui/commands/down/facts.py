@@ -23,7 +23,6 @@ from swarmtui.commands.selection.project import Selection, select, select_files_
 from swarmtui.commands.selection.scopes import SCOPES, Scope
 from swarmtui.datadir.cluster_records import ClusterRecord, abandoned_clusters, describe_cluster
 from swarmtui.datadir.directory_identity import Origin, judge_origin, read_origin_facts
-from swarmtui.datadir.markers.home import exists_elsewhere
 from swarmtui.datadir.user_state import registered_directory
 from swarmtui.objects.records import Service
 from swarmtui.project.file_text import is_yaml
@@ -123,9 +122,6 @@ async def _only_of_second_file(context: Context, found: Found, selection: Select
 
 
 def _origin_problem(context: Context, found: Found) -> str:
-    if found.target is Target.DELETED and exists_elsewhere(found.record.manifest.id):
-        problem = f"{found.directory} was moved and still exists, perhaps in the trash, so nothing was deleted"
-        return f"{problem}; to delete its volumes, first put it back or delete it for good"
     if found.target is not Target.CLUSTER:
         return ""
     manifest = context.machine.manifest(found.directory)  # unlike the record, it has the path of the last start

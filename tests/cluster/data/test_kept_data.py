@@ -155,7 +155,7 @@ def test_a_project_takes_its_volumes_back_after_git_clean(project: RealCluster, 
 
     project.kill_everything()
     moved = project.data.rename(project.directory.parent / "moved")
-    assert "still exists" in project.run("down", "-v", expect=1).stderr
+    assert "still exists" in project.run("down", "-v").stderr
     assert f"{state}_data" in volumes(engine)
     shutil.rmtree(moved)
     project.run("down", "-v")
