@@ -87,8 +87,8 @@ def is_serving(task: Task) -> bool:
 
 
 def is_outdated(slots: Slots, slot: Slot) -> bool:
-    """Whether the slot has an outdated task. Until an update starts, an empty slot is judged by its last task."""
-    tasks = _current_tasks(slot) or (slot.tasks[-1:] if slot.tasks and awaits_update(slots.service) else ())
+    """Whether the slot has an outdated task. Until an update starts, an empty slot is judged by its history."""
+    tasks = _current_tasks(slot) or (slot.tasks if slot.tasks and awaits_update(slots.service) else ())
     return not all(map(slots.matches_spec, tasks))
 
 
