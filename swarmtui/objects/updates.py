@@ -266,11 +266,11 @@ def apply_stop(service: Service) -> Service:
 
 def with_hold(service: Service) -> Service:
     """Keep the service from starting tasks until `without_hold`. A stopped service needs no hold."""
-    return service if service.stopped else attrs.evolve(service, run_state=RunState.HELD)
+    return service if service.stopped else attrs.evolve(with_pending_status(service), run_state=RunState.HELD)
 
 
 def without_hold(service: Service) -> Service:
-    return service if service.stopped else attrs.evolve(service, run_state=RunState.RUNNING)
+    return service if service.stopped else attrs.evolve(with_pending_status(service), run_state=RunState.RUNNING)
 
 
 def with_pending_status(service: Service) -> Service:

@@ -245,12 +245,8 @@ class Slots:
         return (
             has_open_update(self.service)
             or awaits_update(self.service)
-            or any(slot.occupied and self._has_outdated_task(slot) for slot in self._grouped)
+            or any(slot.occupied and not self.matches_spec(slot.tasks[-1]) for slot in self._grouped)
         )
-
-    def _has_outdated_task(self, slot: Slot) -> bool:
-        """After a start-first update was rolled back, the task that runs is not the slot's newest."""
-        return not all(map(self.matches_spec, (*slot.runnable, slot.tasks[-1])))
 
     @cached_property
     def _monitor_s(self) -> float:
