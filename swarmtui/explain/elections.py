@@ -15,6 +15,8 @@ from swarmtui.objects.membership import majority
 from swarmtui.objects.older_wording import event_reason
 from swarmtui.util.durations import format_duration
 
+LATE_VOTE_S = 1.0  # a vote this long after the win, as from a node that was paused, had no part in the election
+
 REASON_TEXTS: Mapping[str, str] = {
     "genesis": "it is the first manager of a new cluster",
     "timer": "its {timer} timer ran out",
@@ -90,6 +92,11 @@ def votes_in_term(events: Sequence[Event], term: int) -> dict[str, str]:
     return votes
 
 
+def _late_voters(events: Sequence[Event], win: Event) -> set[str]:
+    granted = (event for event in events if event.term == win.term and event.data.get("what") == "vote granted")
+    return {event.node for event in granted if event.time > win.time + LATE_VOTE_S}
+
+
 def describe_win(events: Sequence[Event], term: int) -> str:
     """Describe who won `term` and why, or return "" if no winner is known."""
     win = find_win(events, term)
@@ -99,6 +106,8 @@ def describe_win(events: Sequence[Event], term: int) -> str:
     if win.data.get("rule") == "timer" and "forced" not in win.data["operands"] and _timed_out_first(win, events):
         cause += " first"
     voters = [name for name, vote in votes_in_term(events, term).items() if vote == win.node != name]
+    late = _late_voters(events, win)
+    voters = [name for name in voters if name not in late]
     return f"{win.node} won: {cause}" + (f"; {join_names(voters)} voted for it" if voters else "")
 
 
@@ -214,11 +223,13 @@ def explain_term(term: int, facts: Facts) -> Explanation:
     if facts.standings and term > facts.term and not votes:
         return Explanation(title, [f"Term {term} has not begun: the current term is {facts.term}."], [rules.ELECTION])
     refusals = _vote_refusals(events, term, win)
+    late = _late_voters(events, win) if win else set()
     rows = [
         (
             name,
             votes.get(name, "-"),
-            _describe_voter(name, votes.get(name, ""), refusals, events) or _why_no_vote(name, term, facts),
+            _describe_voter(name, votes.get(name, ""), name in late, refusals, events)
+            or _why_no_vote(name, term, facts),
         )
         for name in natural_order([*votes, *(win.data.get("voters", facts.voters) if win else facts.voters)])
     ]
@@ -226,7 +237,7 @@ def explain_term(term: int, facts: Facts) -> Explanation:
         text, rule = _describe_term_without_win(term, votes, facts)
         answer, cited = [text], [rule]
     else:
-        own = sum(vote == win.node for vote in votes.values())
+        own = sum(vote == win.node for name, vote in votes.items() if name not in late)
         count = f"Including its own, that is {own} of {len(rows)} votes; it needed {majority(len(rows))}."
         if lost := describe_leaderless_terms(term, facts):
             count += f" Before that, {lost}."
@@ -248,9 +259,11 @@ def _vote_refusals(events: Sequence[Event], term: int, win: Event | None) -> lis
     return list(last.values())
 
 
-def _describe_voter(name: str, vote: str, refusals: Sequence[Event], events: Sequence[Event]) -> str:
+def _describe_voter(name: str, vote: str, is_late: bool, refusals: Sequence[Event], events: Sequence[Event]) -> str:
     parts = [describe_election_event(event, events) for event in refusals if event.data.get("by", event.node) == name]
-    if vote:
+    if is_late:
+        parts.insert(0, "it voted only after the election")
+    elif vote:
         parts.insert(0, "it voted for itself" if vote == name else f"{vote} asked first with a log not behind its own")
     return "; ".join(parts)
 

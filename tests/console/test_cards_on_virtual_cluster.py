@@ -163,3 +163,17 @@ async def test_an_update_its_rollback_and_its_pause_can_be_watched(world: World)
         assert re.search(r"web UPDATE PAUSED +at 0/4: web.\d: exit.* 7", screen)
         assert re.fullmatch(r"update paused at 0/4: web.\d: exit.* 7", console.picture.service("web").text)
     steps.check_rewind_and_replay(4)
+
+
+@simulated
+async def test_the_late_vote_of_a_paused_leader_is_not_counted(world: World):
+    await world.must("up -d --managers 3")
+    await world.lead("n1")
+    async with watching(world) as console:
+        await trio.sleep(STEP_S)  # so that the logs are equal
+        for command in ("pause n1", "resume n1"):
+            screen = await Steps(console).run(command, 4)
+            assert "won 2 of 3 votes" in screen
+    explanation = " ".join((await world.must(f"explain {re.search('term [0-9]+', screen)[0]}")).split())
+    assert "2 of 3 votes" in explanation
+    assert "it voted only after the election" in explanation

@@ -220,7 +220,7 @@ class Model:
             span = self.leaderships.record_leader(event.node, event.term, event.time)
             span.votes, span.voters = tuple(event.data.get("votes", ())), tuple(event.data.get("voters", ()))
         elif event.kind == "election" and event.data.get("what") == "vote granted" and "to" in event.data:
-            self.leaderships.record_vote(event.node, event.data["to"], event.term)
+            self.leaderships.record_vote(event.node, event.data["to"], event.term, event.time)
         elif event.kind == "raft" and event.data.get("milestone") == "leading":
             self.leaderships.record_write(event.term, event.time)
         self.incidents.apply_event(event, lambda: self.state(now))

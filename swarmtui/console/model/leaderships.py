@@ -8,6 +8,8 @@ from __future__ import annotations
 
 import attrs
 
+from swarmtui.explain.elections import LATE_VOTE_S
+
 LEADERSHIPS_MAX = 50
 
 
@@ -34,7 +36,7 @@ class Leaderships:
     def __init__(self) -> None:
         self._leaderships: dict[int, LeadershipSpan] = {}
         self._commit = 0
-        self._votes: dict[int, dict[str, str]] = {}  # by term and voter; includes those that came after the win
+        self._votes: dict[int, dict[str, tuple[str, float]]] = {}  # the candidate and the time, by term and voter
 
     def record_commit(self, commit: int) -> None:
         self._commit = max(self._commit, commit)
@@ -58,15 +60,20 @@ class Leaderships:
         if span.wrote_at is None or moment < span.wrote_at:
             span.wrote_at = moment
 
-    def record_vote(self, voter: str, candidate: str, term: int) -> None:
-        self._votes.setdefault(term, {})[voter] = candidate
+    def record_vote(self, voter: str, candidate: str, term: int, moment: float) -> None:
+        self._votes.setdefault(term, {})[voter] = candidate, moment
         if len(self._votes) > LEADERSHIPS_MAX:
             del self._votes[min(self._votes)]
 
     def votes_for(self, name: str, term: int) -> tuple[str, ...]:
         span = self._leaderships.get(term)
-        granted = (voter for voter, candidate in self._votes.get(term, {}).items() if candidate == name)
+        granted = (voter for voter, (candidate, _) in self._votes.get(term, {}).items() if candidate == name)
         return (*span.votes, *granted) if span is not None and span.name == name else ()
+
+    def late_voters(self, term: int) -> set[str]:
+        span = self._leaderships.get(term)
+        votes = self._votes.get(term, {})
+        return {voter for voter, (_, moment) in votes.items() if span and moment > span.led_at + LATE_VOTE_S}
 
     def voters_in(self, term: int) -> tuple[str, ...]:
         span = self._leaderships.get(term)

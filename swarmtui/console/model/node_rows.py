@@ -62,7 +62,7 @@ def _votes(node: NodeKnowledge, situation: Situation, leaderships: Leaderships) 
     """Return the nodes that voted for `node` in its current term, according to status updates and events."""
     marks = ((name, other.mark) for name, other in situation.nodes.items() if other.mark is not None)
     voters = (name for name, mark in marks if mark.term == node.term and node_of(mark.vote) == node.id)
-    return frozenset((*voters, *leaderships.votes_for(node.name, node.term)))
+    return frozenset((*voters, *leaderships.votes_for(node.name, node.term))) - leaderships.late_voters(node.term)
 
 
 def _condition_reason(node: NodeKnowledge, condition: NodeCondition) -> str:
