@@ -290,6 +290,12 @@ class ClusterScreen(Screen[None]):
         self._schedule_repaint()
 
     @property
+    def is_log_replaced(self) -> bool:
+        """Whether a pane that the user has opened takes the place of the log."""
+        is_other_open = self.pane_layout is Layout.RAFT and self._offers_panes and self.active != RAFT
+        return is_other_open and not self.log_grid.display
+
+    @property
     def current_pane(self) -> ListPane | NodeStrip:
         """The pane that keys act on: the focused one, or the last focused one while no pane has the focus."""
         focused = self.focused  # ask the screen, because a pane's own `has_focus` is updated later

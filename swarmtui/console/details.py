@@ -9,7 +9,7 @@ from swarmtui.console.drawing.ink import one_line
 from swarmtui.console.keys.commands import Target
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.console.model.picture import NodeRow, Picture
-from swarmtui.console.model.services import ServiceRow, TaskRow
+from swarmtui.console.model.services import ServiceRow, TaskRow, describe_path
 from swarmtui.console.output_follower import EVERYTHING
 from swarmtui.console.panes.columns import format_usage
 from swarmtui.console.panes.task_list import task_appearance
@@ -124,7 +124,7 @@ def _task_fields(task: TaskRow, picture: Picture, utc: bool) -> list[tuple[str, 
         ("node", task.node or "none yet"),
         ("pid", str(task.pid) if task.is_running and task.pid else ""),
         ("port", str(task.port) if task.is_running and task.port else ""),
-        ("path", " ".join(task.path)),
+        ("path", describe_path(task.path)),
         ("id", task.id),
     ]
 

@@ -276,6 +276,7 @@ def test_no_key_or_alias_is_bound_twice():
         ("kv get ticker", ["91"], ["ticker is 91"]),
         ("kv put a b", ["91"], ["written as version 91"]),
         ("service rm web api", ["web", "api"], ["web, api removed"]),
+        ("timeout n2 n3", ["n2", "n3"], ["n2, n3 timed out"]),
         ("service ls -q", ["a", "b"], ["a", "b"]),
         ("kill --help", ["Options:"], ["Options:"]),
     ],

@@ -153,6 +153,41 @@ def test_stopping_the_last_replica_asks_for_confirmation(ui) -> None:
     ui(scene)
 
 
+def test_a_question_that_changes_under_its_answer_is_repeated_with_the_reason(ui, monkeypatch) -> None:
+    monkeypatch.setattr("swarmtui.console.modals.confirm.UPDATE_S", 3600)
+
+    async def scene(app, cluster, pilot):
+        for name in ("n4", "n5"):
+            cluster.apply_command("kill", name)
+        await pilot.press("K")
+        await wait_for_dialog(app, pilot, Confirm)
+        for command in (
+            ("kill", "n3"),
+            ("start", "n4"),
+            ("start", "n5"),
+            ("kill", "n1"),
+            ("start", "n1"),
+            ("kill", "n5"),
+        ):
+            cluster.apply_command(*command)
+            cluster.step(1.0)
+        await pilot.press("y")
+        await until(app, pilot, lambda: "The cluster has just changed" in shown(app))
+        assert cluster.ran == []
+
+    ui(scene)
+
+
+def test_escape_goes_back_to_the_log_that_another_pane_has_replaced(ui) -> None:
+    async def scene(app, cluster, pilot):
+        for key, has_log in (("3", False), ("escape", True)):
+            await pilot.press(key)
+            await settle(app, pilot)
+            assert ("Replicated log" in shown(app)) == has_log
+
+    ui(scene, size=(100, 30))
+
+
 def test_a_harmless_command_needs_no_confirmation(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("K")
@@ -227,7 +262,7 @@ def test_enter_opens_the_details_of_a_node_task_or_service(ui) -> None:
         assert "● web.1" in app.screen.text
         await pilot.press("escape", "3", "end", "enter")
         await until(app, pilot, lambda: getattr(app.screen, "page_title", "") == "task web.5")
-        assert "path          R" in app.screen.text
+        assert "path          running" in app.screen.text
         await pilot.press("escape", "2", "enter")
         await until(app, pilot, lambda: getattr(app.screen, "page_title", "") == "service agent")
         assert "7 of 7 desired, global" in app.screen.text

@@ -198,3 +198,13 @@ def test_a_replay_is_played_and_slowed_with_keys(tmp_path: Path) -> None:
             assert app.state.held_view.moment == app.state.travel.timeline.begins + 1.5
 
     asyncio.run(scene())
+
+
+def test_a_jump_waits_for_the_part_that_is_still_loading(tmp_path: Path) -> None:
+    record(tmp_path / "a.rec", stream_of(FAILOVER * 10))
+    loaded = loaded_replay(RecordingReader(tmp_path / "a.rec"))
+    loading = Replay(RecordingReader(tmp_path / "a.rec"), lambda: 0.0)
+    assert not loading.is_read
+    for replay in (loaded, loading):
+        replay.go_to("+15s")
+    assert loading.hold().moment == loaded.hold().moment

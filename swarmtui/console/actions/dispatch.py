@@ -31,6 +31,7 @@ _DONE = {
     "restart": "{} restarted",
     "pause": "{} paused",
     "resume": "{} resumed",
+    "timeout": "{} timed out",
     "drain": "{} drained",
     "activate": "{} activated",
     "update": "{} updated",
@@ -133,7 +134,9 @@ class CommandDispatcher:
             return False
         answered = None
         while (question := self._question(invocation, typed)) is not None and question != answered:
-            dialog = Confirm(question, partial(self._question, invocation, typed, is_open=True))
+            dialog = Confirm(
+                question, partial(self._question, invocation, typed, is_open=True), is_repeated=answered is not None
+            )
             if not await self._app.push_screen_wait(dialog):
                 return False
             answered = dialog.question

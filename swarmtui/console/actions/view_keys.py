@@ -34,7 +34,7 @@ def save_screenshot(context: KeyContext, name: str) -> None:
 
 
 def handle_escape(context: KeyContext, toggle_full_screen: Callable[[], None]) -> None:
-    """Clear the notification, and close one thing, in this order: selection, search, filter, full screen, banner."""
+    """Clear the notification, and close the first of: selection, search, filter, full screen, pane, banner."""
     pane = context.screen.active_pane
     if pane.selection_start is not None:
         pane.selection_start = None
@@ -45,6 +45,9 @@ def handle_escape(context: KeyContext, toggle_full_screen: Callable[[], None]) -
     elif context.screen.is_full:
         toggle_full_screen()
     elif not has_notifications(context.app):
-        context.screen.story.dismiss()
+        if context.screen.is_log_replaced:
+            context.screen.use_layout(context.screen.pane_layout)
+        else:
+            context.screen.story.dismiss()
     context.app.clear_notifications()
     context.paint()

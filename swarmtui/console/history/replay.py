@@ -43,7 +43,7 @@ class Replay(Travel):
             self._read_batch()
         self.show(self.timeline.begins if self.timeline.is_complete else self.ends)
         if at:
-            self._read_until_found(at)
+            self._read_until_found(at, may_forget=True)
             self.go_to(at)
 
     @property
@@ -61,11 +61,12 @@ class Replay(Travel):
             self.timeline.flush()
             self.is_read = True
 
-    def _read_until_found(self, time_or_words: str) -> None:
+    def _read_until_found(self, time_or_words: str, *, may_forget: bool) -> None:
+        """Read up to that moment. Without `may_forget`, stop when the timeline is full."""
         with contextlib.suppress(ValueError):  # `go_to` reports the invalid time later
             looked = start = self.hold().moment
             seconds = parse_time_offset(time_or_words, start, utc=self._utc)
-            while not self.is_read:
+            while not self.is_read and (may_forget or not self.timeline.is_full):
                 if (
                     self.timeline.next_event(looked, 1, time_or_words)
                     if seconds is None
@@ -74,7 +75,8 @@ class Replay(Travel):
                     return
                 looked = self.ends
                 self._read_batch()
-                self.timeline.drop_old_chunks()
+                if may_forget:
+                    self.timeline.drop_old_chunks()
 
     def continue_reading(self, seconds: float) -> None:
         until = time.monotonic() + seconds
@@ -105,6 +107,7 @@ class Replay(Travel):
 
     def go_to(self, text: str) -> None:
         self._played_at = None
+        self._read_until_found(text, may_forget=False)
         try:
             super().go_to(text)
         except NoSuchMoment as error:

@@ -26,15 +26,20 @@ class Confirm(Dialog[bool]):
         Binding("left,right,up,down,h,l", "app.focus_next", "next button", show=False, priority=True),
     ]
 
-    def __init__(self, question: Question, ask_again: Callable[[], Question | None] = lambda: None) -> None:
+    def __init__(
+        self, question: Question, ask_again: Callable[[], Question | None] = lambda: None, *, is_repeated: bool = False
+    ) -> None:
         super().__init__()
         self.question = question
         self._ask_again = ask_again
+        self._is_repeated = is_repeated
 
     def compose(self) -> ComposeResult:
         question = self.question
         with Vertical(id="confirm", classes="dialog") as dialog:
             dialog.border_title = escape(question.title)  # Textual parses titles as markup
+            if self._is_repeated:
+                yield Label("The cluster has just changed, so please answer again.", classes="dialog--line")
             for line in question.lines:
                 yield Label(line, markup=False, classes="dialog--line")
             if question.undo:

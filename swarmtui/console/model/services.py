@@ -178,7 +178,13 @@ def state_letter(state: TaskState) -> str:
     return _PATH_LETTERS[state]
 
 
-_PATH_LETTERS: Mapping[TaskState, str] = {
+def describe_path(path: str) -> str:
+    """Name the first state that each letter stands for."""
+    names = {letter: state.name.lower() for state, letter in reversed(_PATH_LETTERS.items())}
+    return ", ".join(names[letter] for letter in path)
+
+
+_PATH_LETTERS: dict[TaskState, str] = {
     TaskState.NEW: "N",
     TaskState.PENDING: "N",
     TaskState.ASSIGNED: "A",
