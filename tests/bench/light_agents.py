@@ -13,7 +13,7 @@ import trio
 
 import swarmtui
 from swarmtui.agent.agent import Agent
-from swarmtui.agent.task.executor import Exit
+from swarmtui.agent.task.executor import Exit, Workload
 from swarmtui.datadir.certificates import read_authority
 from swarmtui.datadir.layout import Layout, NodeLayout
 from swarmtui.host.provision.create import write_node
@@ -30,7 +30,9 @@ from swarmtui.util.descriptors import raise_limit
 from tests.support.ports import free_port
 
 
-class LightWorkload:
+class LightWorkload(Workload):
+    """It inherits the protocol's empty methods."""
+
     port, ports, check, notes, volumes, image_id = 0, (), None, (), (), ""
     engine_and_container_id = ("", "")
 
@@ -46,9 +48,6 @@ class LightWorkload:
 
     async def stop(self) -> None:
         self._stopped.set()
-
-    def release(self) -> None:
-        """There is nothing to release."""
 
 
 class LightExecutor:
