@@ -17,6 +17,7 @@ from tests.cluster.conftest import RealCluster, ended
 from tests.compose.runner import COMMAND_LIMIT_S, Project, why_no_compose
 from tests.real_engine.container_engine import IMAGE, OwnEngine
 from tests.support.deleting import delete_while_in_use
+from tests.support.forked import forks
 
 pytestmark = [pytest.mark.cluster, pytest.mark.skipif(bool(why_no_compose()), reason=why_no_compose())]
 
@@ -88,19 +89,21 @@ class World:
         variable = {"variable": "COMPOSE_PROJECT_NAME", "file": "NAME"}.get(naming, "UNUSED")
         environment = {**self.project.environment, variable: name, "PWD": str(directory)}
         words = (*(("-p", name) if naming == "option" else ()), *words)
-        command = ["docker-compose"] if self.is_compose or with_compose else self.project.command
-        done = subprocess.run(
-            [*command, *words],
-            cwd=directory,
-            env=environment,
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            text=True,
-            timeout=COMMAND_LIMIT_S,
-            check=False,
-        )
+        if self.is_compose or with_compose:
+            done = subprocess.run(
+                ["docker-compose", *words],
+                cwd=directory,
+                env=environment,
+                stdin=subprocess.DEVNULL,
+                capture_output=True,
+                text=True,
+                timeout=COMMAND_LIMIT_S,
+                check=False,
+            )
+            assert done.returncode == 0 or "external volume" in done.stderr, done.stderr
+        else:
+            done = forks().run(words, directory, environment, COMMAND_LIMIT_S)
         assert "internal error" not in done.stderr, done.stderr
-        assert command != ["docker-compose"] or done.returncode == 0 or "external volume" in done.stderr, done.stderr
         return done.returncode, done.stdout
 
     def fill(self) -> None:

@@ -10,6 +10,7 @@ import contextlib
 import gc
 import json
 import os
+import pkgutil
 import runpy
 import select
 import signal
@@ -27,14 +28,8 @@ from swarmtui.datadir.layout import Layout
 from swarmtui.host.forking.forks import TITLE_ROOM
 from swarmtui.program import command
 
-LAZY = (
-    "cli.start",
-    "commands.up.bring_up",
-    "commands.machine.start_host",
-    "commands.machine.force_down",
-    "host.main",
-    "host.provision.create",
-)
+LAZY = ("swarmtui.cli.start", "swarmtui.host.main", "swarmtui.host.provision.create", "ruamel.yaml")
+LAZY_PACKAGES = ("commands", "client", "project", "parsing", "engine", "interpreter")
 EXIT_LIMIT_S = 30.0
 OUTPUT_BYTES_MAX = 4000  # of a command that timed out, in the error
 FORKS_HOSTS = sys.platform == "linux"  # a host is identified by its command line, which a fork must overwrite
@@ -129,7 +124,12 @@ def _import_all() -> None:
 
     fork_server.prepare(fork_server.NODE_PROGRAM, fork_server.WARM)
     for name in LAZY:
-        import_module(f"swarmtui.{name}")
+        import_module(name)
+    for name in LAZY_PACKAGES:
+        package = import_module(f"swarmtui.{name}")
+        for module in pkgutil.walk_packages(package.__path__, f"{package.__name__}."):
+            if not module.name.endswith("__main__"):
+                import_module(module.name)
     import_module("swarmtui.cli.warm").preload_for_forks(Path(os.devnull))
     gc.freeze()
 
