@@ -14,7 +14,7 @@ from swarmtui.console.drawing.move_arrows import Arrow, arrow_rows
 from swarmtui.console.drawing.task_boxes import Rank, TaskBox, boxes_on_card, row_width
 from swarmtui.console.panes.node_tasks import why_moved, with_selection
 from swarmtui.console.panes.task_list import TaskList
-from swarmtui.console.panes.task_notes import task_notes
+from swarmtui.console.panes.task_notes import TaskNotes
 from swarmtui.console.view import View
 from swarmtui.objects.records import UpdateStatus
 from swarmtui.objects.states import TaskCause, TaskState, UpdateState
@@ -104,7 +104,7 @@ def test_a_waiting_task_names_its_constraint_if_that_is_the_reason(observed, rea
     picture = observed.picture()
     task = next(task for task in picture.tasks if task.name == "web.1")
     task = attrs.evolve(task, state=TaskState.PENDING, error=f"no node fits: {reason}", constraints="disk==ssd")
-    (row,) = task_notes(attrs.evolve(picture, tasks=(task,)), (), "", width, 1)
+    (row,) = TaskNotes().rows(attrs.evolve(picture, tasks=(task,)), (), "", width, 1)
     assert row_text(row) == f"waiting web.1 {told}"
 
 

@@ -23,7 +23,7 @@ from swarmtui.console.panes.framed_pane import FramedPane
 from swarmtui.console.panes.node_cards import availability_spans, build_card, side_caption
 from swarmtui.console.panes.node_table import node_table
 from swarmtui.console.panes.node_tasks import NodeTasks
-from swarmtui.console.panes.task_notes import legend_row, move_arrows, task_notes, waiting_tasks
+from swarmtui.console.panes.task_notes import TaskNotes, legend_row, move_arrows, waiting_tasks
 from swarmtui.console.view import View
 
 NO_NODE = ""  # stands for the node of the tasks that wait for one
@@ -54,6 +54,7 @@ class NodeStrip(FramedPane, can_focus=True):
         self._is_table = False
         self._task_rows: list[tuple[int, int, Row]] = []  # each with its x and y
         self._with_tasks: set[str] = set()  # the nodes whose tasks are drawn
+        self._task_notes = TaskNotes()
         self._built: tuple[object, NodeTasks] | None = None
 
     def heights(self, picture: Picture, width: int) -> tuple[range, int]:
@@ -124,7 +125,7 @@ class NodeStrip(FramedPane, can_focus=True):
     def _notes(self, picture: Picture, width: int, height: int) -> list[Row]:
         if height:
             self._with_tasks.add(NO_NODE)
-        return task_notes(picture, self._tasks(picture).arrivals, self._highlighted_task, width, height)
+        return self._task_notes.rows(picture, self._tasks(picture).arrivals, self._highlighted_task, width, height)
 
     def _draw_note(self, note: Row, width: int, x: int, y: int) -> Line:
         return Pen(width).write_spans(self._place_row(note, x, y)).line()

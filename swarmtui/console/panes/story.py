@@ -100,13 +100,13 @@ class Story(FramedPane):
 
     def _trouble_rows(self, picture: Picture, width: int, room: int) -> list[Line]:
         troubled = [service for service in picture.services if service.is_failing and self.shows_trouble]
-        troubled = [service for service in troubled if not self._is_told_by_strip(service, picture)]
+        troubled.sort(key=lambda service: service.name != self.service)
+        service = next((service for service in troubled if not self._is_told_by_strip(service, picture)), None)
         if room <= 0:
             return []
-        if not troubled:
+        if service is None:
             held = next((task for task in picture.tasks if task.waits_for_volume), None)
             return _draw_paragraph("◐", [one_line(f"{held.service} {held.error}")], "warn", width, room) if held else []
-        service = min(troubled, key=lambda service: service.name != self.service)
         text = one_line(f"{service.name}: {service.text}")
         return _draw_paragraph("✗", [text], "error", width, min(room, NOTICE_ROWS_MAX))
 

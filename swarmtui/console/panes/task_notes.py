@@ -45,13 +45,25 @@ def waiting_tasks(picture: Picture) -> list[TaskRow]:
     return [task for task in waiting if task.error or task.waits or picture.now - task.since > SCHEDULING_S]
 
 
-def task_notes(picture: Picture, arrivals: Sequence[Arrival], selected_id: str, width: int, height: int) -> list[Row]:
-    """Return at most `height` rows, the most important first."""
-    rows = [_update_row(service, service.update, width) for service in picture.services if service.update]
-    if moved := _worth_telling(arrivals):
-        rows.append(_moves_row(moved, picture, width))
-    waiting = _waiting_rows(waiting_tasks(picture), selected_id, width, max(1, height - len(rows)))
-    return [*waiting, *rows][:height]
+class TaskNotes:
+    """Builds the rows. Those of the waiting tasks are reused, because thousands may wait."""
+
+    def __init__(self) -> None:
+        self._inputs: object = None
+        self._waiting: list[Row] = []
+
+    def rows(
+        self, picture: Picture, arrivals: Sequence[Arrival], selected_id: str, width: int, height: int
+    ) -> list[Row]:
+        """Return at most `height` rows, the most important first."""
+        rows = [_update_row(service, service.update, width) for service in picture.services if service.update]
+        if moved := _worth_telling(arrivals):
+            rows.append(_moves_row(moved, picture, width))
+        inputs = waiting_tasks(picture), selected_id, width, max(1, height - len(rows))
+        if inputs != self._inputs:
+            self._waiting = _waiting_rows(*inputs)
+        self._inputs = inputs
+        return [*self._waiting, *rows][:height]
 
 
 def move_arrows(arrivals: Sequence[Arrival], cards: Mapping[str, Region], limit: int) -> dict[tuple[str, str], Arrow]:
