@@ -2,6 +2,7 @@
 
     directory   creates a temporary cluster's directory, and deletes it with everything that ran in it
     isolation   changes a project so that it shares no name, volume or network with its other clusters
+    databases   protects the databases in the working directory of its processes
     ports       gives it published ports of its own
     addresses   updates the addresses that refer to the old ports
     old_ports   finds what listens on the ports that it replaced

@@ -30,10 +30,10 @@ from swarmtui.commands.selection.project import select
 from swarmtui.commands.selection.resolved import resolve_project
 from swarmtui.commands.selection.scopes import Scope
 from swarmtui.commands.selection.variables import read_dot_env
+from swarmtui.commands.temporary.databases import shared_database_warnings, with_own_redis_data
 from swarmtui.commands.temporary.isolation import isolate_project
 from swarmtui.commands.temporary.old_ports import survey_old_ports, survey_variables
 from swarmtui.commands.temporary.ports import Reservations, fixed_ports, tcp_port_changes, with_own_ports
-from swarmtui.commands.temporary.working_directory import shared_database_warnings, with_own_redis_data
 from swarmtui.commands.up.bring_up import prepare, start_host, up_detached
 from swarmtui.datadir.old_port_uses import OldPortReader
 from swarmtui.engine.virtual_machine import wait_for_release

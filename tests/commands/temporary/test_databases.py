@@ -5,7 +5,7 @@ from pathlib import Path
 import attrs
 import pytest
 
-from swarmtui.commands.temporary.working_directory import shared_database_warnings, with_own_redis_data
+from swarmtui.commands.temporary.databases import shared_database_warnings, with_own_redis_data
 from tests.commands.temporary.test_isolation import container, read
 
 
