@@ -55,4 +55,11 @@ def test_the_backup_can_be_restored(shop: RealCluster, tmp_path: Path) -> None:
 
 
 def test_no_released_field_of_json_is_missing(shop: RealCluster) -> None:
-    assert not released("json") - json_fields(shop)
+    missing = released("json")
+
+    def are_all_seen() -> bool:  # some fields are null while a node is still coming back from the failover
+        missing.difference_update(json_fields(shop))
+        print("missing:", sorted(missing))
+        return not missing
+
+    wait_for("every field", are_all_seen)
