@@ -180,7 +180,7 @@ def test_a_question_that_changes_under_its_answer_is_repeated_with_the_reason(ui
 
 def test_escape_goes_back_to_the_log_that_another_pane_has_replaced(ui) -> None:
     async def scene(app, cluster, pilot):
-        for key, has_log in (("3", False), ("escape", True)):
+        for key, has_log in (("3", False), ("0", False), ("escape", True)):
             await pilot.press(key)
             await settle(app, pilot)
             assert ("Replicated log" in shown(app)) == has_log

@@ -45,9 +45,10 @@ def handle_escape(context: KeyContext, toggle_full_screen: Callable[[], None]) -
     elif context.screen.is_full:
         toggle_full_screen()
     elif not has_notifications(context.app):
-        if context.screen.is_log_replaced:
-            context.screen.use_layout(context.screen.pane_layout)
+        screen = context.screen
+        if screen.is_log_replaced and screen.current_pane is screen.nodes:  # Esc never changes what K would kill
+            screen.use_layout(screen.pane_layout)
         else:
-            context.screen.story.dismiss()
+            screen.story.dismiss()
     context.app.clear_notifications()
     context.paint()

@@ -169,7 +169,7 @@ OTHER_KEYS: tuple[Key, ...] = (
     Key("habit.k9s", "s", "s", "dev_key('as_in_k9s')", "", "as in k9s: scale a service, shell in a task, follow"),
     Key("habit.restart", "r", "", "dev_key('restart_hint')", "", ""),
     Key("view.save", "ctrl+s", "ctrl+s", "save", "", "save the screen as SVG and text; :save FILE names the file"),
-    Key("view.back", "escape", "esc", "escape", "", "close a message, selection, search, filter, full screen or pane"),
+    Key("view.back", "escape", "esc", "escape", "", "close a message, selection, search, filter or full screen"),
 )
 MOVE_KEYS = (  # (Textual key names, action)
     ("up,k", "move(-1)"),

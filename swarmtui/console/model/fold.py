@@ -218,6 +218,7 @@ class Model:
             known.lane.backfill(event.time, condition, event.term)
         if condition is NodeCondition.LEADER:
             span = self.leaderships.record_leader(event.node, event.term, event.time)
+            span.won_at = event.time
             span.votes, span.voters = tuple(event.data.get("votes", ())), tuple(event.data.get("voters", ()))
         elif event.kind == "election" and event.data.get("what") == "vote granted" and "to" in event.data:
             self.leaderships.record_vote(event.node, event.data["to"], event.term, event.time)

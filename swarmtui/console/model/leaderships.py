@@ -6,6 +6,8 @@ before an entry of its own term (Raft, section 5.4.2).
 
 from __future__ import annotations
 
+import math
+
 import attrs
 
 from swarmtui.explain.elections import LATE_VOTE_S
@@ -26,6 +28,7 @@ class LeadershipSpan:
     led_at: float
     base: int
     wrote_at: float | None = None
+    won_at: float = math.inf  # the time of the election's event, if that was seen
     votes: tuple[str, ...] = ()
     voters: tuple[str, ...] = ()
 
@@ -73,7 +76,7 @@ class Leaderships:
     def late_voters(self, term: int) -> set[str]:
         span = self._leaderships.get(term)
         votes = self._votes.get(term, {})
-        return {voter for voter, (_, moment) in votes.items() if span and moment > span.led_at + LATE_VOTE_S}
+        return {voter for voter, (_, moment) in votes.items() if span and moment > span.won_at + LATE_VOTE_S}
 
     def voters_in(self, term: int) -> tuple[str, ...]:
         span = self._leaderships.get(term)

@@ -8,7 +8,8 @@ from swarmtui.interpreter.grammar import parse
 
 
 def test_every_parameter_has_a_field():
-    assert {one.name for one in REGISTRY["up",].parameters} == attrs.fields_dict(UpOptions).keys() - {"for_run"}
+    set_by_commands = {"for_run", "takes_new_name"}
+    assert {one.name for one in REGISTRY["up",].parameters} == attrs.fields_dict(UpOptions).keys() - set_by_commands
 
 
 def test_defaults_match_the_command_line():
