@@ -57,7 +57,9 @@ def test_the_backup_can_be_restored(shop: RealCluster, tmp_path: Path) -> None:
 def test_no_released_field_of_json_is_missing(shop: RealCluster) -> None:
     missing = released("json")
 
-    def are_all_seen() -> bool:  # some fields are null while a node is still coming back from the failover
+    def are_all_seen() -> bool:
+        if shop.leader() != "n1":  # as in Docker, only the leader has the field `Leader`
+            shop.run("raft", "transfer", "n1", expect=None)
         missing.difference_update(json_fields(shop))
         print("missing:", sorted(missing))
         return not missing
