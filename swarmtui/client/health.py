@@ -48,7 +48,7 @@ async def wait_healthy(state: ReplicatedState, names: Collection[str], timeout_s
                     await wait_for_procfile_servers(Tasks(state), names)
                     break
             await trio.sleep(POLL_INTERVAL_S)
-    if not reasons:
+    if not reasons:  # also if the time ran out while only a Procfile's server was awaited
         return
     output = await last_output(Tasks(state), unhealthy)
     raise NotHealthy("\n".join([f"not healthy after {timeout_s:g} s: {'; '.join(reasons)}", *output]))

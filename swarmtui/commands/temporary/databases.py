@@ -47,10 +47,12 @@ def shared_database_warnings(file: ClusterFile, project: Path) -> list[str]:
     """Warn of the other databases in the project's directory. Whether a process opens them is not known."""
     if "." in file.allow_volumes or all(spec.task_template.is_container for spec in file.services.values()):
         return []
-    names = set(database_files(project))
+    names = set(database_files(project)).difference(file.allow_volumes)
     if any(map(_is_plain_redis, file.services.values())):
         names = {name for name in names if not name.endswith((".rdb", ".aof"))}
     if not names:
         return []
-    advice = 'give the test another path through a variable, or share it with allow_volumes=["."]'
+    # Advising "." would also let a test's containers start on every database that is mounted from the project.
+    allowed = [*file.allow_volumes, min(names)]
+    advice = f"give the test another path through a variable, or share it with allow_volumes={allowed!r}"
     return [f"a test can change {min(names)}, because its processes run in {project}; {advice}"]

@@ -28,7 +28,9 @@ def test_data_is_either_moved_or_warned_of(tmp_path: Path, line: str, is_moved: 
     moved = container(with_own_redis_data(file, Path("/my test")), "db").args[-1]
     assert moved == (f"{line} --dir '/my test'" if is_moved else line)
     assert bool(shared_database_warnings(file, tmp_path)) != is_moved
-    assert shared_database_warnings(attrs.evolve(file, allow_volumes=(".",)), tmp_path) == []
+    assert all("allow_volumes=['dump.rdb']" in text for text in shared_database_warnings(file, tmp_path))
+    for allowed in (".", "dump.rdb"):
+        assert shared_database_warnings(attrs.evolve(file, allow_volumes=(allowed,)), tmp_path) == []
 
 
 def test_only_a_process_in_the_projects_directory_is_moved() -> None:
