@@ -44,7 +44,9 @@ async def delete_data(
         if target is Target.CLUSTER:
             remove_output(directory)
         if has_directory:
-            context.machine.remove(directory, left, [volume.name for volume in own if not volume.engine])
+            # Leave no directory in the way of one that is moved back.
+            remainder = None if all(kept[volume] is Kept.MOVED for volume in own) else left
+            context.machine.remove(directory, remainder, [volume.name for volume in own if not volume.engine])
         if target is not Target.COPY:  # a copy's ID and output are the original's
             remove_output_left_by(record.directory)
             forget_record(record.manifest.id)

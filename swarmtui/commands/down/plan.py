@@ -39,6 +39,7 @@ class Volume(Struct, frozen=True, kw_only=True):
     service: str = ""  # whose anonymous volume it is
     slot_key: str = ""  # which slot and path it belongs to, as `slot_volume_key` returns it
     is_recorded_as_protected: bool = False  # an earlier file made it `external` or gave it a `name`
+    is_of_moved_cluster: bool = False  # it was taken over from a `.swarmtui/` that still exists elsewhere
     outside_user: str = ""  # a container outside this cluster that mounts it
 
 
@@ -74,6 +75,7 @@ class Rules:
 class Kept(enum.Enum):
     CREATED_BY_COMPOSE = enum.auto()
     PROTECTED = enum.auto()  # it is or was `external`, has or had a `name`, or something else created it
+    MOVED = enum.auto()  # a `.swarmtui/` that was moved away needs it if it returns
     ELSEWHERE = enum.auto()  # it is in another engine than the command's
     UNUSED = enum.auto()  # the command's files and profiles do not use it
     UNKNOWN = enum.auto()  # the files cannot be read, so it may be PROTECTED or UNUSED
@@ -85,6 +87,8 @@ def why_kept(volume: Volume, rules: Rules) -> Kept | None:
         return Kept.PROTECTED
     if volume.owner is not Owner.THIS_CLUSTER:
         return Kept.CREATED_BY_COMPOSE if volume.owner is Owner.COMPOSE else Kept.PROTECTED
+    if volume.is_of_moved_cluster:
+        return Kept.MOVED
     if volume.is_elsewhere and not rules.is_full_reset:
         return Kept.ELSEWHERE
     if rules.protected is None:

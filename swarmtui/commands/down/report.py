@@ -28,6 +28,7 @@ _UNITS = ("B", "kB", "MB", "GB", "TB")
 KEPT_REASONS = {
     Kept.CREATED_BY_COMPOSE: "that Docker Compose created",
     Kept.PROTECTED: "that a file has declared `external` or given a `name`",
+    Kept.MOVED: "of an earlier .swarmtui that still exists, perhaps in the trash",
     Kept.ELSEWHERE: "in another engine than this shell's",
     Kept.UNUSED: "that these files and profiles do not use",
     Kept.UNKNOWN: "of a project whose files cannot be read",

@@ -16,6 +16,7 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.interactive.attach import NotReached
 from swarmtui.datadir.cluster_records import ClusterRecord
+from swarmtui.datadir.markers.home import has_moved_home
 from swarmtui.datadir.markers.volume_engines import VOLUME_ENGINES_NAME
 from swarmtui.engine.address import is_selected_engine
 from swarmtui.engine.anonymous_volumes import has_anonymous_volume
@@ -45,6 +46,7 @@ async def find_volumes(
         Volume(name=path.name, key=path.name, is_recorded_as_protected=path.name in record.kept)
         for path in (volume_directories(directory) if directory is not None else ())
     ]
+    is_moved = has_moved_home(record.manifest.id, record.directory)
     for address in record.engines:
         is_elsewhere = not is_selected_engine(address, context.place.environment)
         try:
@@ -54,7 +56,7 @@ async def find_volumes(
             if rules.is_full_reset or not is_elsewhere:
                 raise
             found = [Volume(name="", engine=address)]
-        volumes += [replace(volume, is_elsewhere=is_elsewhere) for volume in found]
+        volumes += [replace(volume, is_elsewhere=is_elsewhere, is_of_moved_cluster=is_moved) for volume in found]
     return tuple(volumes)
 
 

@@ -39,6 +39,9 @@ def record_home(directory: Path, cluster_id: str) -> None:
     (directory / MOVED_NAME).unlink(missing_ok=True)
     with suppress(OSError):
         link.unlink(missing_ok=True)
+        for moved in _moved_links(cluster_id):
+            if moved.samefile(directory / FILE_NAME):  # it has returned
+                moved.unlink()
         for parent in (state_directory(), link.parent):
             parent.mkdir(mode=PRIVATE_DIRECTORY, parents=True, exist_ok=True)
         os.link(directory / FILE_NAME, link)
@@ -46,14 +49,20 @@ def record_home(directory: Path, cluster_id: str) -> None:
 
 def exists_elsewhere(cluster_id: str, directory: Path | None = None) -> bool | None:
     """Whether the cluster's own `.swarmtui/` still exists and is not `directory`. None if that is unknown."""
-    try:
-        link = _link_path(cluster_id).stat()
-    except OSError:
-        return None
-    with suppress(OSError):
-        if directory is not None and os.path.samestat(link, (directory / FILE_NAME).stat()):
-            return link.st_nlink > 2
-    return link.st_nlink > 1
+    return _is_linked_elsewhere(_link_path(cluster_id), directory)
+
+
+def track_moved_home(cluster_id: str) -> None:
+    """Keep the link to a `.swarmtui/` that was only moved away, before a new one takes over its ID."""
+    if exists_elsewhere(cluster_id):
+        link = _link_path(cluster_id)
+        with suppress(OSError):
+            link.rename(f"{link}.{link.stat().st_ino}")
+
+
+def has_moved_home(cluster_id: str, directory: Path) -> bool:
+    """Whether a `.swarmtui/` whose ID was taken over still exists, and has not returned as `directory`."""
+    return any(_is_linked_elsewhere(link, directory) for link in _moved_links(cluster_id))
 
 
 def deleted_at(cluster_id: str) -> float:
@@ -66,7 +75,28 @@ def deleted_at(cluster_id: str) -> float:
 
 def forget_home(cluster_id: str) -> None:
     with suppress(OSError):
+        for link in _moved_links(cluster_id):
+            if not _is_linked_elsewhere(link, None):
+                link.unlink()
         _link_path(cluster_id).unlink()
+
+
+def _is_linked_elsewhere(path: Path, directory: Path | None) -> bool | None:
+    try:
+        link = path.stat()
+    except OSError:
+        return None
+    with suppress(OSError):
+        if directory is not None and os.path.samestat(link, (directory / FILE_NAME).stat()):
+            return link.st_nlink > 2
+    return link.st_nlink > 1
+
+
+def _moved_links(cluster_id: str) -> list[Path]:
+    try:
+        return list(_link_path(cluster_id).parent.glob(f"{cluster_id}.*"))
+    except OSError:
+        return []
 
 
 def _link_path(cluster_id: str) -> Path:

@@ -34,7 +34,7 @@ from swarmtui.datadir.directory_identity import is_writable_only_by_us
 from swarmtui.datadir.files import PRIVATE_DIRECTORY, create_private_file, sync_directories
 from swarmtui.datadir.layout import DIRECTORY_NAME, NEW_DIRECTORY_NAME, OLD_DIRECTORY_NAME, Layout, NodeLayout
 from swarmtui.datadir.manifest_file import encode_manifest
-from swarmtui.datadir.markers.home import record_home
+from swarmtui.datadir.markers.home import record_home, track_moved_home
 from swarmtui.datadir.markers.kept_volumes import kept_volumes, record_volume_name, recorded_volume_name
 from swarmtui.objects.codec import MalformedObject, decode_json, encode_json
 from swarmtui.objects.identifiers import new_id
@@ -163,6 +163,7 @@ def _write_and_sync(
     layout: Layout, manifest: Manifest, plant: Plant | None, former: ClusterRecord | None, step: Step
 ) -> None:
     _write_files(layout, manifest, step)
+    track_moved_home(manifest.id)
     record_home(layout.directory, manifest.id)
     if former is not None:
         former.restore_markers(layout.directory)

@@ -164,6 +164,28 @@ def test_a_project_takes_its_volumes_back_after_git_clean(project: RealCluster, 
     assert engine.names(f"label=swarmtui.cluster={id}") == []
 
 
+@pytest.mark.parametrize("fate", ["returns", "deleted"])
+def test_volumes_stay_while_their_moved_cluster_exists(project: RealCluster, engine: OwnEngine, fate: str) -> None:
+    enter(project, fate)
+    compose(project, {"db": box(volumes=["data:/data"])}, volumes={"data": {}})
+    project.run("up", "-d")
+    project.run("exec", "db", "touch", "/data/precious")
+    project.run("down")
+    moved = project.data.rename(project.directory.parent / "moved")
+    project.run("up", "-d")
+    for _ in range(2):
+        assert "still exists" in project.run("down", "-v").stderr
+        assert not project.data.exists(), "mv would put the moved directory inside it"
+    if fate == "returns":
+        moved.rename(project.data)
+    else:
+        shutil.rmtree(moved)
+    project.run("up", "-d")
+    assert files(project, "db", "/data") == ["precious"]
+    project.run("down", "-v")
+    assert f"{fate}_data" not in volumes(engine)
+
+
 def test_a_volume_that_is_no_longer_bound_leaves_the_directory_alone(project: RealCluster) -> None:
     enter(project, "unbound")
     (real := project.directory / "real").mkdir()
