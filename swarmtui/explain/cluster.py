@@ -10,7 +10,7 @@ from swarmtui.explain.entries import describe_truncations, explain_truncation, i
 from swarmtui.explain.event_fields import new_availability
 from swarmtui.explain.explanation import Explanation, join_names
 from swarmtui.explain.facts import Facts
-from swarmtui.explain.faults import REPORT_DELAY_S
+from swarmtui.explain.faults import REPORT_DELAY_S, is_cause
 from swarmtui.explain.tasks import tasks_in_slot, why_not_replaced
 from swarmtui.objects.events import Event
 from swarmtui.objects.records import Task
@@ -21,7 +21,7 @@ TITLE = "the cluster"
 
 
 def explain_cluster(facts: Facts) -> Explanation:
-    last = next((event for event in reversed(facts.events) if event.kind == "fault" or _is_drain(event)), None)
+    last = next((event for event in reversed(facts.events) if is_cause(event) or _is_drain(event)), None)
     since = last.time - REPORT_DELAY_S if last is not None else 0.0
     recent = [event for event in facts.events if event.time >= since]
     head = f"At {facts.format_time(last.time)}: {last.text}. " if last is not None else ""

@@ -11,6 +11,11 @@ REPORT_DELAY_S = 0.3  # nodes may notice a fault this long before the host repor
 POWER_STATES = {"kill": "killed", "stop": "stopped", "pause": "paused"}
 
 
+def is_cause(event: Event) -> bool:
+    """Whether this is a fault, or the end of one, that can have consequences. A change of pace has none."""
+    return event.kind == "fault" and event.data.get("kind") != "pace"
+
+
 def fault_between(node: str, peer: str, moment: float, events: Sequence[Event]) -> Event | None:
     """Return the fault that kept `node` from answering `peer` at `moment`. Process faults take precedence."""
     own = [fault for fault in _faults_in_force(events, moment, REPORT_DELAY_S) if node in fault.data["nodes"]]

@@ -8,6 +8,7 @@ import pytest
 from swarmtui.explain import rules
 from swarmtui.explain.cluster import explain_cluster
 from swarmtui.explain.elections import describe_leaderless_terms, explain_term
+from swarmtui.explain.events import explain_event
 from swarmtui.explain.facts import Standing
 from swarmtui.explain.tasks import _describe_node_timeout
 from swarmtui.host.faults import FaultKind, FaultTable
@@ -23,7 +24,7 @@ PARTED = TABLE.partition([["n1"]], 0)
 
 
 def fault(table: FaultTable, action: str = "begin", time: float = 0.0) -> Event:
-    (one,) = table.faults
+    one = table.faults[-1]
     data = {"action": action, "id": one.id, "kind": one.kind.value, "nodes": list(one.nodes)}
     return Event(time, "you", 1, "fault", one.text, data=data)
 
@@ -108,3 +109,12 @@ def test_the_timeout_that_applies_to_a_lost_node_is_named(table, fault_after_s, 
     won_at = known.events[-1].time
     events = [*known.events, fault(table, time=won_at + fault_after_s)]
     assert _describe_node_timeout("n1", attrs.evolve(known, events=events, now=won_at + now_after_s)) == text
+
+
+@pytest.mark.parametrize("action", ["begin", "end"])
+def test_a_change_of_pace_does_not_hide_the_fault_before_it(action):
+    began = election()[0].time - 2
+    partition, pace = fault(PARTED, time=began), fault(PARTED.with_pace(20, 0), action, began + 1)
+    known = won_after(partition, pace)
+    assert partition.text in explain_cluster(known).answer[0]
+    assert explain_event(partition, known).rows
