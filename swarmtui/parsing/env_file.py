@@ -80,7 +80,7 @@ def read_env_file(text: str, shell: Mapping[str, str] | None = None, earlier: Ma
             if missing:
                 line, counted = line + text.count("\n", counted, position), position
                 problem = f"{key} refers to a variable that is not set and defaults to an empty string"
-                notes.append(f"line {line}: {problem}; use $$ for a dollar sign")
+                notes.append(f"line {line}: {problem}; to keep a dollar sign, put the value in single quotes")
             position = end
         except _InvalidStatement as fault:
             line, counted = line + text.count("\n", counted, position), position
