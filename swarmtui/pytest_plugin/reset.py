@@ -12,6 +12,7 @@ import attrs
 
 from swarmtui.client import BlockingCluster, ClientError, Consistency, FaultMissedWarning, NoCluster, NoHost
 from swarmtui.client.errors import TryAgain
+from swarmtui.client.silent_tasks import LISTEN_TIMEOUT_S
 from swarmtui.client.waiting import POLL_INTERVAL_S
 from swarmtui.health.verdict import Verdict, judge_service, newest_tasks
 from swarmtui.objects.crashing import list_exits
@@ -191,6 +192,8 @@ class Resetter:
                 self._cluster.host.power(f"service/{name}", "restart")
                 starts[name] += 1
         self._cluster.services.wait_healthy(timeout_s=ROUND_S)
+        # A Procfile's server counts as healthy when the time is up, so give it the full time to listen.
+        self._cluster.services.wait_healthy(timeout_s=LISTEN_TIMEOUT_S)
         self._healthy = self._latest = self._read_state()
 
     def _read_state(self) -> State:

@@ -97,7 +97,7 @@ async def start_project(
     await _reserve_fixed_ports(context, request, file, reservations)
     inherited = _inherited_variables(file, directory, context.place.environment)
     moved = with_own_ports(file, reservations.reserve_range, inherited, free_ports=request.free_ports)
-    loaded = LoadedProject(base, with_own_redis_data(moved, base), project.paths)
+    loaded = LoadedProject(base, with_own_redis_data(moved, directory, base), project.paths)
     for warning in await survey_old_ports(context, file, directory, free_ports=request.free_ports):
         warn(warning)
     for warning in survey_variables(moved, tcp_port_changes(file, free_ports=request.free_ports), inherited):

@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 import swarmtui
+from swarmtui.pytest_plugin.reset import Resetter
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
@@ -20,8 +21,10 @@ def _in_project(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.skipif(not shutil.which("redis-server"), reason="not installed: redis-server")
-def test_redis_keeps_its_own_data_and_leaves_the_development_data(recwarn: pytest.WarningsRecorder) -> None:
-    Path("Procfile").write_text("redis: redis-server --bind 127.0.0.1 --port $PORT")
+@pytest.mark.parametrize("options", ["--maxmemory 9m", "redis.conf"])
+def test_redis_keeps_its_own_data_and_leaves_the_development_data(recwarn, options: str) -> None:
+    Path("Procfile").write_text(f"redis: redis-server {options} --bind 127.0.0.1 --port $PORT")
+    Path("redis.conf").write_text("maxmemory 9m\ndir ./\n")
     Path("dump.rdb").write_text("precious")
     with swarmtui.start() as cluster:
         client = ["redis-cli", "-p", cluster.services.address("redis").split(":")[1]]
@@ -30,13 +33,19 @@ def test_redis_keeps_its_own_data_and_leaves_the_development_data(recwarn: pytes
         cluster.services.start("redis")
         cluster.services.wait_healthy()
         assert subprocess.check_output([*client, "get", "color"]) == b"blue\n"
+        assert b"9000000" in subprocess.check_output([*client, "config", "get", "maxmemory"])
     assert Path("dump.rdb").read_text() == "precious"
     assert not [warning for warning in recwarn if warning.category is UserWarning]
 
 
-def test_start_waits_until_web_listens_and_warns_of_a_database_in_its_directory() -> None:
+def test_start_warns_of_a_database_and_like_a_reset_waits_until_web_listens(recwarn) -> None:
     Path("Procfile").write_text("web: sh serve")
     Path("serve").write_text("sleep 3; exec python -m http.server -b 127.0.0.1 $PORT")
     Path("db.sqlite3").touch()
-    with pytest.warns(UserWarning, match="a test can change db.sqlite3"), swarmtui.start() as cluster:
+    with swarmtui.start() as cluster:
         socket.create_connection(tuple(cluster.services.address("web").split(":"))).close()
+        resetter = Resetter(cluster)
+        cluster.host.power("web", "kill")
+        assert resetter.reset()
+        socket.create_connection(tuple(cluster.services.address("web").split(":"))).close()
+    assert any("a test can change db.sqlite3" in str(warning.message) for warning in recwarn)
