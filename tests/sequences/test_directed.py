@@ -69,6 +69,10 @@ def check_each_kill(moves: tuple[Move, ...], pause_s: float) -> None:
     assert len(outcomes) > 1, "the command was never killed"
 
 
+def test_stop_accepts_a_service_that_only_run_has_used() -> None:
+    check(move(User.run, "web"), move(User.stop, "web"))
+
+
 def test_a_migration_waits_for_the_recreated_database() -> None:
     check(UP, move(User.up, force_recreate=True))
 

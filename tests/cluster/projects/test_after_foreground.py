@@ -75,3 +75,13 @@ def test_stopped_containers_stay_until_rm_or_down(cluster: RealCluster, engine: 
     cluster.run("stop")
     cluster.run("rm", "-f")
     cluster.run("ps", expect=4)
+
+
+def test_after_run_a_service_that_was_never_created_can_be_stopped_and_removed(cluster: RealCluster) -> None:
+    text = "services: {db: {command: sleep 300}, web: {command: sleep 300, depends_on: [db]}}"
+    (cluster.directory / "compose.yaml").write_text(text)
+    cluster.run("run", "web", "true")
+    for command in (["stop"], ["rm", "-f"]):
+        assert cluster.run(*command, "web").stdout == ""
+        assert "no such service: wbe" in cluster.run(*command, "web", "wbe", expect=1).stderr
+    assert cluster.run("rm", "-f", "web", "db").stdout == "removed db\n"
