@@ -33,6 +33,7 @@ from swarmtui.platforms import files, ports, processes
 from swarmtui.storage.files import RealFile
 from swarmtui.stretched_clock import NODE_CLOCK, NodeClock
 from swarmtui.wire import listener
+from swarmtui.wire.dial import DIALLER
 from swarmtui.wire.faults import LinkFaults
 from tests.virtual.processes import CURRENT
 
@@ -118,7 +119,7 @@ def _patch_scans(patch: pytest.MonkeyPatch) -> None:
     _replace(patch, processes, "pids", list)
     _replace(patch, bypasses, "scan_task_sockets", lambda *_, **__: bypasses.Survey())
     _replace(patch, ports, "bind_error", lambda *_: 0)
-    _replace(patch, ports, "is_unclaimed", lambda *_, **__: True)
+    _replace(patch, ports, "is_unclaimed", lambda host, port, **_: not DIALLER.get().is_listening(f"{host}:{port}"))
     patch.setattr(psutil, "process_iter", lambda *_: iter(()))
 
 

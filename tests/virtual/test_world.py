@@ -10,6 +10,8 @@ import psutil
 import pytest
 import trio
 
+from swarmtui.platforms import ports
+from tests.virtual.network import FIRST_FREE_PORT
 from tests.virtual.world import simulate
 
 pytestmark = pytest.mark.slow
@@ -33,6 +35,15 @@ def test_a_seed_gives_the_same_events_in_another_process():
 
 def test_another_seed_gives_other_events():
     assert simulate(elect, seed=1) != simulate(elect, seed=2)
+
+
+def test_a_port_of_one_cluster_is_not_offered_to_another():
+    async def scenario(world):
+        assert ports.is_unclaimed("127.0.0.1", FIRST_FREE_PORT)
+        await elect(world)
+        assert not ports.is_unclaimed("127.0.0.1", FIRST_FREE_PORT)
+
+    simulate(scenario)
 
 
 def test_a_paused_process_wakes_late_and_a_killed_one_does_not_clean_up():
