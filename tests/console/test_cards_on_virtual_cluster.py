@@ -162,6 +162,11 @@ async def test_an_update_its_rollback_and_its_pause_can_be_watched(world: World)
         screen = await steps.run("service update -d --env-add V=3 web")
         assert re.search(r"web UPDATE PAUSED +at 0/4: web.\d: exit.* 7", screen)
         assert re.fullmatch(r"update paused at 0/4: web.\d: exit.* 7", console.picture.service("web").text)
+
+        other = "another-service-with-a-very-long-name"
+        await world.must(f"service create --name {other} -e V=1 --replicas 2 --update-delay 60s -- sleep infinity")
+        screen = await steps.run(f"service update -d --env-add V=2 {other}")
+        assert re.search(r"web UPDATE PAUSED +at 0/4: .* n1 leads .* 1 of 1 ", screen)
     steps.check_rewind_and_replay(4)
 
 

@@ -51,10 +51,10 @@ def _with_updates(clauses: list[Clause], picture: Picture, room: int) -> list[Cl
         clauses = [clause for clause in clauses if clause != WRITES_WORK]  # it says the least, and the cause needs room
     # An update can stay paused for days, so its error is cut before the leader and the count of managers are.
     room -= len("  ") + sum(len(" · ") + line_width(clause[0]) for clause in clauses[:2])
-    updates = []
-    for service in [service for service in picture.services if service.update][:UPDATES_MAX]:
-        update = service.update
-        assert update is not None
+    before: list[Clause] = []
+    after: list[Clause] = []
+    updates = [(service, service.update) for service in picture.services if service.update]
+    for service, update in sorted(updates, key=lambda pair: pair[0].name != picture.headline.subject)[:UPDATES_MAX]:
         summary = f"{service.name} {update.summary}"
         if service is updating_service(picture):
             summary = ""
@@ -62,9 +62,10 @@ def _with_updates(clauses: list[Clause], picture: Picture, room: int) -> list[Cl
             summary = f"at {update.count}"
         if text := one_line(": ".join(filter(None, (summary, update.cause)))):
             text = shorten(text, max(UPDATE_TEXT_MIN, len(summary) + len("…"), room))
-            updates.append(_clause(text, summary or text, ink="warn"))
+            place = after if before and len(text) > room else before
+            place.append(_clause(text, summary or text, ink="warn"))
             room -= len(" · ") + len(text)
-    return [*updates, *clauses]
+    return [*before, *clauses, *after]
 
 
 def _with_faults(clauses: list[Clause], picture: Picture, room: int) -> list[Clause]:
