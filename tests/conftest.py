@@ -20,7 +20,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from hypothesis import HealthCheck, is_hypothesis_test, settings
+from hypothesis import HealthCheck, Phase, is_hypothesis_test, settings
 
 import swarmtui
 from tests.real_engine.container_engine import OwnEngine, own_engine, why_unavailable
@@ -45,6 +45,12 @@ YOUNG_OBJECTS_MAX = 50_000  # with Python's default of 700, garbage collection t
 
 settings.register_profile("fresh", derandomize=False, deadline=None, suppress_health_check=[HealthCheck.too_slow])
 settings.register_profile("repeated", settings.get_profile("fresh"), derandomize=True, database=None)
+settings.register_profile(
+    "first-failure",
+    settings.get_profile("repeated"),
+    phases=[Phase.explicit, Phase.generate],
+    report_multiple_bugs=False,
+)
 
 
 def pytest_configure(config: pytest.Config) -> None:

@@ -89,6 +89,7 @@ def run_tests(root: Path, tests: tuple[str, ...], timeout_s: float = TEST_TIMEOU
     report = root / "report.xml"
     report.write_text("")
     options = ["-x", "--tb=short", "-m", "", "-p", "no:cacheprovider", f"--junitxml={report}"]
+    options.append("--hypothesis-profile=first-failure")  # shrinking can take longer than a test may
     command = [sys.executable, "-m", "pytest", *options, *tests]
     with subprocess.Popen(command, cwd=root, env=environment, stdout=subprocess.DEVNULL, process_group=0) as process:
         try:
