@@ -49,7 +49,8 @@ class StoredCluster:
         prefixes = tuple(f"{self.name}/.swarmtui/{name}" for name in only) or ""
         with tarfile.open(DATA / f"{self.archive}.tar.xz") as archive:
             members = [member for member in archive.getmembers() if member.name.startswith(prefixes)]
-            archive.extractall(into, members, filter="data")
+            archive.extraction_filter = getattr(tarfile, "data_filter", None)  # new in Python 3.11.4
+            archive.extractall(into, members)
         data = into / self.name / ".swarmtui"
         for output in data.parent.glob("state/swarmtui/output/*"):
             (data / "output-path").write_text(str(output))  # a real move leaves the state directory in its place
