@@ -163,9 +163,11 @@ async def test_an_update_its_rollback_and_its_pause_can_be_watched(world: World)
         assert re.search(r"web UPDATE PAUSED +at 0/4: web.\d: exit.* 7", screen)
         assert re.fullmatch(r"update paused at 0/4: web.\d: exit.* 7", console.picture.service("web").text)
 
-        other = "another-service-with-a-very-long-name"
+        other = "another-service-whose-name-is-too-long-to-fit-into-the-header"
         await world.must(f"service create --name {other} -e V=1 --replicas 2 --update-delay 60s -- sleep infinity")
-        screen = await steps.run(f"service update -d --env-add V=2 {other}")
+        await world.must(f"service update -d --env-add V=2 {other}")
+        await console.until("the second update", lambda picture: picture.service(other).update)
+        screen = screen_of(console.model, time.time())
         assert re.search(r"web UPDATE PAUSED +at 0/4: .* n1 leads .* 1 of 1 ", screen)
     steps.check_rewind_and_replay(4)
 
