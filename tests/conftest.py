@@ -70,7 +70,7 @@ def pytest_configure(config: pytest.Config) -> None:
         if signal.getsignal(number) is signal.SIG_IGN:
             signal.signal(number, lambda *_: None)
     if not config.getoption("--hypothesis-profile"):
-        settings.load_profile("repeated")
+        settings.load_profile(os.environ.get("SWARMTUI_TEST_PROFILE", "repeated"))
 
 
 def pytest_collection_finish(session: pytest.Session) -> None:

@@ -86,10 +86,10 @@ def verdict_without_a_bug(mutations: list[Mutation], copy: Path) -> Verdict:
 def run_tests(root: Path, tests: tuple[str, ...], timeout_s: float = TEST_TIMEOUT_S) -> Verdict:
     """Run the tests in `root` up to the first failure."""
     environment = os.environ | SIMULATION | {"PYTHONPATH": str(root)}
+    environment["SWARMTUI_TEST_PROFILE"] = "first-failure"  # shrinking an example can exceed the test's timeout
     report = root / "report.xml"
     report.write_text("")
     options = ["-x", "--tb=short", "-m", "", "-p", "no:cacheprovider", f"--junitxml={report}"]
-    options.append("--hypothesis-profile=first-failure")  # shrinking can take longer than a test may
     command = [sys.executable, "-m", "pytest", *options, *tests]
     with subprocess.Popen(command, cwd=root, env=environment, stdout=subprocess.DEVNULL, process_group=0) as process:
         try:
