@@ -1,13 +1,12 @@
 """Runs `ps`, `logs`, `cp`, `stop`, `kill` and `rm` while the project's cluster is not running.
 
 `up --foreground` and `run` stop the cluster when they exit. As with Compose, the stopped containers and their output
-remain until `down`.
+remain until `down`, but `run` leaves only the output.
 """
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Awaitable, Callable, Mapping
 from pathlib import Path
 
 import attrs
@@ -23,8 +22,6 @@ from swarmtui.commands.verbs.cp import copy_files
 from swarmtui.commands.verbs.ps import run_ps
 from swarmtui.datadir.host_info import is_locked
 from swarmtui.engine.leftovers import node_engines
-from swarmtui.objects.records import Service
-from swarmtui.util.errors import ExpectedError
 
 _TEARDOWN = ("stop", "kill", "rm")
 
@@ -33,45 +30,30 @@ async def run_without_cluster(context: Context, command: Command, arguments: Arg
     """Run a command on a stopped cluster. Return False, having done nothing, if it needs a running one."""
     if command.words not in _HANDLERS or _is_fault(command, arguments) or is_locked(directory):
         return False
-    if (run := LastRun.load(directory)) is not None:
+    run = LastRun.load(directory)
+    if run is not None and not (run.only_logs and command.words in _TEARDOWN):
         await _HANDLERS[command.words](attrs.evolve(context, swarm_reader=run), arguments, run)
         return True
     manifest = context.machine.manifest(directory)
     may_have_containers = bool(node_engines(directory))  # a crash can leave containers behind
     if not manifest.compose_project or may_have_containers:
         return False
-    return accept_teardown(_in_project(context, directory), command, arguments, f"{manifest.name} is not running")
+    in_project = attrs.evolve(context, place=attrs.evolve(context.place, selector=str(directory)))
+    return accept_teardown(in_project, command, arguments, f"{manifest.name} is not running")
 
 
 def accept_teardown(context: Context, command: Command, arguments: Arguments, why: str) -> bool:
     """Let `stop`, `kill` and `rm` succeed in a project that is down, as in Compose. Return False for other commands."""
     if command.words not in _TEARDOWN or _is_fault(command, arguments):
         return False
-    names = arguments.get_texts("names" if command.words == "rm" else "targets")
-    if names and not _names_in_files(context).issuperset(names):
-        return False
+    if names := arguments.get_texts("names" if command.words == "rm" else "targets"):
+        from swarmtui.commands.deploy.project import read_project  # slow to import
+
+        file, _ = read_project(context, UpOptions())
+        if not {*file.services, *file.others}.issuperset(names):
+            return False
     context.out.show(Note(why))
     return True
-
-
-def _in_project(context: Context, directory: Path) -> Context:
-    return attrs.evolve(context, place=attrs.evolve(context.place, selector=str(directory)))
-
-
-def _names_in_files(context: Context) -> set[str]:
-    from swarmtui.commands.deploy.project import read_project  # slow to import
-
-    file, _ = read_project(context, UpOptions())
-    return {*file.services, *file.others}
-
-
-def _find_created(context: Context, words: Sequence[str], services: Sequence[Service], run: LastRun) -> list[Service]:
-    """Find the named services. Skip those that are only in the files, such as the one that `run` was given."""
-    skipped = set[str]()
-    if unknown := set(words) - {service.name for service in services}:
-        with suppress(ExpectedError):  # an ID needs no readable files
-            skipped = unknown & _names_in_files(_in_project(context, run.directory))
-    return [find_service(word, services) for word in words if word not in skipped]
 
 
 def _is_fault(command: Command, arguments: Arguments) -> bool:
@@ -106,7 +88,8 @@ async def _run_cp(context: Context, arguments: Arguments, run: LastRun) -> None:
 
 async def _run_stop(context: Context, arguments: Arguments, run: LastRun) -> None:
     services = (await fetch(context, "service")).services
-    _find_created(context, arguments.get_texts("targets"), services, run)
+    for word in arguments.get_texts("targets"):
+        find_service(word, services)
     context.out.show(Note(f"{(await run.status()).name} is not running"))
 
 
@@ -115,11 +98,12 @@ async def _run_rm(context: Context, arguments: Arguments, run: LastRun) -> None:
     from swarmtui.commands.verbs.rm import choose_services
 
     tables = await fetch(context, "service", "task")
-    words = arguments.get_texts("names")
-    chosen = _find_created(context, words, tables.services, run) if words else tables.services
+    named = [find_service(word, tables.services) for word in arguments.get_texts("names")]
     tasks = tables.tasks_by_service()
-    stopped = [one for one in chosen if tasks[one.id]]
-    manifest = context.machine.manifest(run.directory)
+    manifest, stopped = (
+        context.machine.manifest(run.directory),
+        [one for one in named or tables.services if tasks[one.id]],
+    )
     services = {one.name: one.id for one in choose_services(context, arguments, run.directory, manifest, stopped)}
     if not services:
         return

@@ -38,6 +38,7 @@ class SavedRun:
     started_at: float  # seconds since the epoch
     status: ClusterStatus
     records: Records
+    only_logs: bool = False  # `run` leaves nothing to stop or remove
 
 
 async def read_run(context: Context, directory: Path) -> SavedRun | None:
@@ -56,11 +57,11 @@ async def read_run(context: Context, directory: Path) -> SavedRun | None:
     return None
 
 
-def save_run(context: Context, directory: Path, run: SavedRun | None) -> None:
+def save_run(context: Context, directory: Path, run: SavedRun | None, *, only_logs: bool = False) -> None:
     if run is None:
         return
     try:
-        _write_saved_run(directory, run)
+        _write_saved_run(directory, attrs.evolve(run, only_logs=only_logs))
     except CommandFailed as error:
         context.out.show(Note(f"{NOT_KEPT}: {error}"))
 
@@ -81,6 +82,7 @@ class LastRun:
 
     def __init__(self, directory: Path, saved: SavedRun) -> None:
         self.directory, self.started_at = directory, saved.started_at
+        self.only_logs = saved.only_logs
         self._saved = saved
         self._node_names = {one.id: one.name for one in saved.records.records if isinstance(one, Node)}
 

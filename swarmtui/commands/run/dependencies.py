@@ -78,7 +78,7 @@ async def running_dependencies(
             if _try_lock(marker, fcntl.LOCK_EX, locks) and context.machine.is_running(directory):
                 run = await read_run(context, directory)
                 await shut_down(context, directory, context.machine.manifest(directory).name)
-                save_run(context, directory, run)  # only now, so that the logs stay but the containers do not
+                save_run(context, directory, run, only_logs=True)  # any earlier, the containers would stay too
 
 
 @asynccontextmanager

@@ -77,11 +77,12 @@ def test_stopped_containers_stay_until_rm_or_down(cluster: RealCluster, engine: 
     cluster.run("ps", expect=4)
 
 
-def test_after_run_a_service_that_was_never_created_can_be_stopped_and_removed(cluster: RealCluster) -> None:
+def test_after_run_stop_and_rm_act_as_in_a_project_that_is_down(cluster: RealCluster) -> None:
     text = "services: {db: {command: sleep 300}, web: {command: sleep 300, depends_on: [db]}}"
     (cluster.directory / "compose.yaml").write_text(text)
     cluster.run("run", "web", "true")
-    for command in (["stop"], ["rm", "-f"]):
-        assert cluster.run(*command, "web").stdout == ""
-        assert "no such service: wbe" in cluster.run(*command, "web", "wbe", expect=1).stderr
-    assert cluster.run("rm", "-f", "web", "db").stdout == "removed db\n"
+    for command in (["stop"], ["rm"], ["rm", "-f"]):
+        for names in ([], ["web"], ["web", "db"]):
+            assert cluster.run(*command, *names).stdout == ""
+        cluster.run(*command, "web", "wbe", expect=4)
+    cluster.run("logs", "db")
