@@ -18,6 +18,9 @@ a profile that the last `up` left out. Task output and journals are in the state
 
 VERSION_0_8 (commit 93f2099e, still format 2): like VERSION_0_7, with a service that waits for another to complete and
 has an optional dependency.
+
+VERSION_0_9 (commit f66ed0b8, still format 2): like VERSION_0_8, with a service that is in a crash loop for as long as
+the file `broken` exists.
 """
 
 from __future__ import annotations
@@ -88,6 +91,7 @@ FORMAT_2 = StoredCluster("format-2", "store")
 VERSION_0_6 = StoredCluster("version-0.6.0", "depot")
 VERSION_0_7 = StoredCluster("version-0.7.0", "harbor")
 VERSION_0_8 = StoredCluster("version-0.8.0", "wharf")
+VERSION_0_9 = StoredCluster("version-0.9.0", "quay")
 
 
 def expected(real: RealCluster, name: str) -> Any:

@@ -1,4 +1,4 @@
-"""The data directory, the backup and a recording of versions 0.7.0 and 0.8.0 open without loss."""
+"""The data directory, the backup and a recording of version 0.7.0 and of each later one open without loss."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ import attrs
 import pytest
 
 from tests.cluster.conftest import RealCluster
-from tests.promises.released import VERSION_0_7, VERSION_0_8, StoredCluster, assert_has_the_stored_state
+from tests.promises.released import VERSION_0_7, VERSION_0_8, VERSION_0_9, StoredCluster, assert_has_the_stored_state
 from tests.support.waiting import wait_for
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
@@ -27,6 +27,7 @@ class Release:
 RELEASES = {
     "0.7.0": Release(VERSION_0_7, db_starts=4, mail_runs=2, election="n3 leader of term 5"),
     "0.8.0": Release(VERSION_0_8, db_starts=2, mail_runs=4, election="n1 leader of term 4"),
+    "0.9.0": Release(VERSION_0_9, db_starts=3, mail_runs=2, election="n3 leader of term 5"),
 }
 
 
@@ -63,6 +64,15 @@ def test_a_service_that_was_left_out_stays_stopped_and_keeps_its_volume(real: Re
     assert "(stopped)" in next(line for line in real.run("service", "ls").stdout.splitlines() if "tools" in line)
     real.run("up", "-d", "tools")
     wait_for("its second start", lambda: (real.directory / "seen-tools").read_text().split() == ["start"] * 2)
+
+
+def test_a_crash_loop_is_reported_until_its_cause_is_gone(real: RealCluster) -> None:
+    if not (real.directory / "broken").exists():
+        pytest.skip("this release's cluster has no crash loop")
+    wait_for("the report", lambda: "crashing is crashing" in real.run("status", expect=None).stdout)
+    (real.directory / "broken").unlink()
+    real.run("restart", "crashing")
+    real.wait_running("crashing", 1)
 
 
 def test_the_recording_has_its_failover_and_rollback(real: RealCluster, release: Release) -> None:
