@@ -8,7 +8,7 @@ from pathlib import PurePath
 
 import attrs
 
-from swarmtui.objects.specs import TaskSpec, fields_for_digest
+from swarmtui.objects.specs import Placement, TaskSpec, fields_for_digest
 
 DIGEST_LENGTH = 7  # in characters
 
@@ -28,6 +28,15 @@ def with_image_label(spec: TaskSpec, before: TaskSpec | None = None) -> TaskSpec
     if image and not (before is not None and image == image_label(before)):
         return spec
     return attrs.evolve(spec, container_spec=attrs.evolve(spec.container_spec, image=image_label(spec)))
+
+
+def with_placement(spec: TaskSpec, placement: Placement) -> TaskSpec:
+    """Return `spec` with this placement. A default label follows, because its digest covers the placement."""
+    if placement == spec.placement:
+        return spec
+    plain = spec if spec.is_container else without_image_label(spec)
+    changed = attrs.evolve(plain, placement=placement)
+    return changed if plain is spec else with_image_label(changed)
 
 
 def without_image_label(spec: TaskSpec) -> TaskSpec:

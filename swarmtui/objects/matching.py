@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterable, Sequence
 import attrs
 
 from swarmtui.objects.constraints import meets_placement
+from swarmtui.objects.image_label import with_placement
 from swarmtui.objects.jobs import is_of_current_run
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.states import TaskState
@@ -27,10 +28,10 @@ def matches_spec(task: Task, service: Service, node: Node | None = None) -> bool
         return False
     if task.spec is wanted or task.spec == wanted:
         return True
-    if node is None:
+    constraints = wanted.placement.constraints
+    if node is None or task.spec.placement.constraints == constraints or not meets_placement(node, wanted.placement):
         return False
-    same_constraints = attrs.evolve(task.spec.placement, constraints=wanted.placement.constraints)
-    return attrs.evolve(task.spec, placement=same_constraints) == wanted and meets_placement(node, wanted.placement)
+    return with_placement(task.spec, attrs.evolve(task.spec.placement, constraints=constraints)) == wanted
 
 
 def with_slots_revived(service: Service, service_tasks: Sequence[Task], only: str = "") -> Service:

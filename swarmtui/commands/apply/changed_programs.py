@@ -34,9 +34,15 @@ def find_changed_processes(
         directory = TaskDirectory(nodes[task.node_id].tasks, task.id).path
         return with_saved_shell(directory, assumed).get("PATH", os.defpath)
 
-    by_service, found = tables.tasks_by_service(), {}
+    by_service = tables.tasks_by_service()
+    records = {node.id: node for node in tables.nodes}
+    found = {}
     for service in (service for service in services if not service.is_job):
-        running = (task for task in by_service[service.id] if has_process(task) and matches_spec(task, service))
+        running = (
+            task
+            for task in by_service[service.id]
+            if has_process(task) and matches_spec(task, service, records.get(task.node_id))
+        )
         for old_path in {path_of(task) for task in running if task.node_id in nodes} - {new_path}:
             if program := find_changed_programs({service.name: service.spec}, old_path, new_path).get(service.name):
                 found[service.name] = program
