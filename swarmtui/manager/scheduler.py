@@ -4,6 +4,7 @@ Tasks with the same service and spec are placed as a group (swarmkit manager/sch
 An assignment fails if its node has changed meanwhile, for example by a drain, and the tasks are then scheduled again.
 A task counts towards its node's usage as soon as its assignment is proposed. A task that fits no node stays PENDING
 with the reason in its status, and is retried only when a node or the cluster changes, or a task frees room.
+A pending task that is told to stop has no agent to report that, so the scheduler marks it SHUTDOWN.
 """
 
 from __future__ import annotations
@@ -35,6 +36,8 @@ from swarmtui.store import Change, Store
 
 TASKS_PER_DECISION = OPERATIONS_MAX // 2
 """Each task takes up to two operations: its assignment and a check of its node's version."""
+
+_PLANNED = TaskStatus(TaskState.ASSIGNED)
 
 TaskCounts = Mapping[str, tuple[int, int]]
 """Maps a task ID to the task counts of its node at the time of placement: (same service, all services)."""
@@ -74,7 +77,11 @@ class Scheduler(ControlLoop):
             self._unplaced.discard(task.id)
             self._retry_unplaced()
             return
-        if task.id in self._pending_keys and not task.node_id:
+        if _is_abandoned(task):
+            self._unplaced.discard(task.id)
+            self.mark_dirty([task.id])
+            return
+        if task.id in self._pending_keys and task.status.state is TaskState.PENDING:
             return  # an assignment is pending, so the task stays counted on the chosen node
         self._usage.put(task)
         if isinstance(before, Task):
@@ -103,23 +110,32 @@ class Scheduler(ControlLoop):
             self._usage.put_node(node)
         for task in self.store.tasks():
             self._usage.put(task)
-            if _is_pending(task):
+            if _is_pending(task) or _is_abandoned(task):
                 self.mark_dirty([task.id])
 
     def step(self, moment: Moment) -> Iterator[Decision | None]:
         """Schedule in batches, so that thousands of pending tasks do not block the other loops."""
-        keys = self.take_dirty(moment)
+        # A global task can run only on its own node, so it gets the room there before any other task.
+        keys = sorted(self.take_dirty(moment), key=self._has_preset_node, reverse=True)
         for first in range(0, len(keys), BATCH_SIZE):
             if self.is_full:
                 self.mark_dirty(keys[first:])
                 return
             if first:
                 yield None
-            for decision in self._place_all(keys[first : first + BATCH_SIZE], moment):
+            for decision in self._decide_batch(keys[first : first + BATCH_SIZE], moment):
                 yield self.track_pending(decision)
 
-    def _place_all(self, keys: Sequence[str], moment: Moment) -> list[Decision]:
-        tasks = [task for key in keys if (task := self.store.get(Task, key)) is not None and _is_pending(task)]
+    def _has_preset_node(self, task_id: str) -> bool:
+        task = self.store.get(Task, task_id)
+        return task is not None and bool(task.node_id)
+
+    def _decide_batch(self, keys: Sequence[str], moment: Moment) -> list[Decision]:
+        tasks = [task for key in keys if (task := self.store.get(Task, key)) is not None]
+        shutdowns = _set_statuses(list(filter(_is_abandoned, tasks)), lambda _: _shutdown_status(moment))
+        return shutdowns + self._place_all(list(filter(_is_pending, tasks)), moment)
+
+    def _place_all(self, tasks: Sequence[Task], moment: Moment) -> list[Decision]:
         if not tasks or get_cluster(self.store).shutting_down:
             self._unplaced.update(task.id for task in tasks)
             return []
@@ -154,11 +170,9 @@ class Scheduler(ControlLoop):
         usage = self._usage.nodes.get(task.node_id)
         if usage is None:
             return self._mark_unplaced([task], [], moment)
-        usage.drop(task.id)
-        reason = first_failed_filter(usage, task)
-        usage.put(task)
-        if reason is not None:
+        if (reason := first_failed_filter(usage, task)) is not None:
             return self._mark_unplaced([task], [reason], moment)
+        self._usage.put(_as_assigned(task, task.node_id))
         return [self._assign([(task, usage)], moment)]
 
     def _place(self, group: list[Task], moment: Moment) -> list[Decision]:
@@ -201,16 +215,29 @@ class Scheduler(ControlLoop):
         why = explain(reasons)
         self._unplaced.update(task.id for task in tasks)
         unexplained = [task for task in tasks if detail_of(task.status) != why]
-        decisions = []
-        for first in range(0, len(unexplained), TASKS_PER_DECISION):
-            batch = unexplained[first : first + TASKS_PER_DECISION]
-            operations = tuple(Advance(task.id, status=_pending_status(task, why, moment)) for task in batch)
-            decisions.append(Decision(tuple(task.id for task in batch), operations))
-        return decisions
+        return _set_statuses(unexplained, lambda task: _pending_status(task, why, moment))
+
+
+def _set_statuses(tasks: Sequence[Task], status_of: Callable[[Task], TaskStatus]) -> list[Decision]:
+    decisions = []
+    for first in range(0, len(tasks), TASKS_PER_DECISION):
+        batch = tasks[first : first + TASKS_PER_DECISION]
+        operations = tuple(Advance(task.id, status=status_of(task)) for task in batch)
+        decisions.append(Decision(tuple(task.id for task in batch), operations))
+    return decisions
 
 
 def _is_pending(task: Task) -> bool:
     return task.status.state is TaskState.PENDING and task.desired_state <= TaskState.COMPLETE
+
+
+def _is_abandoned(task: Task) -> bool:
+    """Whether the task was told to stop before it was assigned. One that is to be removed is left to the reaper."""
+    return task.status.state is TaskState.PENDING and task.desired_state is TaskState.SHUTDOWN
+
+
+def _shutdown_status(moment: Moment) -> TaskStatus:
+    return TaskStatus(TaskState.SHUTDOWN, timestamp=moment.wall, message="shutdown")
 
 
 def _pending_status(task: Task, why: str, moment: Moment) -> TaskStatus:
@@ -227,7 +254,7 @@ def _pending_status(task: Task, why: str, moment: Moment) -> TaskStatus:
 
 
 def _as_assigned(task: Task, node_id: str) -> Task:
-    return attrs.evolve(task, node_id=node_id)
+    return attrs.evolve(task, node_id=node_id, status=_PLANNED)
 
 
 def _narrate_assignment(placed: Sequence[tuple[Task, NodeUsage]], task_counts: TaskCounts) -> tuple[Narration, ...]:

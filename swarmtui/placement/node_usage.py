@@ -1,7 +1,7 @@
 """Counts each node's current and planned tasks, for ranking and filtering. Every update takes constant time.
 
 As in swarmkit (manager/scheduler/nodeinfo.go), a task that is meant to stop no longer counts as *active*, but its
-reservations count until it has stopped.
+reservations count until it has stopped. A global task counts only once it is assigned, although it has its node before.
 """
 
 from __future__ import annotations
@@ -32,12 +32,13 @@ def has_failed(task: Task) -> bool:
 
 
 def is_tracked(task: Task) -> bool:
-    """Whether the task is starting or running, so that its reservations count."""
-    return TaskState.PENDING <= task.status.state <= TaskState.RUNNING
+    """Whether the task is assigned and has not ended, so that its reservations count."""
+    return TaskState.ASSIGNED <= task.status.state <= TaskState.RUNNING
 
 
 def is_active(task: Task) -> bool:
-    return is_tracked(task) and task.desired_state <= TaskState.COMPLETE
+    """Whether the task is meant to run, and is pending, starting or running."""
+    return TaskState.PENDING <= task.status.state <= TaskState.RUNNING and task.desired_state <= TaskState.COMPLETE
 
 
 @attrs.define(eq=False)
@@ -61,7 +62,7 @@ class NodeUsage:
         return Resources(total.nano_cpus - self._nano_cpus, total.memory_bytes - self._memory_bytes)
 
     def put(self, task: Task) -> None:
-        """Add or update a task. A task that has ended is removed."""
+        """Add or update a task. A task that is pending or has ended is not counted."""
         self.drop(task.id)
         if not is_tracked(task):
             return
@@ -121,7 +122,7 @@ class ClusterUsage:
                 self._node_of_task.pop(task_id, None)
 
     def put(self, task: Task) -> None:
-        """Count a task on its node. A task that has ended or has no node is no longer counted."""
+        """Count a task on its node. A task that is pending or has ended is not counted."""
         known = self._node_of_task.get(task.id)
         if known is not None and known != task.node_id:
             self.drop(task.id)

@@ -233,3 +233,69 @@ def test_a_task_created_as_new_is_allocated(cluster: MiniCluster) -> None:
     cluster.apply(Create(task))
     cluster.round()
     assert cluster.tasks()[0].status.state >= TaskState.PENDING
+
+
+def test_a_global_task_that_does_not_fit_holds_no_reservation(cluster: MiniCluster) -> None:
+    cluster.service("huge", None, cpus=100)
+    cluster.run(0.1)
+    cluster.service("small", 3, cpus=1)
+    cluster.service("agent", None, cpus=1)
+    cluster.run(0.1)
+    assert cluster.spread("small") == cluster.spread("agent") == {"n1": 1, "n2": 1, "n3": 1}
+
+    cluster.lead()
+    cluster.scale("small", 6)
+    cluster.run(5.0)
+    assert len(cluster.running("small")) == 6
+
+
+@pytest.mark.parametrize("lag", [0.0, 0.9])
+def test_of_two_global_services_that_do_not_fit_together_one_runs_and_then_the_other(cluster: MiniCluster, lag) -> None:
+    cluster.service("a", None, cpus=3)
+    cluster.service("b", None, cpus=3)
+    cluster.lag = lag
+    cluster.run(1.0)
+    assert sorted(task.node_id for task in cluster.running("a") + cluster.running("b")) == ["n1", "n2", "n3"]
+    cluster.remove_service("a")
+    cluster.run(1.0)
+    assert len(cluster.running("b")) == 3
+
+
+def test_a_global_update_does_not_lose_its_room_to_a_waiting_replica(cluster: MiniCluster) -> None:
+    cluster.service("agent", None, cpus=3)
+    cluster.run(0.1)
+    cluster.service("waiting", 3, cpus=3)
+    cluster.run(0.1)
+    cluster.respec("agent", None, cpus=3, args=("sleep", "2"))
+    cluster.run(30.0)
+    assert [task.spec.container_spec.args for task in cluster.running("agent")] == [("sleep", "2")] * 3
+    assert cluster.running("waiting") == []
+
+
+@pytest.mark.parametrize("replicas", [1, None], ids=["replicated", "global"])
+@pytest.mark.parametrize("has_election", [False, True])
+def test_a_pending_task_that_is_replaced_is_shut_down(cluster: MiniCluster, replicas, has_election) -> None:
+    cluster.service(replicas=replicas, cpus=100)
+    cluster.run(0.1)
+    waiting = cluster.tasks()
+    cluster.respec(replicas=replicas, cpus=1)
+    if has_election:
+        cluster.lead()
+    cluster.run(30.0)
+    assert len(cluster.running()) == len(waiting)
+    statuses = [cluster.store.get(Task, task.id).status for task in waiting]
+    assert {(status.state, status.error) for status in statuses} == {(TaskState.SHUTDOWN, "")}
+
+
+def test_a_pending_task_of_a_drained_node_is_shut_down_and_comes_back_with_the_node(cluster: MiniCluster) -> None:
+    cluster.service("big", 3, cpus=3)
+    cluster.run(0.1)
+    cluster.service(replicas=None, cpus=3, restart=RestartPolicy(max_attempts=1))
+    cluster.run(0.1)
+    cluster.drain("n1")
+    cluster.run(1.0)
+    assert [task.status.state for task in cluster.tasks() if task.node_id == "n1"] == [TaskState.SHUTDOWN]
+    cluster.remove_service("big")
+    cluster.activate("n1")
+    cluster.run(5.0)
+    assert len(cluster.running()) == 3

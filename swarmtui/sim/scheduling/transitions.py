@@ -30,7 +30,7 @@ TRANSITIONS: tuple[tuple[set[str], set[State], set[State]], ...] = (
     # Each row is (loops, from states, to states). The "reports" loop writes the states that agents report.
     ({"replicated", "global", "jobs"}, {None}, UNPLACED),
     ({"allocator"}, {TaskState.NEW}, {TaskState.PENDING}),
-    ({"scheduler"}, {TaskState.PENDING}, {TaskState.ASSIGNED}),
+    ({"scheduler"}, {TaskState.PENDING}, {TaskState.ASSIGNED, TaskState.SHUTDOWN}),
     ({"reports"}, WITH_AGENT, _states_between(TaskState.ACCEPTED, TaskState.FAILED)),
     ({"reports"}, _states_between(TaskState.ASSIGNED, TaskState.READY), {TaskState.REJECTED}),
     ({"enforcer"}, WITH_AGENT, {TaskState.REJECTED}),
@@ -75,7 +75,8 @@ class Transitions:
     def _check_write(self, before: Task | None, task: Task) -> None:
         state = task.status.state
         require(task.desired_state in DESIRED, "only five states are ever desired", task=task)
-        require(state in UNPLACED or bool(task.node_id), "an assigned task has a node", task=task)
+        needs_node = state not in UNPLACED and state is not TaskState.SHUTDOWN
+        require(bool(task.node_id) or not needs_node, "an assigned task has a node", task=task)
         if before is None:
             require(task.id not in self._deleted, "no id comes twice", task=task)
             require(task.service_id in self._services, "a task is made for a service that exists", task=task)
