@@ -89,7 +89,7 @@ class NotHealthy(ClientError):
 
 
 class OldPortWarning(UserWarning):
-    """`start` replaced the published `port`, and a service that still uses it would reach another program.
+    """A service that uses `port`, such as a published port that `start` replaced, would reach another program.
 
     Or the development cluster has refused a task at that port, or has served a caller that may be one.
     """

@@ -13,7 +13,7 @@ import subprocess
 import sys
 import threading
 import warnings
-from collections.abc import AsyncIterator, Callable, Mapping, Sequence
+from collections.abc import AsyncIterator, Callable, Iterable, Mapping, Sequence
 from contextlib import asynccontextmanager, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING, Any
 import attrs
 import trio
 
-from swarmtui.client.arguments import as_names, as_text
+from swarmtui.client.arguments import as_names, as_text, wrong_type
 from swarmtui.client.cluster import Cluster, connect_to
 from swarmtui.client.connection import Connection
 from swarmtui.client.errors import ClientError, OldPortWarning, StartFailed
@@ -46,16 +46,22 @@ class StartRequest:
     workers: int | None = None
     free_ports: bool = True
     allow_volumes: tuple[str, ...] = ()
+    accept_ports: tuple[int, ...] = ()
+    strict: bool = False
     timeout_s: float | None = None
     build: bool = False
+    is_for_fixture: bool = False  # whether advice should name pytest's settings instead of the arguments of `start`
     held_ports: tuple[int, ...] = ()  # by clusters that cannot end while the caller waits for this one
 
 
 @attrs.frozen
-class PortWarning:
-    port: int
+class StartWarning:
     text: str
-    has_listener: bool = True  # if not, a variable has the port's number, which may mean something else
+    port: int = 0  # the first port that it is about, if any
+    served_ports: tuple[int, ...] = ()  # the replaced ports at which another program serves the tasks
+
+    def as_warning(self) -> Warning:
+        return OldPortWarning(self.text, self.port) if self.port else UserWarning(self.text)
 
 
 @attrs.frozen(kw_only=True)
@@ -64,7 +70,7 @@ class StartReply:
 
     directory: str = ""
     error: str = ""
-    warning: PortWarning | None = None
+    warning: StartWarning | None = None
     fixed_ports: tuple[int, ...] = ()  # that the cluster holds because they cannot be replaced
     notes: tuple[str, ...] = ()  # what `up` would have printed to standard error
     cautions: tuple[str, ...] = ()  # shown even if the test passes
@@ -79,6 +85,8 @@ def start(
     workers: int | None = None,
     free_ports: bool = True,
     allow_volumes: Sequence[str] = (),
+    accept_ports: Sequence[int] = (),
+    strict: bool = False,
     timeout_s: float | None = None,
     build: bool = False,
 ) -> Connection:
@@ -89,7 +97,8 @@ def start(
     `files`, `services`, `profiles`, `managers`, `workers`, `timeout_s` and `build` are as for `swarmtui up`.
     `environment` is added to this process's variables. `free_ports` replaces the published ports with free ones.
     `allow_volumes` names the `external` or explicitly named volumes, and the data directories, that the cluster may
-    share with others."""
+    share with others, and `accept_ports` the other programs' ports that it may reach. Any other database or port that
+    it would share causes a warning before a task starts, or with `strict` a refusal."""
     request = StartRequest(
         files=tuple(os.fspath(file) for file in files),
         services=as_names("services", services),
@@ -98,6 +107,8 @@ def start(
         workers=workers,
         free_ports=free_ports,
         allow_volumes=as_names("allow_volumes", allow_volumes),
+        accept_ports=_as_ports(accept_ports),
+        strict=bool(strict),
         timeout_s=timeout_s,
         build=build,
     )
@@ -105,6 +116,16 @@ def start(
         raise ValueError(f"timeout_s must be positive, not {timeout_s}")
     added = {key: as_text(f"the value of {key}", value) for key, value in (environment or {}).items()}
     return TemporaryConnection(request, added)
+
+
+def _as_ports(ports: Sequence[int]) -> tuple[int, ...]:
+    if not isinstance(ports, Iterable):
+        raise wrong_type("accept_ports", "a list of port numbers", ports)
+    numbers = tuple(ports)
+    for number in numbers:
+        if not isinstance(number, int):
+            raise wrong_type("each of accept_ports", "int", number)
+    return numbers
 
 
 def without_volume_paths(variables: Mapping[str, str], directory: Path) -> dict[str, str]:
@@ -121,12 +142,12 @@ def without_volume_paths(variables: Mapping[str, str], directory: Path) -> dict[
     }
 
 
-def _warn_of_port(found: PortWarning) -> None:
-    warning = OldPortWarning(found.text, found.port)
-    if found.has_listener:
-        warnings.warn(warning, stacklevel=1)
+def _warn(warning: StartWarning) -> None:
+    """A filter can make only a replaced port fail the start. The rest would break suites that run with `-W error`."""
+    if warning.served_ports:
+        warnings.warn(warning.as_warning(), stacklevel=1)
     else:
-        warn_without_failing(warning)
+        warn_without_failing(warning.as_warning())
 
 
 def warn_without_failing(warning: Warning) -> None:
@@ -155,16 +176,17 @@ _running: dict[TemporaryConnection, _Caller] = {}
 
 
 class TemporaryConnection(Connection):
-    """What `start` returns. The pytest plugin changes `directory`, `inherited` and `warn` before it enters."""
+    """What `start` returns. The pytest plugin changes `request`, `directory`, `inherited` and `warn` at first."""
 
     _caller: _Caller
     port_uses: OldPortReader  # once it has started; what nobody has taken is reported when the block ends
 
     def __init__(self, request: StartRequest, added: Mapping[str, str]) -> None:
-        super().__init__(self._run_cluster(request, added))
+        super().__init__(self._run_cluster(added))
+        self.request = request
         self.directory = Path.cwd()
         self.inherited: Mapping[str, str] = dict(os.environ)
-        self.warn: Callable[[PortWarning], None] = _warn_of_port
+        self.warn: Callable[[StartWarning], None] = _warn
         self.fixed_ports: tuple[int, ...] = ()
         self.notes: tuple[str, ...] = ()
         self._error: BaseException | None = None
@@ -188,9 +210,9 @@ class TemporaryConnection(Connection):
         super().__exit__(*error)
 
     @asynccontextmanager
-    async def _run_cluster(self, request: StartRequest, added: Mapping[str, str]) -> AsyncIterator[Cluster]:
+    async def _run_cluster(self, added: Mapping[str, str]) -> AsyncIterator[Cluster]:
         held = (one.fixed_ports for one, caller in _running.copy().items() if self._caller.blocks(caller))
-        request = attrs.evolve(request, held_ports=tuple(port for ports in held for port in ports))
+        request = attrs.evolve(self.request, held_ports=tuple(port for ports in held for port in ports))
         owner = await trio.lowlevel.open_process(
             command(OWNER_MODULE, encode_json(request)),
             stdin=subprocess.PIPE,
@@ -218,7 +240,8 @@ class TemporaryConnection(Connection):
                             cluster, self._error, [f"note: {one}" for one in (*self.notes, *self.port_uses.take())]
                         )
             for use in self.port_uses.take() if self._error is None else ():
-                _warn_of_port(PortWarning(use.port, str(use)))
+                if use.port not in request.accept_ports:
+                    warnings.warn(OldPortWarning(str(use), use.port), stacklevel=1)
         finally:
             _running.pop(self, None)
             with trio.CancelScope(shield=True):

@@ -24,11 +24,14 @@ DATA_DIRECTORIES = (
     "/bitnami*",
     "/usr/share/*/data",  # Elasticsearch and OpenSearch
 )
-DATABASE_FILES = (
+DIRECTORY_SIGNS = (  # files whose whole directory is one database
     "PG_VERSION",
     "ibdata1",  # MySQL and MariaDB
     "WiredTiger",  # MongoDB
     "MANIFEST-[0-9]*",  # LevelDB, RocksDB and Pebble
+    "*.aof.manifest",  # Redis 7
+)
+DATABASE_FILES = (
     "*.rdb",  # Redis
     "*.aof",
     "*.mdb",  # LMDB
@@ -54,14 +57,23 @@ def find_database_sign(points: Iterable[MountPoint], directory: Path | None) -> 
             return f"the image declares {target} as a VOLUME"
         if _matches(target, DATA_DIRECTORIES):
             return f"it is mounted at {target}"
-    if directory is not None and (name := next(database_files(directory), "")):
+    if directory is not None and (name := next(_database_files(directory), "")):
         return f"it has the file {name}"
     return ""
 
 
-def database_files(directory: Path) -> Iterator[str]:
+def is_database_file(name: str) -> bool:
+    return _matches(name, DATABASE_FILES)
+
+
+def marks_database_directory(name: str) -> bool:
+    return _matches(name, DIRECTORY_SIGNS)
+
+
+def _database_files(directory: Path) -> Iterator[str]:
     """Yield the names of databases' files in the directory or directly below it."""
-    return (name for name in islice(_list_names(directory), NAMES_MAX) if _matches(name, DATABASE_FILES))
+    names = islice(_list_names(directory), NAMES_MAX)
+    return (name for name in names if is_database_file(name) or marks_database_directory(name))
 
 
 def _list_names(directory: Path) -> Iterator[str]:

@@ -22,6 +22,7 @@ class Settings:
     directory: Path  # pytest's root directory, because a test may change the current one
     files: Sequence[str] = ()
     accepted_ports: frozenset[int] = frozenset()
+    is_strict: bool = False
     is_worker: bool = False  # whether other processes run tests of the same project
 
 
@@ -66,10 +67,13 @@ class Clusters:
         self._stack.close()
 
     def _start(self, files: Sequence[Path | str], options: Mapping[str, Any], *, is_shared: bool) -> Running:
-        connection = start(*(files or self._settings.files), **{"build": True, **options})
+        defaults = {"build": True, "strict": self._settings.is_strict}
+        connection = start(*(files or self._settings.files), **{**defaults, **options})
         assert isinstance(connection, TemporaryConnection)
+        accepted_ports = (*self._settings.accepted_ports, *connection.request.accept_ports)
+        connection.request = attrs.evolve(connection.request, accept_ports=accepted_ports, is_for_fixture=True)
         connection.directory, connection.inherited = self._settings.directory, self._variables
-        old_ports = OldPorts(self._settings.accepted_ports)
+        old_ports = OldPorts(accepted_ports)
         connection.warn = old_ports.warn
         self.remove()
         cluster = self._stack.enter_context(connection)

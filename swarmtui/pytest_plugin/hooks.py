@@ -142,6 +142,13 @@ def _read_accepted_ports(config: pytest.Config) -> list[object]:
     return ports if isinstance(ports, list) else [ports]
 
 
+def _read_strict(config: pytest.Config) -> bool:
+    try:
+        return bool(config.getini("swarmtui_strict"))
+    except (TypeError, ValueError, pytest.UsageError):
+        raise pytest.fail.Exception("swarmtui_strict must be true or false", pytrace=False) from None
+
+
 def _read_settings(config: pytest.Config) -> Settings:
     ports = [str(port) for port in _read_accepted_ports(config)]
     if wrong := [port for port in ports if not port.isdecimal()]:
@@ -150,5 +157,6 @@ def _read_settings(config: pytest.Config) -> Settings:
         directory=config.rootpath,
         files=config.getini("swarmtui_files"),
         accepted_ports=frozenset(map(int, ports)),
+        is_strict=_read_strict(config),
         is_worker=hasattr(config, "workerinput"),  # set by pytest-xdist
     )

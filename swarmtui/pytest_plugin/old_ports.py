@@ -13,7 +13,7 @@ from pathlib import Path
 import psutil
 
 from swarmtui.client import OldPortWarning
-from swarmtui.client.temporary import PortWarning, warn_without_failing
+from swarmtui.client.temporary import StartWarning, warn_without_failing
 from swarmtui.datadir.host_info import running_host
 from swarmtui.datadir.old_port_uses import OldPortUse
 from swarmtui.platforms.connections import sockets_by_process
@@ -27,22 +27,22 @@ class OldPorts:
         self._accepted = accepted
         self._unguarded: set[int] = set()
 
-    def warn(self, found: PortWarning) -> None:
-        if found.port in self._accepted:
-            return
-        if found.has_listener:
-            self._unguarded.add(found.port)
-        text = f"{found.text}; if no service uses that port, {_how_to_accept(found.port)}"
-        warn_without_failing(OldPortWarning(text, found.port))
+    def warn(self, warning: StartWarning) -> None:
+        self._unguarded.update(warning.served_ports)
+        warn_without_failing(warning.as_warning())
 
     def judge(self, port_uses: Sequence[OldPortUse], directory: Path) -> str:
         """Return why a test of the cluster in `directory` must fail, or ""."""
         problems = {}
         for use in port_uses:
-            if not use.is_task:  # It may have been any program.
-                self.warn(PortWarning(use.port, str(use)))
-            elif use.port not in self._accepted:
+            if use.port in self._accepted:
+                continue
+            if use.is_task:
                 problems[use.port] = str(use)
+            else:  # It may have been any program.
+                self._unguarded.add(use.port)
+                text = f"{use}; if no service uses that port, {_how_to_accept(use.port)}"
+                warn_without_failing(OldPortWarning(text, use.port))
         if self._unguarded:
             for port in sorted(self._unguarded & _connected_ports(directory)):
                 problems[port] = (

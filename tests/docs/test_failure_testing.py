@@ -9,15 +9,18 @@ import os
 import re
 import subprocess
 import sys
+import tempfile
 from pathlib import Path
+from urllib.request import urlopen
 
 import pytest
 
+from tests.cluster.conftest import RealCluster
 from tests.cluster.projects.test_examples import need
 
 ROOT = Path(__file__).parents[2]
 GUIDE = ROOT / "docs/guides/failure-testing.md"
-FILE = re.compile(r"^```\w+\n# ([\w.]+)\n(.*?)^```", re.MULTILINE | re.DOTALL)
+FILE = re.compile(r"^```\w*\n# ([\w.]+)\n(.*?)^```", re.MULTILINE | re.DOTALL)
 WEB_APP = "A web app loses its Redis"
 DATABASE = "Your code loses its database"
 ETCD = "etcd elects a new leader"
@@ -55,6 +58,8 @@ def run_example(title: str, directory: Path, original: str = "", replacement: st
     need(*NEEDS[title])
     files = projects(GUIDE)[title]
     files["app.py"] = files["app.py"].replace(original, replacement)
+    # Debian starts a Redis when its package is installed.
+    files["pytest.ini"] = projects(GUIDE)[DATABASE]["pytest.ini"] + "swarmtui_accept_ports = 6379"
     if title == WEB_APP:  # the README's test is for the same project
         (files["test_readme.py"],) = re.findall(r"```python\n(.*?)```", (ROOT / "README.md").read_text(), re.DOTALL)
     return run_project(files, directory)
@@ -137,3 +142,56 @@ def test_the_recipes_for_pytest_django_and_anyio_pass(tmp_path: Path) -> None:
     code, output = run_project(files, tmp_path)
     assert code == 0, output
     assert "4 passed" in output
+
+
+PROCFILE_APP = """
+import http.server, os, sqlite3, psycopg
+
+class Count(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        counts = []
+        for database in (psycopg.connect(os.environ["DATABASE_URL"]), sqlite3.connect(os.environ["SQLITE_PATH"])):
+            database.execute("CREATE TABLE IF NOT EXISTS visits (id int)")
+            database.execute("INSERT INTO visits VALUES (1)")
+            counts += database.execute("SELECT count(*) FROM visits").fetchone()
+            database.commit()
+            database.close()
+        self.send_response(200)
+        self.end_headers()
+        self.wfile.write(str(counts).encode())
+
+http.server.HTTPServer(("127.0.0.1", int(os.environ["PORT"])), Count).serve_forever()
+"""
+PROCFILE_TESTS = """
+from urllib.request import urlopen
+
+def test_both_databases_are_empty(swarmtui_cluster):
+    assert urlopen(f"http://{swarmtui_cluster.services.address('web')}").read() == b"[1, 1]"
+"""
+DEVELOPMENT = """
+services:
+  db: {user: postgres, healthcheck: {test: pg_isready -h 127.0.0.1 -p $$PORT -U postgres, start_period: 60s}}
+  web: {healthcheck: {test: [CMD, python, -c, "import socket; socket.create_connection(('127.0.0.1', 5500))"]}}
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.cluster
+def test_the_recipe_for_a_procfile_leaves_the_running_development_databases_alone() -> None:
+    need(NEEDS[DATABASE][0], ("psycopg",))
+    files = projects(ROOT / "docs/reference/testing.md")["A Procfile with PostgreSQL and SQLite"]
+    files |= {"app.py": PROCFILE_APP, "test_it.py": PROCFILE_TESTS, "development.yaml": DEVELOPMENT}
+    with tempfile.TemporaryDirectory() as path:  # the user postgres cannot enter pytest's directories
+        directory = Path(path)
+        directory.chmod(0o777)
+        for name, text in files.items():
+            (directory / name).write_text(text)
+        cluster = RealCluster(directory)
+        try:
+            cluster.run("up", "-d", "-f", "Procfile", "-f", "development.yaml")
+            assert urlopen("http://127.0.0.1:5500").read() == b"[1, 1]"
+            code, output = run_project({}, directory)
+            assert (code, "warning" in output) == (0, False), output
+            assert urlopen("http://127.0.0.1:5500").read() == b"[2, 2]"
+        finally:
+            cluster.run("down")

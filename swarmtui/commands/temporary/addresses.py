@@ -1,9 +1,9 @@
-"""Updates the addresses in a service's command, variables and health check after published ports were replaced."""
+"""Finds the local addresses in a service's settings, and updates those whose published port was replaced."""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
 
 import attrs
@@ -24,6 +24,10 @@ _PORT_VARIABLE = re.compile(r"(\w+)PORT=(\d{1,5})")  # such as PGPORT
 # Connection strings of libpq, PDO and .NET, such as `host=localhost port=5432`.
 _HOST_KEYWORD = re.compile(r"(?<![\w.-])(?:host|hostaddr|server) *= *'?([\w.-]+)", re.IGNORECASE)
 _PORT_KEYWORD = re.compile(r"(?<![\w.-])(port *= *'?)(\d{1,5})(?!\w)", re.IGNORECASE)
+# A URL such as `postgresql+psycopg://ann@localhost/shop`, which means its scheme's usual port.
+_URL_WITHOUT_PORT = re.compile(r"\b([a-z]+)(?:\+\w+)?://(?:[^\s/]*@)?(\[::1\]|[\w.-]++)(?![:@])")
+USUAL_PORTS = {"postgres": 5432, "postgresql": 5432, "mysql": 3306, "redis": 6379, "mongodb": 27017, "amqp": 5672}
+PORT_MAX = 65535
 
 
 @attrs.frozen
@@ -78,6 +82,35 @@ def variables_with_old_port(spec: ServiceSpec, change: PortChange, inherited: Ma
     return found
 
 
+def local_ports_in_settings(spec: ServiceSpec, inherited: Mapping[str, str]) -> dict[int, str]:
+    """Return this machine's ports in the service's variables and command, each with a setting that has it."""
+    container = spec.task_template.container_spec
+    variables = dict(inherited)
+    for entry in container.env:
+        name, _, value = entry.partition("=")
+        variables[name] = value
+    texts = [(name, f"{name}={value}") for name, value in variables.items()]
+    texts += [("the command", word) for word in (*container.command, *container.args)]
+    local_hosts = LOCAL_HOSTS if _uses_host_network(spec) else ENGINE_HOSTS
+    ports: dict[int, str] = {}
+    for setting, text in texts:
+        for host, port in _addresses_in(text, variables):
+            if host in local_hosts and 0 < port <= PORT_MAX:
+                ports.setdefault(port, setting)
+    return ports
+
+
+def _addresses_in(text: str, variables: Mapping[str, str]) -> Iterator[tuple[str, int]]:
+    """Yield the hosts and ports of the forms that `_with_ports_replaced` knows, and of URLs without a port."""
+    if variable := _PORT_VARIABLE.fullmatch(text):
+        yield from ((host, int(variable[2])) for host in _hosts_of_port_variable(variable[1], variables))
+    text = text.lower()
+    for host in _HOST_KEYWORD.findall(text):
+        yield from ((host, int(port)) for _, port in _PORT_KEYWORD.findall(text))
+    yield from ((host, int(port)) for host, port in _ADDRESS.findall(text))
+    yield from ((host, USUAL_PORTS.get(scheme, 0)) for scheme, host in _URL_WITHOUT_PORT.findall(text))
+
+
 def _with_ports_replaced(new_ports: Mapping[tuple[str, int], int], variables: Mapping[str, str], text: str) -> str:
     if variable := _PORT_VARIABLE.fullmatch(text):
         prefix, old = variable[1], int(variable[2])
@@ -116,6 +149,10 @@ def _health_check_with_new_ports(
 
 def _reachable_host_names(service: ServiceSpec, caller: ServiceSpec) -> tuple[str, ...]:
     """Return the host names under which `caller` reaches the service's published ports."""
-    if not caller.task_template.is_container or caller.task_template.container_spec.network_mode == "host":
+    if _uses_host_network(caller):
         return (*LOCAL_HOSTS, service.name)
     return ENGINE_HOSTS if service.task_template.is_container else (*ENGINE_HOSTS, service.name)
+
+
+def _uses_host_network(spec: ServiceSpec) -> bool:
+    return not spec.task_template.is_container or spec.task_template.container_spec.network_mode == "host"

@@ -1,72 +1,86 @@
-"""Protects the databases in the working directory, which a test's processes share with the development cluster's."""
+"""Finds the databases that a test's tasks can write to. Whether a task opens them is not known.
+
+Processes can write to the project's directory and their working directories, and containers to their bind mounts.
+"""
 
 from __future__ import annotations
 
-import re
-import shlex
+import os
+from collections import deque
+from collections.abc import Collection, Iterator
 from pathlib import Path
 
-import attrs
-
-from swarmtui.commands.temporary.isolation import with_container
-from swarmtui.engine.database_signs import database_files
-from swarmtui.objects.specs import ServiceSpec
+from swarmtui.datadir.layout import DIRECTORY_NAME
+from swarmtui.engine.database_signs import is_database_file, marks_database_directory
+from swarmtui.objects.states import MountType
 from swarmtui.project.cluster_file import ClusterFile
 
-# Redis resolves the paths in its options and its configuration file from --dir, so none may be relative.
-_REDIS_COMMAND = re.compile(
-    r"(?P<program>(exec +)?([\w./-]*/)?(redis|valkey)-server)( +(?P<config>[\w./-]+\.conf))?"
-    r"""(?P<options>( +(?!--(dir|sentinel)\b)([\w$"'{}:-]+|\d+\.[\d.]+))*)"""
-)
-_RELATIVE_PATH = re.compile(
-    rb"""^[ \t]*(logfile|aclfile|unixsocket|loadmodule|tls-\S+-(file|dir))[ \t]+["']?[^/"'\s]""", re.MULTILINE
-)
+DEPTH_MAX = 4  # the levels of subdirectories that are searched
+NAMES_MAX = 200_000  # the most names that are compared below one directory
+_SKIPPED_NAMES = frozenset((DIRECTORY_NAME, ".git", "node_modules", "__pycache__"))
+_SIGNS_OF_TOOLS = frozenset(("pyvenv.cfg", "CACHEDIR.TAG"))  # of virtual environments and caches
 
 
-def with_own_redis_data(file: ClusterFile, project: Path, directory: Path) -> ClusterFile:
-    """Give each Redis process a new directory in `directory`, or it overwrites the development data when it stops."""
-    services = dict(file.services)
+def real_path(base: Path, path: str) -> Path:
+    """Resolve a path that a project's file gives relative to `base`."""
+    return Path(os.path.realpath(base / os.path.expanduser(path.replace("\0", ""))))
+
+
+def reachable_databases(file: ClusterFile, project: Path, spared: Collection[Path]) -> list[str]:
+    """Return the databases that `allow_volumes` does not cover, by their paths from the project's directory.
+
+    `spared` are the real paths of data that no process will use.
+    """
+    databases: set[Path] = set()
+    for directory in _working_directories(file, project):
+        databases.update(path for path in _find_databases(directory) if path not in spared)
+    for source in _written_mounts(file, project):
+        databases.update(_find_databases(source))
+    root = real_path(project, ".")
+    allowed = [real_path(project, path) for path in file.allow_volumes]
+    shared = (path for path in databases if not any(map(path.is_relative_to, allowed)))
+    return sorted(str(path.relative_to(root) if path.is_relative_to(root) else path) for path in shared)
+
+
+def _working_directories(file: ClusterFile, project: Path) -> set[Path]:
+    directories = set()
     for spec in file.services.values():
-        if command := _movable_redis(spec, project):
-            (own := directory / f"redis-{spec.name}").mkdir(parents=True, exist_ok=True)
-            # CONFIG REWRITE would write the new directory into the main file, but not into an included one.
-            config = f" --include {command['config']}" if command["config"] else ""
-            line = f"{command['program']}{config}{command['options']} --dir {shlex.quote(str(own))}"
-            container = spec.task_template.container_spec
-            args = (*container.args[:2], line) if _is_shell_line(container.args) else tuple(shlex.split(line))
-            services[spec.name] = with_container(spec, attrs.evolve(container, args=args))
-    return attrs.evolve(file, services=services)
+        if not spec.task_template.is_container:
+            directories.add(real_path(project, "."))
+            directories.add(real_path(project, spec.task_template.container_spec.dir))
+    return directories
 
 
-def _movable_redis(spec: ServiceSpec, project: Path) -> re.Match[str] | None:
-    """Return the parts of the command, if it starts a Redis that works the same in another directory."""
-    container = spec.task_template.container_spec
-    if spec.task_template.is_container or container.dir or container.user:
-        return None
-    args = container.args
-    command = _REDIS_COMMAND.fullmatch(args[2] if _is_shell_line(args) else shlex.join(args))
-    if command is None or not command["config"]:
-        return command
-    try:
-        return None if _RELATIVE_PATH.search((project / command["config"]).read_bytes()) else command
-    except OSError:
-        return None
+def _written_mounts(file: ClusterFile, project: Path) -> set[Path]:
+    containers = (spec.task_template for spec in file.services.values() if spec.task_template.is_container)
+    mounts = (mount for task in containers for mount in task.container_spec.mounts)
+    return {
+        real_path(project, mount.source) for mount in mounts if mount.type is MountType.BIND and not mount.read_only
+    }
 
 
-def _is_shell_line(args: tuple[str, ...]) -> bool:
-    return len(args) == 3 and args[1] == "-c"
+def _find_databases(top: Path) -> Iterator[Path]:
+    """Yield the real path of each database's file or directory. The search is breadth-first, because it has a limit."""
+    if is_database_file(top.name) and os.path.isfile(top):
+        yield top
+    pending = deque([(top, 0)])
+    count = 0
+    while pending and count < NAMES_MAX:
+        directory, depth = pending.popleft()
+        files, subdirectories = _list_directory(directory)
+        count += len(files) + len(subdirectories)
+        if depth and not _SIGNS_OF_TOOLS.isdisjoint(files):
+            continue
+        if any(map(marks_database_directory, files)):
+            yield real_path(directory, ".")
+            continue
+        yield from (Path(os.path.realpath(directory / name)) for name in files if is_database_file(name))
+        if depth < DEPTH_MAX:
+            pending.extend((directory / name, depth + 1) for name in subdirectories if name not in _SKIPPED_NAMES)
 
 
-def shared_database_warnings(file: ClusterFile, project: Path) -> list[str]:
-    """Warn of the other databases in the project's directory. Whether a process opens them is not known."""
-    if "." in file.allow_volumes or all(spec.task_template.is_container for spec in file.services.values()):
-        return []
-    names = set(database_files(project)).difference(file.allow_volumes)
-    if any(_movable_redis(spec, project) for spec in file.services.values()):
-        names = {name for name in names if not name.endswith((".rdb", ".aof"))}
-    if not names:
-        return []
-    # Advising "." would also let a test's containers start on every database that is mounted from the project.
-    allowed = [*file.allow_volumes, min(names)]
-    advice = f"give the test another path through a variable, or share it with allow_volumes={allowed!r}"
-    return [f"a test can change {min(names)}, because its processes run in {project}; {advice}"]
+def _list_directory(directory: Path) -> tuple[list[str], list[str]]:
+    """Return the names of the files and of the subdirectories. There are none if the directory cannot be read."""
+    for _, subdirectories, files in os.walk(directory):
+        return files, subdirectories
+    return [], []

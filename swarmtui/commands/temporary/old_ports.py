@@ -1,7 +1,7 @@
-"""Finds what listens on the ports that a temporary cluster has replaced, and the variables that still have them.
+"""Finds what listens on a port that a test's tasks may still use, and the variables that still have a replaced port.
 
 A service whose port is in its source code, or is a library's default, still connects to the old port. The development
-cluster refuses it (`host.network.guard`). Any other listener would serve it, so `start` warns about those.
+cluster refuses it (`host.network.guard`). Any other listener would serve it.
 """
 
 from __future__ import annotations
@@ -11,12 +11,12 @@ from collections.abc import Mapping, Sequence
 from itertools import product
 from pathlib import Path
 
-from swarmtui.client.temporary import PortWarning
+from swarmtui.client.temporary import StartWarning
 from swarmtui.commands.deploy.declared_volumes import ask_engine
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.machine.port_holders import host_at_port
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.machine.port_holders import cluster_at_port, host_at_port
 from swarmtui.commands.temporary.addresses import PortChange, variables_with_old_port
-from swarmtui.commands.temporary.ports import moved_ports
 from swarmtui.datadir.host_info import is_same_directory, running_host
 from swarmtui.datadir.temporary_clusters import is_test_of, project_directory
 from swarmtui.engine.virtual_machine import has_local_bridge
@@ -28,27 +28,20 @@ from swarmtui.version import rank
 FIRST_GUARDING_RELEASE = "0.8.0"
 
 
-async def survey_old_ports(
-    context: Context, file: ClusterFile, project: Path, *, free_ports: bool
-) -> list[PortWarning]:
-    """Return a warning for each listener that would serve a task."""
-    warnings = []
-    for port, service in sorted(moved_ports(file, free_ports=free_ports).items()):
-        if all(bind_error(address, port) != errno.EADDRINUSE for address in loopback.ADDRESSES):
-            continue
-        if _is_guarded(context, port, project) and await _are_tasks_visible(context, file):
-            continue
-        holder = context.machine.describe_port_holder(port) or "another program"
-        moved = f"{service} has a new port instead of {port}, which is taken by {holder}"
-        advice = f"take the address of {service} from a variable"
-        text = f"{moved}; a service that still uses port {port} can change its data, so {advice}"
-        warnings.append(PortWarning(port, text))
-    return warnings
+async def unguarded_listener(context: Context, port: int, file: ClusterFile, project: Path) -> str:
+    """Describe the program that would serve the file's tasks at this port, or return "" if there is none."""
+    if all(bind_error(address, port) != errno.EADDRINUSE for address in loopback.ADDRESSES):
+        return ""
+    if _is_guarded(context, port, project) and await _are_tasks_visible(context, file):
+        return ""
+    if _belongs_to_test(context, port):
+        return ""
+    return context.machine.describe_port_holder(port) or "another program"
 
 
 def survey_variables(
     moved: ClusterFile, changes: Sequence[PortChange], inherited: Mapping[str, str]
-) -> list[PortWarning]:
+) -> list[StartWarning]:
     """Return a warning for each old port that is left in a service's variables. Their values may be secret."""
     warnings = []
     for spec, change in product(moved.services.values(), changes):
@@ -56,7 +49,7 @@ def survey_variables(
             moved_port = f"{change.service.name} has a new port instead of {change.old}"
             left = f"{spec.name} still has {change.old} in {', '.join(names)}"
             text = f"{moved_port}, but {left}; if it means that port, write it as HOST:{change.old}"
-            warnings.append(PortWarning(change.old, text, has_listener=False))
+            warnings.append(StartWarning(text, change.old))
     return warnings
 
 
@@ -65,6 +58,15 @@ async def _are_tasks_visible(context: Context, file: ClusterFile) -> bool:
     if not any(spec.task_template.is_container for spec in file.services.values()):
         return True
     return bool(await ask_engine(context, has_local_bridge))
+
+
+def _belongs_to_test(context: Context, port: int) -> bool:
+    """Whether another temporary cluster listens on the port. It has no data to lose, and tests may run in parallel."""
+    directory = cluster_at_port(port)
+    try:
+        return directory is not None and context.machine.manifest(directory).is_temporary
+    except CommandFailed:
+        return False
 
 
 def _is_guarded(context: Context, port: int, project: Path) -> bool:

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import fcntl
 import time
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
 from typing import IO
@@ -102,6 +102,17 @@ def fixed_ports(file: ClusterFile, *, free_ports: bool) -> dict[int, str]:
 def moved_ports(file: ClusterFile, *, free_ports: bool) -> dict[int, str]:
     """Return the TCP ports that `with_own_ports` replaces, each with its service's name."""
     return {change.old: change.service.name for change in tcp_port_changes(file, free_ports=free_ports)}
+
+
+def declared_ports(services: Iterable[ServiceSpec]) -> dict[int, str]:
+    """Return the TCP ports at which the services are reached outside tests, each with its service's name."""
+    declared: dict[int, str] = {}
+    for spec in services:
+        ports = spec.endpoint_spec.ports
+        chosen = (port for port in ports if port.protocol == "tcp" and port.published_range != EPHEMERAL_PORTS)
+        numbers = [port.published_port for port in chosen] if ports else slot_ports(spec)
+        declared |= dict.fromkeys(filter(None, numbers), spec.name)
+    return declared
 
 
 def tcp_port_changes(file: ClusterFile, *, free_ports: bool) -> list[PortChange]:

@@ -11,11 +11,12 @@ from pathlib import Path
 
 import attrs
 import trio
+from msgspec.structs import replace
 
 from swarmtui.agent.task.other_user import can_switch_user
 from swarmtui.client.errors import ClientError
 from swarmtui.client.health import has_failed, last_output, wait_for_procfile_servers
-from swarmtui.client.temporary import PortWarning, StartReply, StartRequest
+from swarmtui.client.temporary import StartReply, StartRequest, StartWarning
 from swarmtui.commands.deploy.cluster_files import Choice, read_project_files
 from swarmtui.commands.deploy.declared_volumes import ask_engine
 from swarmtui.commands.deploy.port_choice import refuse_port_conflicts
@@ -27,13 +28,21 @@ from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.selection.files import NO_PROJECT
 from swarmtui.commands.selection.project import select
-from swarmtui.commands.selection.resolved import resolve_project
+from swarmtui.commands.selection.resolved import ResolvedProject, resolve_project
 from swarmtui.commands.selection.scopes import Scope
 from swarmtui.commands.selection.variables import read_dot_env
-from swarmtui.commands.temporary.databases import shared_database_warnings, with_own_redis_data
 from swarmtui.commands.temporary.isolation import isolate_project
-from swarmtui.commands.temporary.old_ports import survey_old_ports, survey_variables
-from swarmtui.commands.temporary.ports import Reservations, fixed_ports, tcp_port_changes, with_own_ports
+from swarmtui.commands.temporary.old_ports import survey_variables
+from swarmtui.commands.temporary.ports import (
+    Reservations,
+    declared_ports,
+    fixed_ports,
+    moved_ports,
+    tcp_port_changes,
+    with_own_ports,
+)
+from swarmtui.commands.temporary.redis import with_own_redis_data
+from swarmtui.commands.temporary.sharing import Plan, describe_shared, list_shared
 from swarmtui.commands.up.bring_up import prepare, start_host, up_detached
 from swarmtui.datadir.old_port_uses import OldPortReader
 from swarmtui.engine.virtual_machine import wait_for_release
@@ -44,6 +53,7 @@ from swarmtui.objects.states import TaskState
 from swarmtui.platforms.ports import bind_error
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.naming import cluster_name_for
+from swarmtui.project.normalize.services import ALL_PROFILES
 from swarmtui.util import loopback
 from swarmtui.util.errors import ExpectedError
 
@@ -56,6 +66,7 @@ class IsolatedProject:
 
     file: ClusterFile
     paths: tuple[Path, ...]
+    unstarted_ports: Mapping[int, str]  # of the services that are not selected, each with its service's name
 
     @property
     def switches_user(self) -> bool:
@@ -73,9 +84,24 @@ def read_isolated_project(context: Context, request: StartRequest) -> IsolatedPr
     resolved = resolve_project(context, selection, request.profiles, is_standalone=True)
     choice = Choice(services=request.services)
     file = read_project_files(resolved, choice, cluster_name_for(project.name), request.managers, request.workers)
+    unstarted_ports = declared_ports(_read_unstarted_services(resolved, file))
     file = isolate_project(file, project, request.allow_volumes)
     refuse_port_conflicts(file.services)
-    return IsolatedProject(file, paths)
+    return IsolatedProject(file, paths, unstarted_ports)
+
+
+def _read_unstarted_services(project: ResolvedProject, started: ClusterFile) -> list[ServiceSpec]:
+    """Omit those that cannot be read: a service of an inactive profile may need a variable that is not set."""
+    if not started.others:
+        return []
+    with suppress(CommandFailed):
+        whole = read_project_files(replace(project, profiles=(ALL_PROFILES,)), Choice(), started.name)
+        return [whole.services[name] for name in started.others]
+    services = []
+    for name in started.others:
+        with suppress(CommandFailed):
+            services.append(read_project_files(project, Choice(services=(name,)), started.name).services[name])
+    return services
 
 
 async def start_project(
@@ -84,7 +110,7 @@ async def start_project(
     project: IsolatedProject,
     base: Path,
     reservations: Reservations,
-    warn: Callable[[PortWarning], None],
+    warn: Callable[[StartWarning], None],
 ) -> StartReply:
     """Start the project in `base`, and wait until it is healthy.
 
@@ -95,14 +121,21 @@ async def start_project(
     )
     file, directory = project.file, project.paths[0].parent
     await _reserve_fixed_ports(context, request, file, reservations)
-    inherited = _inherited_variables(file, directory, context.place.environment)
+    dot_env = read_dot_env(directory, context.place.environment)[0]
+    inherited = _inherited_variables(file, {**context.place.environment, **dot_env})
     moved = with_own_ports(file, reservations.reserve_range, inherited, free_ports=request.free_ports)
-    loaded = LoadedProject(base, with_own_redis_data(moved, directory, base), project.paths)
-    for warning in await survey_old_ports(context, file, directory, free_ports=request.free_ports):
-        warn(warning)
+    sharing = Plan(
+        file=moved,
+        directory=directory,
+        dot_env={name: inherited[name] for name in dot_env if name in inherited},
+        replaced_ports=moved_ports(file, free_ports=request.free_ports),
+        unstarted_ports=project.unstarted_ports,
+    )
+    await _check_sharing(context, request, sharing, warn)
     for warning in survey_variables(moved, tcp_port_changes(file, free_ports=request.free_ports), inherited):
-        warn(warning)
-    databases = shared_database_warnings(file, directory)
+        if warning.port not in request.accept_ports:
+            warn(warning)
+    loaded = LoadedProject(base, with_own_redis_data(moved, directory, base), project.paths)
     recorder = Recorder()
     context = attrs.evolve(context, out=recorder)
     try:
@@ -119,8 +152,22 @@ async def start_project(
         directory=str(loaded.directory),
         fixed_ports=tuple(fixed_ports(file, free_ports=request.free_ports)),
         notes=tuple(item.text for item in recorder.items if isinstance(item, Note)),
-        cautions=(*deployment.shared_data, *databases, *early_exits),
+        cautions=(*deployment.shared_data, *early_exits),
     )
+
+
+async def _check_sharing(
+    context: Context, request: StartRequest, plan: Plan, warn: Callable[[StartWarning], None]
+) -> None:
+    """Warn of what the cluster would share with other programs, or raise CommandFailed if the start is strict."""
+    shared = await list_shared(context, plan, request.accept_ports)
+    if not shared.ports and not shared.databases:
+        return
+    text = describe_shared(shared, request, plan)
+    if request.strict:
+        raise CommandFailed(text)
+    replaced = tuple(port for port in shared.port_numbers if port in plan.replaced_ports)
+    warn(StartWarning(text, next(iter(shared.port_numbers), 0), replaced))
 
 
 async def _check_exits(context: Context) -> list[str]:
@@ -170,10 +217,9 @@ async def _becomes_free(context: Context, port: int, spec: ServiceSpec) -> bool:
     return is_free()
 
 
-def _inherited_variables(file: ClusterFile, project: Path, shell: Mapping[str, str]) -> dict[str, str]:
+def _inherited_variables(file: ClusterFile, variables: Mapping[str, str]) -> dict[str, str]:
     """Return the variables that processes inherit from the shell and `.env`, except those that hold secrets."""
     withheld = {source.variable for source in file.sources}
-    variables = {**shell, **read_dot_env(project, shell)[0]}
     return {key: value for key, value in variables.items() if key not in withheld and not key.startswith("SWARMTUI_")}
 
 

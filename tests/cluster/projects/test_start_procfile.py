@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 import swarmtui
+from swarmtui.client import BlockingCluster
 from swarmtui.pytest_plugin.reset import Resetter
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
@@ -36,6 +37,33 @@ def test_redis_keeps_its_own_data_and_leaves_the_development_data(recwarn, optio
         assert b"9000000" in subprocess.check_output([*client, "config", "get", "maxmemory"])
     assert Path("dump.rdb").read_text() == "precious"
     assert not [warning for warning in recwarn if warning.category is UserWarning]
+
+
+@pytest.mark.skipif(not shutil.which("redis-server"), reason="not installed: redis-server")
+def test_redis_with_the_tasks_port_loads_only_the_data_that_is_allowed() -> None:
+    Path("compose.yaml").write_text("""
+    x-redis: &redis
+      command: redis-server --bind 127.0.0.1 --port $PORT
+      ports: ["0:auto"]
+      healthcheck: {tcp: true}
+    services:
+      seeded: {<<: *redis, working_dir: fixtures}
+      own: {<<: *redis, user: nobody, working_dir: /usr/sbin}
+    """)
+    Path("fixtures").mkdir()
+
+    def send(cluster: BlockingCluster, service: str, lines: bytes) -> bytes:
+        port = cluster.services.address(service).split(":")[1]
+        return subprocess.check_output(["redis-cli", "-p", port], input=lines)
+
+    with swarmtui.start(services=["seeded"], allow_volumes=["fixtures"], strict=True) as cluster:
+        send(cluster, "seeded", b"set color blue\nsave\n")
+    saved = Path("fixtures/dump.rdb").read_bytes()
+    assert b"blue" in saved
+    with swarmtui.start(allow_volumes=["."]) as cluster:
+        for service in ("seeded", "own"):
+            assert send(cluster, service, b"dbsize\nflushall\nsave\n") == b"0\nOK\nOK\n"
+    assert Path("fixtures/dump.rdb").read_bytes() == saved
 
 
 def test_start_warns_of_a_database_and_like_a_reset_waits_until_web_listens(recwarn) -> None:

@@ -8,6 +8,7 @@ import pytest
 
 from swarmtui.client.temporary import without_volume_paths
 from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.temporary.addresses import local_ports_in_settings
 from swarmtui.commands.temporary.isolation import isolate_project
 from swarmtui.commands.temporary.old_ports import survey_variables
 from swarmtui.commands.temporary.ports import fixed_ports, tcp_port_changes, with_own_ports
@@ -244,3 +245,29 @@ def test_an_old_port_that_is_left_in_a_variable_is_reported(kind: str, variables
     warnings = survey_variables(moved(file), tcp_port_changes(file, free_ports=True), {})
     assert [warning.port for warning in warnings] == ports
     assert all("app still has 5432 in DB;" in warning.text and "sesame" not in warning.text for warning in warnings)
+
+
+@pytest.mark.parametrize(
+    ("kind", "variables", "ports"),
+    [
+        ("command", "DB: 'postgresql://ann:1234@localhost:5433/shop'", [5433]),
+        ("command", "DB: 'postgresql+psycopg://ann:1234@LOCALHOST/shop'", [5432]),
+        ("command", "DB: 'redis://localhost', OTHER: 'redis://[::1]:7000,127.0.0.1:7001'", [6379, 7000, 7001]),
+        ("command", "DB: 'host=localhost port=5433'", [5433]),
+        ("command", "DB_PORT: 5433", [5433]),
+        ("command", "DB_HOST: example.com, DB_PORT: 5433", []),
+        ("command", "DB: 'redis://localhost:secret@example.com/0', PORT: 80, X: 'localhost:99999'", []),
+        ("command", "DB: 'redis://localhost.example.com', SITE: 'http://localhost/'", []),
+        ("image", "DB: 'redis://localhost:6379', DB_PORT: 5433", []),
+        ("image", "DB: 'redis://host.docker.internal'", [6379]),
+    ],
+)
+def test_local_addresses_are_found_in_variables(kind: str, variables: str, ports: list[int]) -> None:
+    file = read(f"services: {{app: {{{kind}: x, environment: {{{variables}}}}}}}")
+    assert list(local_ports_in_settings(file.services["app"], {})) == ports
+
+
+def test_an_inherited_address_counts_unless_the_service_overrides_it() -> None:
+    file = read("services: {app: {command: x --cache localhost:3, environment: {DB: ''}}}")
+    inherited = {"DB": "localhost:1", "QUEUE": "localhost:2"}
+    assert local_ports_in_settings(file.services["app"], inherited) == {2: "QUEUE", 3: "the command"}
