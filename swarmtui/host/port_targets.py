@@ -11,6 +11,7 @@ from swarmtui.objects.fixed_ports import is_bound_directly
 from swarmtui.objects.health import fails_health_check, is_unhealthy
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import PortConfig
+from swarmtui.objects.stacks import stack_of
 from swarmtui.objects.states import TaskState
 from swarmtui.wire.host_calls import Power
 
@@ -24,7 +25,7 @@ class Target(Struct, frozen=True):
     @property
     def is_starting(self) -> bool:
         """Whether the task's health check has no result yet, so that it may not be listening."""
-        return self.task.status.state is TaskState.STARTING and not is_unhealthy(self.task)
+        return _is_starting(self.task)
 
 
 def is_forwarded(config: PortConfig) -> bool:
@@ -44,9 +45,28 @@ def select_targets(tasks: Iterable[Task], config: PortConfig) -> list[Target]:
         target = Target(task, port)
         if task.status.state is TaskState.RUNNING and not is_unhealthy(task):
             healthy.append(target)
-        elif is_compose_container(task.spec) and (target.is_starting or fails_health_check(task)):
+        elif is_compose_container(task.spec) and runs_without_health(task):
             others.append(target)
     return healthy or others
+
+
+def select_unhealthy_targets(tasks: Iterable[Task], config: PortConfig) -> list[Target]:
+    """Return the tasks that are starting or unhealthy, except a stack's containers, which Docker does not serve."""
+    targets = []
+    for task in sorted(tasks, key=lambda task: (task.slot, task.id)):
+        is_stack_container = task.spec.is_container and bool(stack_of(task.spec.container_spec.labels))
+        if runs_without_health(task) and not is_stack_container and (port := _local_port_of_task(task, config)):
+            targets.append(Target(task, port))
+    return targets
+
+
+def runs_without_health(task: Task) -> bool:
+    """Whether the task runs and should, but its health check has not passed yet or fails."""
+    return task.desired_state <= TaskState.RUNNING and (_is_starting(task) or fails_health_check(task))
+
+
+def _is_starting(task: Task) -> bool:
+    return task.status.state is TaskState.STARTING and not is_unhealthy(task)
 
 
 def is_usable(power: Power | None) -> bool:

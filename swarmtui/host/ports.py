@@ -8,7 +8,9 @@ hang. A connection that finds no task waits briefly, so replacing a task causes 
 drains a task here before stopping it. A connection that a network fault cuts off from every task waits until the fault
 ends (`network.proxy`). The tasks of the project's temporary clusters are refused (`network.guard`).
 
-An injected kill is not hidden in that way. The port is closed until a task is ready, and until one has accepted a
+A connection that has waited in vain goes to a task that is not healthy, if there is one (`unhealthy_callers`).
+
+An injected kill is not hidden by waiting. The port is closed until a task is ready, and until one has accepted a
 connection, those that find no task are reset at once.
 
 Connections have no idle timeout, and each costs two descriptors. All ports share a pool of connection slots. A port
@@ -29,7 +31,17 @@ from swarmtui.host.feed import View
 from swarmtui.host.network.guard import Guard
 from swarmtui.host.network.proxy import Connection, Proxy
 from swarmtui.host.network.relay import BROKEN
-from swarmtui.host.port_targets import Target, is_forwarded, is_usable, killed_tasks, select_targets, started_tasks
+from swarmtui.host.network.task_index import get_place
+from swarmtui.host.port_targets import (
+    Target,
+    is_forwarded,
+    is_usable,
+    killed_tasks,
+    select_targets,
+    select_unhealthy_targets,
+    started_tasks,
+)
+from swarmtui.host.unhealthy_callers import UnhealthyCallers
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.specs import PortConfig
 from swarmtui.objects.states import PublishMode, TaskState
@@ -104,6 +116,7 @@ class PublishedPorts:
         self._drained: set[_TaskKey] = set()  # tasks that their nodes are stopping
         self._listening: set[_TaskKey] = set()  # tasks that are not healthy yet, but known to accept connections
         self._started: set[str] = set()  # the IDs of the tasks that had a program at the last change
+        self._unhealthy = UnhealthyCallers()
 
     # ---------------------------------------------------------------------------------------------------------- queries
 
@@ -130,16 +143,28 @@ class PublishedPorts:
     def _usable(self, node_id: str) -> bool:
         return is_usable(self._power(node_id))
 
-    def _usable_targets(self, published: _Published) -> list[Target]:
+    def _usable_tasks(self, published: _Published) -> list[Task]:
         own = (task for task in self._view().tasks.values() if task.service_id == published.service.id)
-        tasks = (task for task in own if self._usable(task.node_id) and (task.node_id, task.id) not in self._drained)
-        return [one for one in select_targets(tasks, published.config) if not (published.killed and one.is_starting)]
+        return [task for task in own if self._usable(task.node_id) and (task.node_id, task.id) not in self._drained]
+
+    def _usable_targets(self, published: _Published) -> list[Target]:
+        targets = select_targets(self._usable_tasks(published), published.config)
+        return [target for target in targets if not (published.killed and target.is_starting)]
+
+    def _unhealthy_targets(self, published: _Published) -> list[Target]:
+        return select_unhealthy_targets(self._usable_tasks(published), published.config)
+
+    def _opens_for_members_at(self, published: _Published) -> float:
+        """Return when a port that was closed after a kill opens for tasks that may need each other, or infinity."""
+        return self._unhealthy.waiting_since(self._unhealthy_targets(published)) + TARGET_TIMEOUT_S
 
     def _is_closed(self, published: _Published) -> bool:
         """Whether the kernel should refuse new connections. During a cut it must not: some callers get no answer."""
         if published.killed is None or published.service.wants_none or published.service.is_job:
             return False
-        return not (self._usable_targets(published) or self._proxy.may_be_cut_off(published.killed))
+        if self._usable_targets(published) or self._proxy.may_be_cut_off(published.killed):
+            return False
+        return trio.current_time() < self._opens_for_members_at(published)
 
     # ------------------------------------------------------------------------------------------------------- changes
 
@@ -149,6 +174,7 @@ class PublishedPorts:
         self._changed = trio.Event()
         self._proxy.wake()
         self._note_kills()
+        self._unhealthy.update(self._view().tasks.values(), trio.current_time())
         for (node_id, _), scopes in self._forwarded.items():
             if not self._usable(node_id):
                 for scope in scopes:
@@ -231,7 +257,8 @@ class PublishedPorts:
                     accepting.cancel_scope.cancel()
                 published.listening = False
                 while self._is_closed(published):
-                    await self._proxy.changed.wait()
+                    with trio.move_on_at(self._opens_for_members_at(published)):
+                        await self._proxy.changed.wait()
 
     async def _accept(self, published: _Published, connections: trio.Nursery) -> None:
         """Accept connections on one port. Open connections outlive the listener, so that requests can finish."""
@@ -324,25 +351,29 @@ class PublishedPorts:
         deadline = trio.current_time() + TARGET_TIMEOUT_S
         if self._is_draining(published.service):  # the new task may have to wait for the old one's drain
             deadline += CONNECTION_DRAIN_S
-        while trio.current_time() < deadline:
+        is_overdue = False
+        while not is_overdue:
             changed, began = self._proxy.changed, trio.current_time()
-            running = {target.task.id: target for target in self._usable_targets(published)}
+            is_overdue = began >= deadline
+            candidates = await self._choose_targets(connection, published, is_overdue=is_overdue)
             if published.killed and not connection.targets:
                 connection.targets = (published.killed,)  # so that a cut hides the kill
-            reachable = await self._proxy.filter_reachable(connection, [target.task for target in running.values()])
+            reachable = await self._proxy.filter_reachable(connection, [target.task for target in candidates])
             if connection.relay.is_cut:
                 await changed.wait()
                 deadline = trio.current_time() + TARGET_TIMEOUT_S
+                is_overdue = False
                 continue
             deadline += trio.current_time() - began  # the caller lookup does not count towards the timeout
-            targets = [running[task.id] for task in reachable]
+            reachable_ids = {task.id for task in reachable}
+            targets = [target for target in candidates if target.task.id in reachable_ids]
             first = next(published.turn)
             for offset in range(len(targets)):
                 if await self._forward_to(targets[(first + offset) % len(targets)], connection, published):
                     # During a network cut, keep the connection open: the client must not see that the node died.
                     await connection.relay.wait_open()
                     return
-                if trio.current_time() >= deadline:
+                if trio.current_time() >= deadline and not is_overdue:
                     break
             if published.killed:
                 connection.reset()
@@ -353,6 +384,30 @@ class PublishedPorts:
             with trio.move_on_at(min(deadline, trio.current_time() + TARGET_RETRY_S) if targets else deadline):
                 await changed.wait()
         self._report_not_listening(published)
+
+    async def _choose_targets(self, connection: Connection, published: _Published, *, is_overdue: bool) -> list[Target]:
+        """Return the tasks to try now. `is_overdue` says that the connection has waited as long as it may."""
+        if usable := self._usable_targets(published):
+            return [] if is_overdue else usable
+        unhealthy = self._unhealthy_targets(published)
+        if not unhealthy:
+            return []
+        caller = await self._find_unhealthy_caller(connection)
+        if published.killed:
+            return unhealthy if caller else []
+        if not is_overdue:
+            return self._unhealthy.given_up_on(caller, unhealthy)
+        if caller and await self._proxy.is_abandoned(connection):
+            self._unhealthy.note_given_up(caller, unhealthy)
+            self._proxy.wake()  # its next attempt may be waiting already
+        return unhealthy
+
+    async def _find_unhealthy_caller(self, connection: Connection) -> str:
+        """Return the ID of the task that opened the connection if that task is not healthy, or else ""."""
+        place = await self._proxy.identify_caller(connection)
+        view = self._view()
+        tasks = (view.tasks[id] for id in self._unhealthy.task_ids if id in view.tasks)
+        return next((task.id for task in tasks if get_place(task, view) == place), "")
 
     async def _forward_to(self, target: Target, connection: Connection, published: _Published) -> bool:
         """Relay until both sides finish or the task's node goes down. Return False if the task does not accept."""
@@ -381,7 +436,7 @@ class PublishedPorts:
         started meanwhile, return False, because dialling it again is faster than waiting.
         """
         key = _task_key(target)
-        if target.is_starting and key not in self._listening:
+        if target.is_starting and target.task.spec.is_container and key not in self._listening:
             for _ in range(round(LISTENING_AFTER_S / TARGET_RETRY_S)):
                 if not await loopback.stays_open(backend, TARGET_RETRY_S) or self._is_running(target.task.id):
                     return False

@@ -5,11 +5,12 @@ from __future__ import annotations
 import attrs
 import pytest
 
-from swarmtui.host.port_targets import select_targets
+from swarmtui.host.port_targets import select_targets, select_unhealthy_targets
 from swarmtui.objects.compose_containers import COMPOSE_LABEL
 from swarmtui.objects.health import UNHEALTHY
 from swarmtui.objects.records import Task, TaskStatus
 from swarmtui.objects.specs import ContainerSpec, PortConfig, TaskSpec
+from swarmtui.objects.stacks import STACK_LABEL
 from swarmtui.objects.states import Runtime, TaskState
 
 CONTAINER = TaskSpec(ContainerSpec(), runtime=Runtime.CONTAINER)
@@ -59,3 +60,10 @@ def test_a_starting_compose_container_gets_connections_while_no_replica_is_healt
 def test_other_starting_containers_get_no_connections() -> None:
     assert ports(WEB, container(1, TaskState.STARTING, CONTAINER)) == []
     assert ports(WEB, container(1, TaskState.STARTING, error=f"{UNHEALTHY}the engine is unreachable")) == []
+
+
+def test_only_a_stacks_containers_are_no_last_resort() -> None:
+    stack = attrs.evolve(CONTAINER, container_spec=ContainerSpec(labels={STACK_LABEL: "shop"}))
+    tasks = [container(1, TaskState.STARTING, CONTAINER), container(2, TaskState.STARTING, stack)]
+    tasks.append(attrs.evolve(container(3, TaskState.STARTING, CONTAINER), desired_state=TaskState.SHUTDOWN))
+    assert [target.port for target in select_unhealthy_targets(tasks, WEB)] == [20001]

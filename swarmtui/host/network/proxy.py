@@ -137,7 +137,7 @@ class Proxy:
         await self._set_targets(connection, tasks or connection.targets)
         if connection.relay.is_cut:
             connection.was_cut_off = connection.was_cut_off or self._is_certainly_cut_off(connection)
-        elif connection.was_cut_off and await self._is_abandoned(connection):
+        elif connection.was_cut_off and await self.is_abandoned(connection):
             connection.reset()
         await trio.lowlevel.checkpoint_if_cancelled()
         self._count_refusals(connection)
@@ -167,7 +167,7 @@ class Proxy:
         cuts = [rule for rule in self._rules.values() if rule.is_cut]
         return _is_certainly_across(connection, cuts, self._get_place(connection.targets[0]))
 
-    async def _is_abandoned(self, connection: Connection) -> bool:
+    async def is_abandoned(self, connection: Connection) -> bool:
         """Whether the caller has closed the connection. Only a process's half-close can be told apart from that."""
         connection.was_cut_off = False
         if connection.is_from_container:
@@ -176,6 +176,11 @@ class Proxy:
         return connection.was_closed
 
     # ------------------------------------------------------------------------------------------------------- callers
+
+    async def identify_caller(self, connection: Connection) -> Caller:
+        if not connection.is_looked_up:
+            await self._identify_callers([connection])
+        return connection.caller
 
     def _is_affected(self, connection: Connection) -> bool:
         places = [self._get_place(task) for task in connection.targets]

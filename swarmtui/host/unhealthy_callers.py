@@ -1,0 +1,45 @@
+"""Lets the members of a clustered program reach each other before they are healthy. Does no I/O.
+
+A connection to a port without a healthy task waits for one, and only then goes to a task that is not healthy, which
+might answer with an error. That is too late for a member that gives up sooner, and needs the connection to become
+healthy itself. Once such a caller has given up on a task, its connections to that task no longer wait.
+
+A port that was closed after a kill holds no connections, so it must open for members that are stuck.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterable, Sequence
+
+from swarmtui.host.port_targets import Target, runs_without_health
+from swarmtui.objects.records import Task
+
+
+class UnhealthyCallers:
+    """Follows the tasks that run but are not healthy. Callers are task IDs, and times are monotonic seconds."""
+
+    def __init__(self) -> None:
+        self._since: dict[str, float] = {}  # by task ID
+        self._given_up: set[tuple[str, str]] = set()  # the IDs of a caller and of its target
+
+    def update(self, tasks: Iterable[Task], now: float) -> None:
+        self._since = {task.id: self._since.get(task.id, now) for task in tasks if runs_without_health(task)}
+        self._given_up = {pair for pair in self._given_up if all(id in self._since for id in pair)}
+
+    @property
+    def task_ids(self) -> Iterable[str]:
+        return self._since.keys()
+
+    def note_given_up(self, caller: str, targets: Sequence[Target]) -> None:
+        self._given_up.update((caller, target.task.id) for target in targets)
+
+    def given_up_on(self, caller: str, targets: Sequence[Target]) -> list[Target]:
+        return [target for target in targets if (caller, target.task.id) in self._given_up]
+
+    def waiting_since(self, targets: Sequence[Target]) -> float:
+        """Return since when both one of the targets and another task have not been healthy, or infinity."""
+        target_ids = {target.task.id for target in targets}
+        own = min((since for id, since in self._since.items() if id in target_ids), default=math.inf)
+        other = min((since for id, since in self._since.items() if id not in target_ids), default=math.inf)
+        return max(own, other)
