@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Awaitable, Callable, Iterable, Sequence
+from collections.abc import Awaitable, Callable, Collection, Iterable, Sequence
 
+from msgspec import Struct
 from msgspec.structs import replace
 
 from swarmtui.agent.task.volumes import make_volumes
@@ -35,10 +36,17 @@ ATTEMPTS_MAX = 5  # to write one service or value; each conflict means that anot
 RecordProject = Callable[[], Awaitable[object]]
 
 
+class Rejections(Struct, frozen=True):
+    """`count` also includes the secrets and configs that were rejected."""
+
+    services: Collection[str]
+    count: int
+
+
 async def apply_project(
     context: Context, request: Request, tables: Tables | None = None, record_project: RecordProject | None = None
-) -> int:
-    """Apply the project, and return how many services and values were rejected. Raises CommandFailed for a refusal.
+) -> Rejections:
+    """Apply the project, and return what was rejected. Raises CommandFailed for a refusal.
 
     `tables` is the snapshot, if the caller has read it. `record_project` writes the command's markers.
     """
@@ -47,7 +55,7 @@ async def apply_project(
     writer = _Writer(context, request, record_project)
     is_prepared = False
     while True:
-        facts = await read_facts(context, request, tables)
+        facts = replace(await read_facts(context, request, tables), refused_writes=dict(writer.refused))
         plan = plan_apply(request, facts, is_prepared=is_prepared, done=writer.done)
         if isinstance(plan, Refusal):
             raise plan.error
@@ -56,16 +64,16 @@ async def apply_project(
         is_prepared = True
         tables = await read_snapshot(context, request.file)
 
-    await roll_out_values(context, list(facts.wanted.values()), writer.changed_values)
+    rejected = {decision.name: decision.reason for decision in plan.decisions if decision.action is Action.REJECT}
+    await roll_out_values(context, list(facts.wanted.values()), writer.changed_values, rejected)
     if plan.releases_holds:
         await release_held_services(context)
     for text in describe_rest(request, facts, plan.decisions):
         context.out.show(Note(text))
-    rejected = [f"{one.name}: {one.reason}" for one in plan.decisions if one.action is Action.REJECT]
-    errors = [*facts.value_errors, *writer.errors, *rejected]
+    errors = [*facts.value_errors, *(f"{name}: {why}" for name, why in (writer.refused | rejected).items())]
     for text in errors:
         context.out.show(Failure(text))
-    return len(errors)
+    return Rejections(rejected.keys(), len(errors))
 
 
 class _PlanAgain(Exception):
@@ -81,7 +89,7 @@ class _Writer:
         self._record_project = record_project
         self._attempts = Counter[str]()
         self.done: set[str] = set()  # the services and values that were written or rejected
-        self.errors: list[str] = []
+        self.refused: dict[str, str] = {}  # why the store has refused some of them
         self.changed_values: list[ValueSource] = []
 
     async def perform(self, steps: Sequence[Step], plan: Plan, tables: Tables) -> bool:
@@ -163,10 +171,9 @@ class _Writer:
             if is_optional:
                 return False
             self._attempts.update(names)
-            if self._attempts[names[0]] < ATTEMPTS_MAX:
-                raise _PlanAgain from None
-            self.errors += [f"{name}: {error}" for name in names]
-            self.done.update(names)
-            return False
+            if self._attempts[names[0]] >= ATTEMPTS_MAX:  # the next plan rejects them, and spares their dependents
+                self.refused |= dict.fromkeys(names, str(error))
+                self.done.update(names)
+            raise _PlanAgain from None
         self.done.update(names)
         return True

@@ -97,6 +97,7 @@ class Facts(Struct, frozen=True, kw_only=True):
     new_values: Sequence[NewValue] = ()
     value_errors: Sequence[str] = ()
     lacking_values: Mapping[str, str] = {}  # why a service cannot get one of its secrets or configs
+    refused_writes: Mapping[str, str] = {}  # why the store has refused a service that this command tried to write
     newer_images: Mapping[str, str] = {}
     changed_programs: Mapping[str, str] = {}
     left_while_down: Sequence[Service] = ()  # the orphans of a cluster that this command has started

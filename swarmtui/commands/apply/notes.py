@@ -12,19 +12,33 @@ from swarmtui.commands.waiting.stop_start import describe_stopped
 from swarmtui.health.verdict import Verdict
 from swarmtui.objects.run_state import RunState
 from swarmtui.objects.spec_merging import differing_keys
-from swarmtui.objects.specs import ReplicatedMode
+from swarmtui.objects.specs import ReplicatedMode, replicas_of
 
 
 def describe_write(decision: Decision) -> Iterator[Item]:
     action = decision.action
     if decision.stored is not None and decision.stored.schedule and action is not Action.UPDATE:
         action = Action.UPDATE if decision.again.image_id else Action.LEAVE  # nothing runs until its next time
-    if action is Action.RESTART:
+    if action not in (Action.LEAVE, Action.UPDATE) and (text := _describe_idle_service(decision)):
+        yield Line(text)
+    elif action is Action.RESTART:
         yield Line(f"{action.value} {decision.name}: {decision.reason}")
     elif action is not Action.LEAVE:
         yield Line(f"{action.value} {decision.name}")
     if decision.overridden:
         yield Note(f"{decision.name}: the file overrides manual changes to: {', '.join(decision.overridden)}")
+
+
+def _describe_idle_service(decision: Decision) -> str:
+    """Say why a service that was to get new tasks of the same spec gets none now, or return ""."""
+    stored = decision.stored
+    if stored is None:
+        return ""
+    if stored.run_state is RunState.STOPPED:
+        return f"{decision.name} stays stopped, and gets new tasks when it starts"
+    if replicas_of(stored.mode) == 0 and decision.action is not Action.RUN_AGAIN:
+        return f"{decision.name} has no replicas to replace"
+    return ""
 
 
 def describe_rest(request: Request, facts: Facts, decisions: Sequence[Decision]) -> Iterator[str]:

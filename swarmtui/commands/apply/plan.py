@@ -2,7 +2,7 @@
 
 Each service that the command selects gets the first action that applies:
 
-    REJECT      it lacks a secret, or cannot become what the file says; the other services are still applied
+    REJECT      it lacks a secret, cannot become what the file says, or the store has refused it
     CREATE      the cluster does not have it
     UPDATE      its entry in the file has changed, or the value of one of its secrets or configs has
     RUN_AGAIN   it has finished or failed for good, an earlier `up` left it out, or it is stopped and is to start
@@ -17,7 +17,8 @@ stays, whatever the action, unless `_stopped_services_to_start` has the service.
 
 What the user has changed by hand, such as the number of replicas, stays until the file changes the same key.
 
-A service is never written before its dependencies, because their old tasks would satisfy its `depends_on`.
+A service is never written before its dependencies, because their old tasks would satisfy its `depends_on`. For the same
+reason, one that requires a rejected service, even indirectly, gets no new version. The others are still applied.
 """
 
 from __future__ import annotations
@@ -51,6 +52,7 @@ from swarmtui.objects.records import Service
 from swarmtui.objects.run_state import RunState
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.stacks import stack_of
+from swarmtui.objects.updates import tasks_digest
 from swarmtui.project.compose.modes import with_setting
 
 
@@ -81,7 +83,36 @@ def decide_services(request: Request, facts: Facts) -> list[Decision]:
     to_start = {service.name for service in _stopped_services_to_start(request, facts)}
     groups = topological_groups(facts.wanted, dependency_graph(facts.wanted.values()))
     names = [name for group in groups for name in group]
-    return [_decide(request, facts, facts.wanted[name], verdicts.get(name), name in to_start) for name in names]
+    decisions = [_decide(request, facts, facts.wanted[name], verdicts.get(name), name in to_start) for name in names]
+    return _reject_dependents(decisions)
+
+
+def _reject_dependents(decisions: Sequence[Decision]) -> list[Decision]:
+    """Reject the new versions of the services that require a rejected one. `decisions` has dependencies first."""
+    causes: dict[str, str] = {}  # for each service that is or requires a rejected one, the name of that one
+    result = []
+    for decision in decisions:
+        required = (dependency.service for dependency in decision.file.depends_on if dependency.required)
+        cause = next((causes[name] for name in required if name in causes), "")
+        if decision.action is Action.REJECT:
+            causes[decision.name] = decision.name
+        elif cause:
+            causes[decision.name] = cause
+            if _brings_new_version(decision):
+                reason = f"not applied, because it depends on {cause}, which was not applied"
+                decision = _rejection(decision.file, decision.stored, reason)
+        result.append(decision)
+    return result
+
+
+def _brings_new_version(decision: Decision) -> bool:
+    if decision.stored is None or decision.again.image_id or decision.action is Action.RESTART:
+        return True
+    return tasks_digest(decision.spec) != tasks_digest(decision.stored.spec)
+
+
+def _rejection(file: ServiceSpec, stored: Service | None, reason: str) -> Decision:
+    return Decision(action=Action.REJECT, reason=reason, file=file, spec=file, stored=stored)
 
 
 def _stopped_services_to_start(request: Request, facts: Facts) -> list[Service]:
@@ -103,16 +134,16 @@ def _decide(request: Request, facts: Facts, file: ServiceSpec, verdict: Verdict 
     if request.no_deps:
         skipped = tuple(dependency.service for dependency in file.depends_on if dependency.service not in facts.wanted)
         decision = replace(decision, skipped=skipped)
-    if reason := facts.lacking_values.get(file.name):
-        return replace(decision, action=Action.REJECT, reason=reason)
+    if reason := facts.lacking_values.get(file.name) or facts.refused_writes.get(file.name):
+        return _rejection(file, stored, reason)
     if verdict is None or stored is None:
         return decision
 
     if reason := _why_incompatible(stored, file):
-        return replace(decision, action=Action.REJECT, reason=reason)
+        return _rejection(file, stored, reason)
     spec, overridden = _with_manual_changes(request, stored, file)
     if (limit := why_limited_to_one_task(spec)) and not why_limited_to_one_task(stored.spec):
-        return replace(decision, action=Action.REJECT, reason=f"the file conflicts with a change made by hand: {limit}")
+        return _rejection(file, stored, f"the file conflicts with a change made by hand: {limit}")
 
     action, reason, again = _action_for_same_spec(request, facts, verdict, starts)
     if spec != without_file_labels(stored.spec):  # a new value of a secret has a new ID, which is part of the spec

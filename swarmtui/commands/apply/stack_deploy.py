@@ -40,7 +40,8 @@ async def deploy(context: Context, arguments: Arguments) -> None:
         withhold_secret_variables(cluster.directory, file.sources, path, stack)
 
     request = Request(verb=Verb.DEPLOY, file=file, stack=stack, remove_orphans=arguments.get_flag("prune"))
-    if await apply_project(context, request, record_project=record_project):
+    rejections = await apply_project(context, request, record_project=record_project)
+    if rejections.count:
         raise SomeFailed(1)
     if not arguments.get_flag("detach"):
         await _wait_for_deploy(context, file, began, quiet=arguments.get_flag("quiet"))

@@ -81,12 +81,14 @@ def _read_into_erasable_buffer(path: Path, limit: int) -> bytearray:
     return value
 
 
-async def roll_out_values(context: Context, applied: Sequence[ServiceSpec], changed: Sequence[ValueSource]) -> None:
-    """Give the changed values to the other services that use them."""
+async def roll_out_values(
+    context: Context, applied: Sequence[ServiceSpec], changed: Sequence[ValueSource], rejected: Iterable[str] = ()
+) -> None:
+    """Give the changed values to the other services that use them, except to those that were `rejected`."""
     if not changed:
         return
     tables = await fetch(context, "service", "task", consistent=True)
-    skipped = _services_to_leave(applied, tables.services, tables.tasks)
+    skipped = _services_to_leave(applied, tables.services, tables.tasks).union(rejected)
     for source in changed:
         for service in await value_store(context, source.kind).roll_out(source.name, skip=skipped):
             context.out.show(Line(f"updated {service.name}"))

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 
 from msgspec.structs import replace
 
@@ -24,6 +24,11 @@ class UpProgress:
         self._out = out
         self._cluster = ProgressLine(f"cluster {cluster_name}", SlotMark.MOVING, "starting")
         self._services: tuple[ProgressLine, ...] = ()
+        self._rejected: Collection[str] = ()
+
+    def mark_rejected(self, services: Collection[str]) -> None:
+        """Name the services that were not applied, whose old tasks must not look like a success."""
+        self._rejected = services
 
     def show_cluster_starting(self, why: str) -> None:
         self._cluster = replace(self._cluster, mark=SlotMark.MOVING, state="starting", detail=why)
@@ -31,8 +36,13 @@ class UpProgress:
 
     def update(self, nodes: ProgressLine, services: Iterable[ProgressLine]) -> None:
         self._cluster = replace(nodes, name=self._cluster.name)
-        self._services = tuple(sorted(services, key=lambda line: line.name))
+        self._services = tuple(sorted(map(self._with_rejection, services), key=lambda line: line.name))
         self._show()
+
+    def _with_rejection(self, line: ProgressLine) -> ProgressLine:
+        if line.name in self._rejected and line.mark is not SlotMark.FAILED:
+            return ProgressLine(line.name, SlotMark.FAILED, "not applied")
+        return line
 
     def finish(self) -> None:
         self._show(done=True)

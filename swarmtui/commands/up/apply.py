@@ -8,7 +8,7 @@ from functools import partial
 
 import trio
 
-from swarmtui.commands.apply.carry_out import apply_project
+from swarmtui.commands.apply.carry_out import Rejections, apply_project
 from swarmtui.commands.apply.facts import read_snapshot
 from swarmtui.commands.apply.inputs import Request, Verb
 from swarmtui.commands.apply.orphans import may_remove_orphans
@@ -76,7 +76,9 @@ async def apply_and_wait(
         else:
             tables = await startup.retry_until_reachable(partial(read_snapshot, context, file))
             refused = _compare_settings(context, deployment, file, tables)
-            refused += await _apply_file(context, deployment, plan, file, tables)
+            rejections = await _apply_file(context, deployment, plan, file, tables)
+            refused += rejections.count
+            progress.mark_rejected(rejections.services)
             has_written = not deployment.was_running or (await fetch(context, "cluster")).index != tables.index
         applied = True
         on_applied()
@@ -105,8 +107,9 @@ async def apply_and_wait(
     )
 
 
-async def _apply_file(context: Context, deployment: Deployment, plan: UpPlan, file: ClusterFile, tables: Tables) -> int:
-    """Return the number of services and values that were rejected."""
+async def _apply_file(
+    context: Context, deployment: Deployment, plan: UpPlan, file: ClusterFile, tables: Tables
+) -> Rejections:
     options = deployment.options
     project = deployment.project
     recreate = NO_RENEWAL

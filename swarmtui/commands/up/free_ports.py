@@ -9,7 +9,7 @@ import attrs
 import trio
 from msgspec.structs import replace
 
-from swarmtui.commands.apply.carry_out import RecordProject, apply_project
+from swarmtui.commands.apply.carry_out import RecordProject, Rejections, apply_project
 from swarmtui.commands.apply.facts import read_snapshot
 from swarmtui.commands.apply.inputs import Request
 from swarmtui.commands.framework.command import Context
@@ -25,8 +25,8 @@ LISTEN_LIMIT_S = 5.0  # time for the host to try to bind a port
 
 async def apply_with_free_port(
     context: Context, request: Request, tables: Tables, record_project: RecordProject
-) -> int:
-    """Apply services that publish one port, moving to the next free port if needed. Return the number rejected.
+) -> Rejections:
+    """Apply services that publish one port, moving to the next free port if needed.
 
     A port that an earlier `up` chose is kept as long as it is available.
     """
@@ -42,9 +42,9 @@ async def apply_with_free_port(
     async for _ in Poller():
         moved = attrs.evolve(spec, endpoint_spec=EndpointSpec((attrs.evolve(config, published_port=port),)))
         file = attrs.evolve(request.file, services={**services, spec.name: moved})
-        refused = await apply_project(context, replace(request, file=file), tables, record_project)
-        if refused or port >= last:
-            return refused
+        rejections = await apply_project(context, replace(request, file=file), tables, record_project)
+        if rejections.count or port >= last:
+            return rejections
         if not await _is_port_taken(context, port):
             break
         port = await _next_free_port(context, port + 1, last)
@@ -52,7 +52,7 @@ async def apply_with_free_port(
         tables = await read_snapshot(context, file)
     if port != usual:
         context.out.show(Note(f"port {usual} was taken: {spec.name} is at http://127.0.0.1:{port}"))
-    return 0
+    return rejections
 
 
 async def _next_free_port(context: Context, port: int, last: int) -> int:
