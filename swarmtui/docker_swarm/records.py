@@ -19,6 +19,7 @@ import msgspec
 from swarmtui.docker_swarm.fields import Fields
 from swarmtui.docker_swarm.specs import read_node_spec, read_ports, read_resources, read_service_spec, read_task_spec
 from swarmtui.objects.jobs import run_progress
+from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import (
     Cluster,
@@ -31,7 +32,7 @@ from swarmtui.objects.records import (
     TaskStatus,
     UpdateStatus,
 )
-from swarmtui.objects.specs import EndpointSpec, ReplicatedJobMode, ServiceSpec, TaskSpec
+from swarmtui.objects.specs import EndpointSpec, GlobalMode, ReplicatedJobMode, ServiceSpec, TaskSpec
 from swarmtui.objects.states import NodeRole, NodeState, TaskState, UpdateState
 
 DOCKER_RESTART_DELAY_S = 5.0
@@ -121,6 +122,33 @@ def with_job_result(service: Service, tasks: Sequence[Task]) -> Service:
         error=run.error,
     )
     return attrs.evolve(service, job_status=status)
+
+
+def with_rollback_result(service: Service, tasks: Sequence[Task], now: float) -> Service:
+    """Return the service with its rollback completed, if that is over although Docker may never say so.
+
+    Only Docker's updater ends a rollback. It does not run for a job, nor for a global service that has no task to keep
+    or to replace.
+    """
+    status = service.update_status
+    if status is None or status.state is not UpdateState.ROLLBACK_STARTED:
+        return service
+    if service.is_job or (isinstance(service.mode, GlobalMode) and _has_passed_monitor(service, tasks, now)):
+        completed = attrs.evolve(status, state=UpdateState.ROLLBACK_COMPLETED, message="rollback completed")
+        return attrs.evolve(service, update_status=completed)
+    return service
+
+
+def _has_passed_monitor(service: Service, tasks: Sequence[Task], now: float) -> bool:
+    """Whether all wanted tasks match the spec, and have run for as long as Docker would watch them."""
+    if not tasks:  # they may not have been listed
+        return False
+    wanted = [task for task in tasks if task.desired_state <= TaskState.RUNNING]
+    if not all(task.status.state is TaskState.RUNNING and matches_spec(task, service) for task in wanted):
+        return False
+    changed_at = max([service.updated_at, *(task.status.timestamp for task in wanted)])
+    # The swarm's clock may be ahead of this machine's.
+    return abs(now - changed_at) >= service.spec.rollback_config.monitor_ns / SECOND_NS
 
 
 def read_task(task: Fields, service: Service) -> Task:

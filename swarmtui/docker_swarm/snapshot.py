@@ -16,7 +16,14 @@ import trio
 
 from swarmtui.docker_swarm.fields import Fields
 from swarmtui.docker_swarm.quorum import SwarmQuorum, read_manager
-from swarmtui.docker_swarm.records import read_node, read_service, read_task, with_job_result, with_unique_names
+from swarmtui.docker_swarm.records import (
+    read_node,
+    read_service,
+    read_task,
+    with_job_result,
+    with_rollback_result,
+    with_unique_names,
+)
 from swarmtui.docker_swarm.redaction import redacted
 from swarmtui.objects.records import Cluster, Node, Service, Task
 
@@ -96,14 +103,20 @@ class SnapshotBuilder:
 
     def build(self, cluster: Cluster) -> Snapshot:
         services = sorted(self._services.values(), key=lambda service: service.name)
+        now = time.time()
         return Snapshot(
-            time=time.time(),
+            time=now,
             cluster=cluster,
             nodes=self._nodes,
-            services=tuple(with_job_result(one, list(self._tasks[one.id].values())) for one in services),
+            services=tuple(self._with_results(service, now) for service in services),
             tasks=tuple(task for service in services for task in self._tasks[service.id].values()),
             quorum=self._quorum,
         )
+
+    def _with_results(self, service: Service, now: float) -> Service:
+        """Add what Docker does not record, and only the tasks show."""
+        tasks = list(self._tasks[service.id].values())
+        return with_rollback_result(with_job_result(service, tasks), tasks, now)
 
 
 def _content_hash(raw: msgspec.Raw) -> int:

@@ -12,6 +12,7 @@ from swarmtui.docker_swarm.errors import NoLeader
 from swarmtui.health.slot_progress import SlotMark
 
 WEB = {"Spec": {"Mode": {"Replicated": {"Replicas": 1}}, "TaskTemplate": {}}}
+GLOBAL = {"Spec": {"Mode": {"Global": {}}, "TaskTemplate": {}}}
 JOB = {
     "Spec": {"Mode": {"ReplicatedJob": {"TotalCompletions": 1}}, "TaskTemplate": {}},
     "JobStatus": {"JobIteration": {"Index": 1}},
@@ -39,6 +40,7 @@ UNPLACED = task("new", "pending", error="no suitable node")
         (WEB | {"UpdateStatus": {"State": "updating"}}, [task("a")], SlotMark.MOVING),
         (WEB | {"UpdateStatus": {"State": "rollback_started"}}, [task("a")], SlotMark.MOVING),
         (WEB | {"UpdateStatus": {"State": "rollback_completed"}}, [task("a")], SlotMark.FAILED),
+        (GLOBAL | {"UpdateStatus": {"State": "rollback_started"}}, [task("a")], SlotMark.FAILED),
         (JOB, [task("earlier", "complete", "complete")], SlotMark.MOVING),
         (JOB, [task("a", "running", "complete", iteration=1)], SlotMark.MOVING),
         (JOB, [task("a", "complete", "complete", iteration=1)], SlotMark.RUNNING),

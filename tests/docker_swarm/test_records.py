@@ -1,5 +1,7 @@
 """Converting Engine JSON to specs, records and the quorum."""
 
+from datetime import UTC, datetime, timedelta
+
 import msgspec
 import pytest
 
@@ -114,3 +116,30 @@ def test_strict_reading_ignores_case_and_names_an_invalid_field():
         read_service_spec({"Mode": {"Replicated": {"Replicas": True}}}, strict=True)
     with pytest.raises(ValueError, match="Order: expected one of stop-first, start-first"):
         read_service_spec({"UpdateConfig": {"Order": "random"}}, strict=True)
+
+
+@pytest.mark.parametrize(
+    ("mode", "age_s", "task_state", "is_over"),
+    [
+        ("global", 60, "running", True),
+        ("global", 1, "running", False),  # Docker may still be monitoring the task
+        ("global", 60, "starting", False),
+        ("global", 60, "outdated", False),
+        ("replicated", 60, "running", False),  # Docker ends this one itself
+        ("replicated-job", 1, "running", True),
+        ("global-job", 1, "complete", True),
+    ],
+)
+async def test_a_rollback_that_docker_never_ends_is_over_when_all_tasks_match(mode, age_s, task_state, is_over):
+    state = FakeState()
+    service = state.add_service("web", mode=mode)
+    service["UpdateStatus"] = {"State": "rollback_started", "Message": "manually requested rollback"}
+    service["UpdatedAt"] = (datetime.now(UTC) - timedelta(seconds=age_s)).isoformat().replace("+00:00", "Z")
+    for task in state.tasks.values():
+        task["Status"]["Timestamp"] = service["UpdatedAt"]
+    if task_state == "outdated":
+        task["Spec"] = task["Spec"] | {"ForceUpdate": 1}
+    else:
+        task["Status"]["State"] = task_state
+    status = (await snapshot_of(state)).services[0].update_status
+    assert status.state == ("rollback_completed" if is_over else "rollback_started")

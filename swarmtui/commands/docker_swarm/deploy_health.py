@@ -162,13 +162,16 @@ class ServiceHealth:
         state, error = update.get("State"), f": {self._last_error}" if self._last_error else ""
         if state == "paused" and count.is_reached and count.word == "completed":
             state = "completed"  # not a failure: Docker also pauses an update when a one-off task exits quickly
+        is_stable = count.is_reached and unchanged_s >= _stability_period_s(service)
+        if state == "rollback_started" and is_stable and "Global" in service["Spec"]["Mode"]:
+            state = "rollback_completed"  # Docker never says so if the service had no task left
         if state in ("paused", "rollback_paused", "rollback_completed"):
             return SlotMark.FAILED, f"{update.get('Message', state)}{error}"
         if count.obstacle and not count.is_reached:
             return SlotMark.FAILED if unchanged_s >= STUCK_S else SlotMark.WAITING, count.obstacle
         if state == "rollback_started":
             return SlotMark.MOVING, f"rolling back{error}"
-        if count.is_reached and unchanged_s >= _stability_period_s(service):
+        if is_stable:
             return (SlotMark.MOVING, "update in progress") if state == "updating" else (SlotMark.RUNNING, "")
         if max(self._exits.values(), default=0) >= CRASH_LOOP_EXITS and self._last_exit_at > others_healthy_at:
             return SlotMark.FAILED, f"keeps failing{error}"

@@ -7,6 +7,7 @@ import pytest
 from tests.commands.docker_swarm.conftest import writes
 from tests.docker_swarm.fake_engine import NO_LEADER
 from tests.docker_swarm.fake_state import now
+from tests.support.waiting import wait_for
 
 CHANGES = (
     "service scale shop_web=2",
@@ -239,3 +240,16 @@ def test_a_real_service_keeps_its_settings_and_tasks(real_shell, one_node_swarm)
     real_shell("--write service rollback web")
     assert swarm.inspect("service", "web")["Spec"] == scaled
     assert "cannot demote n1" in real_shell("--write node demote n1", expect=1).err
+
+
+@pytest.mark.slow
+def test_the_rollback_of_a_real_global_service_without_tasks_returns(real_shell, one_node_swarm):
+    swarm = one_node_swarm
+    swarm.create_service("agent", "--mode=global", "--rollback-monitor=100ms")
+    wait_for("its task", lambda: swarm.running_tasks("agent"))
+    swarm.docker("service", "update", "--detach", "--no-resolve-image", "--constraint-add=node.labels.zoen==a", "agent")
+    wait_for("its task to stop", lambda: not swarm.running_tasks("agent"))
+
+    real_shell("--write service rollback agent")
+    assert len(swarm.running_tasks("agent")) == 1
+    assert swarm.inspect("service", "agent")["UpdateStatus"]["State"] == "rollback_started"
