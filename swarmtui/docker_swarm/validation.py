@@ -14,6 +14,7 @@ from typing import Any, TypeVar
 
 from swarmtui.docker_swarm.fields import Fields
 from swarmtui.docker_swarm.image_reference import is_image_reference
+from swarmtui.objects.constraints import why_docker_refuses
 from swarmtui.objects.notations import check_name
 from swarmtui.project.export.docker_templates import is_docker_template
 
@@ -28,8 +29,6 @@ MODES = ("Replicated", "Global", "ReplicatedJob", "GlobalJob")
 MOUNT_TYPES = ("bind", "volume", "tmpfs", "npipe", "cluster", "image")
 PROPAGATIONS = ("rprivate", "private", "rshared", "shared", "rslave", "slave")
 
-_CONSTRAINT_KEY = re.compile(r"[A-Za-z_][\w.-]+", re.ASCII)
-_CONSTRAINT_VALUE = re.compile(r"[\w\s:.*()?+\[\]\\^$|/-]+", re.ASCII)
 _LABEL_AS_FIELD = re.compile(r"\{\{[^}]*\.Service\.Labels\.\w")
 _SUBNET = re.compile(r"[^/%]+/[0-9]+")
 
@@ -43,7 +42,8 @@ def service_refusals(json: Any) -> Iterator[str]:
     yield from _choice_refusals("RestartPolicy", task["RestartPolicy"], "Condition", ("none", "on-failure", "any"))
     yield from _negative_refusals("RestartPolicy", task["RestartPolicy"], "Delay", "Window")
     for constraint in task["Placement"].text_list("Constraints"):
-        yield from _constraint_refusals(constraint)
+        if why := why_docker_refuses(constraint):
+            yield f"invalid constraint {constraint!r}: {why}"
     if sum(mode in spec["Mode"] for mode in MODES) > 1:
         yield "a service has only one mode"
     yield from _update_refusals(spec)
@@ -124,16 +124,6 @@ def _resource_refusals(resources: Fields) -> Iterator[str]:
             yield f"the CPU {word} is {cpus / 10**9:g}, and must be at least {NANO_CPUS_MIN / 10**9:g}"
         if _is_set_below(memory := resources[group].get("MemoryBytes", 0), MEMORY_BYTES_MIN):
             yield f"the memory {word} is {memory} bytes, and must be at least {MEMORY_BYTES_MIN // 1024**2} MiB"
-
-
-def _constraint_refusals(text: str) -> Iterator[str]:
-    key, operator, value = text.partition("==" if "==" in text else "!=")
-    if not operator:
-        yield f"invalid constraint {text!r}: expected == or !="
-    elif not _CONSTRAINT_KEY.fullmatch(key.strip()):
-        yield f"invalid constraint {text!r}: the key must be a name such as node.labels.zone"
-    elif not _CONSTRAINT_VALUE.fullmatch(value.strip()):
-        yield f"invalid constraint {text!r}: the value must be letters, digits, spaces or any of :-_.*()?+[]\\^$|/"
 
 
 def _update_refusals(spec: Fields) -> Iterator[str]:

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import ipaddress
 import re
+from collections.abc import Iterable, Iterator
 from functools import lru_cache
 
 from msgspec import Struct
@@ -17,6 +18,8 @@ from swarmtui.objects.records import Node
 from swarmtui.objects.specs import Placement
 
 _CONSTRAINT = re.compile(r"\s*([A-Za-z][\w.\-]*)\s*(==|!=)\s*(.*?)\s*")
+_DOCKER_KEY = re.compile(r"[A-Za-z_][\w.-]+", re.ASCII)
+_DOCKER_VALUE = re.compile(r"[\w\s:.*()?+\[\]\\^$|/-]+", re.ASCII)
 NODE_LABELS = "node.labels."
 ENGINE_LABELS = "engine.labels."
 
@@ -25,6 +28,9 @@ class Constraint(Struct, frozen=True):
     key: str
     wanted: str
     equal: bool
+
+    def __str__(self) -> str:
+        return f"{self.key} {'==' if self.equal else '!='} {self.wanted}"
 
 
 @lru_cache(maxsize=1024)
@@ -35,6 +41,45 @@ def parse_constraint(text: str) -> Constraint | None:
         return None
     key, operator, wanted = match.groups()
     return Constraint(key=key, wanted=wanted, equal=operator == "==")
+
+
+def why_docker_refuses(text: str) -> str:
+    """Return why Docker refuses the constraint, with its right spelling if that is clear, or "" if it accepts it."""
+    key, operator, value = text.partition("==" if "==" in text else "!=")
+    if not operator:
+        return "expected == or !="
+    if _DOCKER_KEY.fullmatch(key.strip()) and _DOCKER_VALUE.fullmatch(value.strip()):
+        return ""
+    if advice := _spelling_advice(text):
+        return advice
+    if not _DOCKER_KEY.fullmatch(key.strip()):
+        return "the key must be a name such as node.labels.zone"
+    return "the value must be letters, digits, spaces or any of :-_.*()?+[]\\^$|/"
+
+
+def _spelling_advice(text: str) -> str:
+    """Correct quotes, an operator such as `!==`, and a list of values. Return "" for any other mistake."""
+    constraint = parse_constraint(text)
+    if constraint is None or not _DOCKER_KEY.fullmatch(constraint.key):
+        return ""
+    values = [value.strip(" \"'") for value in constraint.wanted.lstrip("=").split(",")]
+    if not all(map(_DOCKER_VALUE.fullmatch, values)):
+        return ""
+    corrected = [repr(str(Constraint(constraint.key, value, constraint.equal))) for value in values]
+    if len(corrected) == 1:
+        return f"write {corrected[0]}"
+    if constraint.equal:
+        return f"write one value, as in {corrected[0]}, or give those nodes a common label"
+    return f"write one constraint for each value: {' and '.join(corrected)}"
+
+
+def spelling_warnings(constraints: Iterable[str]) -> Iterator[str]:
+    """Warn of the constraints that Docker refuses. Earlier releases accepted them, so they are still applied."""
+    for text in constraints:
+        constraint = parse_constraint(text)
+        if constraint is not None and (why := why_docker_refuses(text)):
+            effect = f"the constraint {text!r} compares with the exact text {constraint.wanted!r}"
+            yield f"{effect}, and Docker would refuse it; {why}"
 
 
 def is_label_key(key: str) -> bool:

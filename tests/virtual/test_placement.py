@@ -3,7 +3,7 @@
 import pytest
 import trio
 
-from tests.virtual.projects import compose
+from tests.virtual.projects import compose, warnings_of
 from tests.virtual.world import World, simulated
 
 pytestmark = pytest.mark.slow
@@ -82,3 +82,18 @@ async def test_a_finished_script_does_not_run_again_for_a_constraint_that_its_no
     await world.must(f"service create --name once --restart-condition none --constraint {IN_ZONE_A} -- true")
     await world.must("service update --constraint-add node.role==manager once")
     assert len(world.tasks) == 1
+
+
+@simulated
+async def test_a_misspelled_constraint_is_applied_with_a_warning_wherever_it_is_given(world):
+    advice = "Docker would refuse it; write 'node.labels.zone != a'"
+    compose(world, web={"deploy": {"placement": {"constraints": ["node.labels.zone !== a"]}}})
+    for line in (
+        "up -d --managers 1",
+        "stack deploy -c compose.yaml shop",
+        """service create --name api --constraint 'node.labels.zone != "a"' -- sleep infinity""",
+        """service update --constraint-add "node.labels.zone != 'a'" api""",
+    ):
+        assert advice in await warnings_of(world, line)
+    assert advice not in await warnings_of(world, """service update --constraint-rm 'node.labels.zone != "a"' api""")
+    assert len(world.running()) == 3

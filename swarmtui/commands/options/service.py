@@ -22,7 +22,7 @@ from swarmtui.commands.options.scale import REPLICAS
 from swarmtui.commands.options.secrets import CREATE_FILES, UPDATE_FILES, with_secret_options
 from swarmtui.commands.options.update import POLICIES, with_update_options
 from swarmtui.docker_swarm.image_reference import is_image_reference
-from swarmtui.objects.constraints import parse_constraint
+from swarmtui.objects.constraints import parse_constraint, spelling_warnings
 from swarmtui.objects.fixed_ports import why_limited_to_one_task
 from swarmtui.objects.image_label import with_image_label
 from swarmtui.objects.notations import check_service_name, check_signal, merge_env, parse_port_number, parse_replicas
@@ -54,12 +54,6 @@ PUBLISH_RM = option(
 
 def enum_parser(choices: type[E]) -> Callable[[str], E]:
     return lambda text: as_choice(text, choices)
-
-
-def _read_constraint(text: str) -> str:
-    """Validate a constraint and keep its spelling, because the docker command removes one only by its exact text."""
-    check_constraint(text)
-    return text
 
 
 def parse_label(text: str) -> tuple[str, str]:
@@ -181,7 +175,7 @@ CREATE: tuple[Parameter, ...] = (
     flag("-t --tty", "Give each task a terminal, for `attach`"),
     LABEL,
     CONTAINER_LABEL,
-    option("--constraint", "Placement constraint", metavar="EXPR", repeated=True, reader=_read_constraint),
+    option("--constraint", "Placement constraint", metavar="EXPR", repeated=True, reader=check_constraint),
     option("--placement-pref", "spread=node.labels.NAME", metavar="PREF", repeated=True, reader=parse_preference),
     PUBLISH,
     *COMMON,
@@ -199,8 +193,8 @@ UPDATE: tuple[Parameter, ...] = (
         "--container-label-add", "Add or change a task label", metavar="KEY=VALUE", repeated=True, reader=parse_label
     ),
     option("--container-label-rm", "Remove a task label", metavar="KEY", repeated=True),
-    option("--constraint-add", "Add a constraint", metavar="EXPR", repeated=True, reader=_read_constraint),
-    option("--constraint-rm", "Remove a constraint", metavar="EXPR", repeated=True, reader=_read_constraint),
+    option("--constraint-add", "Add a constraint", metavar="EXPR", repeated=True, reader=check_constraint),
+    option("--constraint-rm", "Remove a constraint", metavar="EXPR", repeated=True, reader=check_constraint),
     option("--placement-pref-add", "Add a preference", metavar="PREF", repeated=True, reader=parse_preference),
     option("--placement-pref-rm", "Remove a preference", metavar="PREF", repeated=True, reader=parse_preference),
     PUBLISH_ADD,
@@ -273,6 +267,9 @@ def build_spec(
     )
     spec = _with_common_options(spec, arguments)
     constraints, preferences = arguments.get_texts("constraint"), arguments.get_texts("placement_pref")
+    for warning in spelling_warnings(constraints):
+        warn(warning)
+    # A constraint keeps its spelling, because the docker command removes one only by its exact text.
     placement = attrs.evolve(spec.task_template.placement, constraints=constraints, preferences=preferences)
     spec = _with_ports(spec, _parse_ports(arguments.repeated(PUBLISH), is_container))
     template = attrs.evolve(spec.task_template, placement=placement)

@@ -43,6 +43,7 @@ from swarmtui.commands.query.targets import Kind, find_service
 from swarmtui.commands.query.views import fetch, fetch_for_listing
 from swarmtui.commands.verbs.service_listings import SERVICES
 from swarmtui.commands.waiting.services import wait_for_changed_services, wait_for_services
+from swarmtui.objects.constraints import spelling_warnings
 from swarmtui.objects.identifiers import new_id, random_service_name
 from swarmtui.objects.image_pins import uses_same_image
 from swarmtui.objects.operations import Create, Remove, Transaction
@@ -101,6 +102,8 @@ async def run_update(context: Context, arguments: Arguments) -> None:
         await run_rollback(context, arguments)
         return
     word = arguments.value(SERVICE)
+    for warning in spelling_warnings(arguments.get_texts("constraint_add")):
+        context.out.show(Note(warning))
     with_secret_and_config_ids = await make_id_resolver(context, arguments)
 
     def change(spec: ServiceSpec) -> ServiceSpec:

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import Any
 
-from swarmtui.objects.constraints import is_label_key, parse_constraint
+from swarmtui.objects.constraints import is_label_key, parse_constraint, spelling_warnings
 from swarmtui.objects.quantities import parse_duration_ns
 from swarmtui.objects.specs import REPLICAS_MAX, Placement, RestartPolicy, UpdateConfig
 from swarmtui.objects.states import FailureAction, RestartCondition, UpdateOrder
@@ -49,10 +50,13 @@ def read_restart(value: Any) -> RestartPolicy:
     return RestartPolicy(_RESTARTS[word], max_attempts=as_integer(attempts or 0, 0, ATTEMPTS_MAX))
 
 
-def read_placement(deploy: Table) -> Placement:
+def read_placement(deploy: Table, warn: Callable[[str], object]) -> Placement:
     table = deploy.table("placement", ("constraints", "preferences", "max_replicas_per_node"))
+    written: tuple[str, ...] = table.read("constraints", _parse_constraints, ())
+    for warning in spelling_warnings(written):
+        warn(warning)
     return Placement(
-        constraints=table.read("constraints", _parse_constraints, ()),
+        constraints=tuple(str(parse_constraint(text)) for text in written),
         preferences=table.read("preferences", _parse_preferences, ()),
         max_replicas=table.integer("max_replicas_per_node", 0, high=REPLICAS_MAX),
     )
@@ -71,7 +75,7 @@ def _parse_preferences(value: Any) -> tuple[str, ...]:
 
 
 def check_constraint(text: str) -> str:
-    """Validate and normalize a constraint such as `node.labels.zone != c`. Unlike Docker, reject unknown keys."""
+    """Validate a constraint such as `node.labels.zone != c`, and return it. Unlike Docker, reject unknown keys."""
     constraint = parse_constraint(text)
     if constraint is None or not constraint.wanted:
         raise ValueError(f'invalid constraint {text!r}: expected == or !=, as in "node.labels.zone != c"')
@@ -81,7 +85,7 @@ def check_constraint(text: str) -> str:
         raise ValueError(f"invalid constraint {text!r}: unknown key {key!r}; {hint}")
     if key.lower() == "node.role" and constraint.wanted.lower() not in ("manager", "worker"):
         raise ValueError(f"invalid constraint {text!r}: node.role must be manager or worker")
-    return f"{key} {'==' if constraint.equal else '!='} {constraint.wanted}"
+    return text
 
 
 def check_spread_label(text: str) -> str:

@@ -92,7 +92,7 @@ def read_service(name: str, value: object, path: str, surroundings: ServiceInput
         container_spec=_with_secrets_and_configs(program, table, surroundings),
         resources=read_resources(table, deploy),
         restart_policy=read_restart_policy(table, deploy),
-        placement=read_placement(deploy),
+        placement=read_placement(deploy, lambda warning: surroundings.notes.setdefault(f"{name}: {warning}")),
         runtime=runtime,
     )
     ports = read_ports(table, is_container)
