@@ -87,10 +87,12 @@ class Cluster:
         self.secrets = Values(self._state, Secret)
         self.configs = Values(self._state, Config)
 
-    async def _apply_power_action(self, names: Names, target: ServiceTarget | TaskTarget, action: PowerAction) -> None:
+    async def _apply_power_action(
+        self, names: Names, target: ServiceTarget | TaskTarget, action: PowerAction, for_s: float | None
+    ) -> None:
         from swarmtui.client.power import apply_power_action  # loads the rules of health, which few programs need
 
-        await apply_power_action(self, names, target, action)
+        await apply_power_action(self, names, target, action, for_s)
 
     @property
     def manifest(self) -> Manifest:

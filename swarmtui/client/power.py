@@ -9,7 +9,18 @@ from typing import Protocol
 from swarmtui.client.changes import ClusterCalls, change_service
 from swarmtui.client.compatibility import OLDER_CLUSTER
 from swarmtui.client.errors import Refused
-from swarmtui.client.power_plan import Restart, RestartTask, Revive, Signal, Start, Step, Stop, plan_power
+from swarmtui.client.power_plan import (
+    Restart,
+    RestartTask,
+    Revive,
+    Signal,
+    Start,
+    Step,
+    Stop,
+    plan_power,
+    with_time_limit,
+)
+from swarmtui.client.routing.host import HostClient
 from swarmtui.client.targets import Names, ServiceTarget, TaskTarget, live_tasks, node_names
 from swarmtui.client.tasks import NodeCalls, send_signal, wait_until_ended
 from swarmtui.health.convergence import compute_convergence
@@ -27,7 +38,8 @@ class ServiceCalls(ClusterCalls, Protocol):
 
 
 class PowerCalls(ServiceCalls, NodeCalls, Protocol):
-    pass
+    @property
+    def host(self) -> HostClient: ...
 
 
 async def carry_out(cluster: PowerCalls, names: Names, step: Step, spec: ServiceSpec | None = None) -> Service | None:
@@ -52,6 +64,8 @@ async def carry_out(cluster: PowerCalls, names: Names, step: Step, spec: Service
 
 async def _signal_tasks(cluster: PowerCalls, names: Names, step: Signal) -> None:
     """Signal each task. One that is stopping may have ended already, which is no error if another was signalled."""
+    if step.for_s is not None:  # learn of the host's refusal before anything changes
+        await cluster.host._undo_later((), step.action, step.for_s)
     has_signalled = False
     for task in step.tasks:
         try:
@@ -60,6 +74,8 @@ async def _signal_tasks(cluster: PowerCalls, names: Names, step: Signal) -> None
             if not has_signalled or task.desired_state <= TaskState.RUNNING:
                 raise
         has_signalled = True
+        if step.for_s is not None:
+            await cluster.host._undo_later((task.id,), step.action, step.for_s)
 
 
 async def start_service(cluster: ServiceCalls, step: Start | Revive, spec: ServiceSpec | None = None) -> Service | None:
@@ -105,10 +121,10 @@ async def revive_exited_replicas(cluster: ServiceCalls, service: Service, only: 
 
 
 async def apply_power_action(
-    cluster: PowerCalls, names: Names, target: ServiceTarget | TaskTarget, action: PowerAction
+    cluster: PowerCalls, names: Names, target: ServiceTarget | TaskTarget, action: PowerAction, for_s: float | None
 ) -> None:
     """Implement `cluster.host.power`, which waits for tasks to end but not for new ones. Raises ClientError."""
-    step = plan_power(names, target, action, time.time())
+    step = with_time_limit(plan_power(names, target, action, time.time()), names, for_s)
     await carry_out(cluster, names, step)
     match step:
         case Stop() | Restart():

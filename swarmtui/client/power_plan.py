@@ -65,10 +65,14 @@ class RestartTask:
 
 @attrs.frozen
 class Signal:
-    """Signal these tasks. There are none if they are already as the action would leave them."""
+    """Signal these tasks. There are none if they are already as the action would leave them.
+
+    With `for_s`, the host undoes a kill or pause after that time.
+    """
 
     tasks: tuple[Task, ...]
     action: Literal["kill", "stop", "pause", "resume"]
+    for_s: float | None = None
 
 
 Step = Stop | Start | Restart | Revive | RestartTask | Signal
@@ -111,6 +115,18 @@ def plan_power(
     if action == "pause":
         _refuse_if_tasks_are_coming(names, service, tasks)
     return Signal(tasks, action)
+
+
+def with_time_limit(step: Step, names: Names, for_s: float | None) -> Step:
+    """Return a kill or pause that is undone after `for_s` seconds, if that is given. Raises Refused."""
+    if for_s is None or not isinstance(step, Signal):
+        return step
+    service_ids = {task.service_id for task in step.tasks}
+    for service in names.services:
+        if service.id in service_ids and service.is_job and step.action == "kill":
+            advice = f"kill it without a time limit, and run it again with: swarmtui restart {service.name}"
+            raise Refused("task", f"{service.name} is a job, whose kill cannot be undone; {advice}")
+    return attrs.evolve(step, for_s=for_s)
 
 
 def _refuse_if_tasks_are_coming(names: Names, service: Service, live: Sequence[Task]) -> None:

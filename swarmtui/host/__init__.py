@@ -16,6 +16,7 @@ The host takes no part in consensus or failure detection. It restarts a node on 
    answers, node_client    the calls that the host serves, and those that it makes to nodes
    feed                    the host's copy of the services, tasks and nodes, read from the managers
    node_control, faults    control of all nodes, and the injected faults (`pacing`: slow motion)
+   task_timers             the time limits of killed and paused tasks
    supervisor, node_run    one node's process (`processes`: signals to its whole process tree)
    node_registry, roles    adding and removing nodes, and changing their roles
    ports, port_targets     published ports, and the tasks that they lead to

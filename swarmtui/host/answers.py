@@ -18,6 +18,7 @@ from swarmtui.host.node_registry import NodeRegistry
 from swarmtui.host.ports import PublishedPorts
 from swarmtui.host.provision.node_directories import NodeChangeRefused
 from swarmtui.host.supervisor import PowerRefused
+from swarmtui.host.task_timers import TaskTimers
 from swarmtui.objects.manifest import Manifest
 from swarmtui.wire import host_calls
 from swarmtui.wire.calls import Answer, Call
@@ -30,6 +31,7 @@ class Host(Protocol):
     """The parts of the host that the call handlers use."""
 
     power: NodeControl
+    task_timers: TaskTimers
     node_registry: NodeRegistry
     ports: PublishedPorts
     events: EventRing
@@ -63,6 +65,8 @@ class CallHandlers:
                 return stream_journal(self._journal_directory(call.node), events_only=call.events_only)
             case host_calls.PowerNode():
                 return self._run_operation(lambda: power.set_power(call))
+            case host_calls.UndoLater():
+                return self._run_operation(lambda: self._host.task_timers.set(call))
             case host_calls.CutLinks():
                 return self._run_operation(lambda: power.cut(call))
             case host_calls.SetLink():

@@ -52,6 +52,7 @@ from swarmtui.host.retries import retry_with_backoff
 from swarmtui.host.served_directory import PresenceFiles, ServedDirectory
 from swarmtui.host.shutdown import Shutdown, run_concurrently
 from swarmtui.host.supervisor import NodeSupervisor
+from swarmtui.host.task_timers import TaskTimers
 from swarmtui.objects.codec import MalformedObject, decode_json, encode_json
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.states import NodeRole
@@ -109,6 +110,7 @@ class Host:
             grace_s=self._feed.longest_grace_s,
         )
         self.node_registry.set_dependencies(self.power, self._feed, self._node_client, self._start_supervisor)
+        self.task_timers = TaskTimers(lambda: self._feed.best, lambda: self.manifest, self._node_client, events)
         guard = Guard(manifest.id, project_directory(directory, manifest), events)
         self.ports = PublishedPorts(lambda: self._feed.best, self.power.power_state, events, self._network.proxy, guard)
         self._bridge = BridgePorts(
@@ -180,6 +182,7 @@ class Host:
             "starting the nodes": self._start_all,
             "listening": self._listen,
             "supervising the nodes": self.power.run,
+            "undoing the faults of tasks": self.task_timers.run,
             "updating node roles": self.node_registry.roles.run,
             "forwarding from containers": self._bridge.run,
             "recording that the cluster is up": self._shutdown.clear_shutdown_flag,

@@ -66,6 +66,7 @@ Call = (
     | host_calls.GetFaults
     | host_calls.ReadJournal
     | host_calls.PowerNode
+    | host_calls.UndoLater
     | host_calls.MakeNode
     | host_calls.ForgetNode
     | host_calls.MoveNode
@@ -116,6 +117,7 @@ ALLOWED: Mapping[PeerRole, tuple[type, ...]] = {
         host_calls.GetFaults,
         host_calls.ReadJournal,
         host_calls.PowerNode,
+        host_calls.UndoLater,
         host_calls.MakeNode,
         host_calls.ForgetNode,
         host_calls.MoveNode,

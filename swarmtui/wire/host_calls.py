@@ -183,6 +183,16 @@ class PowerNode(Struct, frozen=True):
     order: str = ""  # an ID shared by all calls of one command
 
 
+class UndoLater(Struct, frozen=True):
+    """Undo a kill or pause of these tasks after `for_s` seconds. This replaces their earlier time limits."""
+
+    WORD: ClassVar[str] = "a time limit for killed or paused tasks"
+
+    task_ids: tuple[str, ...]
+    action: str
+    for_s: float
+
+
 class MakeNode(Struct, frozen=True):
     """Create and start a node whose record already exists. Without an address it gets a free port.
 

@@ -14,6 +14,7 @@ from swarmtui.console.panes.badge import health_badge
 from swarmtui.console.panes.status_line import StatusLine
 from swarmtui.console.view import View
 from swarmtui.host.faults import FaultKind, FaultTable
+from swarmtui.objects.states import TaskState
 from tests.console.driver import lines_after
 from tests.console.scenes import project_header
 from tests.console.test_service_faults import CUT, SLOW, inject
@@ -65,6 +66,16 @@ def test_p_pauses_and_resumes_a_task_or_its_service_and_heal_says_that_it_does_n
     picture = observed.picture()
     assert [invocation_for("pause", one, picture).words for one in targets] == [("pause", "web.2"), ("pause", "web")]
     assert picture.faults == ()
+
+
+def test_heal_names_a_killed_service_that_stays_down(observed) -> None:
+    cluster = observed.cluster
+    task = next(task for task in cluster.tasks.values() if task.name == "web.2")
+    status = attrs.evolve(task.status, state=TaskState.FAILED, ended_by_user=True)
+    cluster.tasks[task.id] = attrs.evolve(task, status=status, desired_state=TaskState.SHUTDOWN)
+    cluster.emit_records()
+    advice = NotApplicable("web was killed and stays down; start it with: swarmtui start web")
+    assert invocation_for("heal", None, observed.picture()) == advice
 
 
 def test_a_paused_task_that_died_with_its_node_is_no_fault(observed) -> None:

@@ -53,7 +53,8 @@ class HostClient:
     the cluster is not running."""
 
     _read_names: Callable[[], Awaitable[Names]]  # set by `ReplicatedState`, which is created after this client
-    _apply_to_tasks: Callable[[Names, ServiceTarget | TaskTarget, PowerAction], Awaitable[None]]  # set by `Cluster`
+    # set by `Cluster`
+    _apply_to_tasks: Callable[[Names, ServiceTarget | TaskTarget, PowerAction, float | None], Awaitable[None]]
 
     def __init__(
         self, directory: Path, credentials: Credentials, nursery: trio.Nursery, manifest: Callable[[], Manifest]
@@ -82,8 +83,8 @@ class HostClient:
 
     async def power(self, node: str, action: PowerAction, for_s: float | None = None, *, order: str = "") -> str:
         """Kill, stop, start, restart, pause or resume a node, service or task, named as for the commands: `n1`,
-        `leader`, `web`, `web.2`. Does not wait for new tasks. `for_s` applies only to nodes. The console shows calls
-        with the same `order` as one incident."""
+        `leader`, `web`, `web.2`. Does not wait for new tasks. `for_s` undoes a kill, a pause, or a node's stop
+        after that time. The console shows calls with the same `order` as one incident."""
         if self._are_nodes([node]):
             return await self._run_command(host_calls.PowerNode(node, action, for_s, order))
         names = await self._names()
@@ -93,10 +94,13 @@ class HostClient:
             raise Refused("host", str(error)) from None
         if isinstance(target, NodeTarget):
             return await self._run_command(host_calls.PowerNode(target.name, action, for_s, order))
-        if for_s is not None:
-            raise Refused("host", f"for_s applies only to nodes; {target.name} is a {target.kind}")
-        await self._apply_to_tasks(names, target, action)
+        if for_s is not None and action not in ("kill", "pause"):
+            raise Refused("host", f"with {action}, for_s applies only to nodes; {target.name} is a {target.kind}")
+        await self._apply_to_tasks(names, target, action, _as_time_limit(for_s))
         return f"{action} {target.name}"
+
+    async def _undo_later(self, task_ids: Sequence[str], action: str, for_s: float) -> None:
+        await self._run_command(host_calls.UndoLater(tuple(task_ids), action, for_s))
 
     async def partition(self, groups: Sequence[Sequence[str]], for_s: float | None = None) -> str:
         """Split the network into isolated groups of nodes, or of services and tasks. Those that are not listed join

@@ -31,6 +31,7 @@ from swarmtui.commands.query.targets import as_command_errors, resolve_node
 from swarmtui.commands.query.views import fetch, fetch_view, tables_from_records
 from swarmtui.commands.waiting.nodes import wait_until_started
 from swarmtui.health.faults import faults_of_poll, paused_tasks, resume_advice
+from swarmtui.objects.killed_tasks import services_left_down, start_advice
 from swarmtui.objects.quantities import parse_duration_s
 from swarmtui.objects.traffic import OUTSIDE, End, EndKind
 from swarmtui.parsing.tables import typo_hint
@@ -42,7 +43,7 @@ LINK_SETTINGS = ("delay", "jitter", "loss")
 LINK_FAILURES = ("reset", "refuse")
 GROUP_SEPARATOR = "/"
 REPORT_TIMEOUT_S = 5.0
-PAUSED_TASKS_TIMEOUT_S = 1.0
+RECORDS_TIMEOUT_S = 1.0
 
 
 def _parse_positive_duration(text: str) -> float:
@@ -270,7 +271,7 @@ async def _report_healing(context: Context, before: HostReport, answer: Done, de
     exited = [why for why in await _wait_for_started_nodes(context, before) if why not in refused]
     context.out.show(Line(answer.summary or default, "Text"))
     await _report_ended_faults(context, before)
-    await _report_paused_tasks(context)
+    await _report_remaining_tasks(context)
     if failures := "; ".join(filter(None, [refused, *exited])):
         raise CommandFailed(await recovery_advice(context.cluster) or failures)
 
@@ -293,13 +294,15 @@ async def _wait_for_started_nodes(context: Context, before: HostReport) -> list[
     return list(filter(None, await gather(*(partial(why_failed, name) for name in started))))
 
 
-async def _report_paused_tasks(context: Context) -> None:
-    """Say which tasks stay paused. The managers may be coming back only now, so do not wait for them."""
-    with trio.move_on_after(PAUSED_TASKS_TIMEOUT_S), suppress(ExpectedError):
-        records = await context.cluster.records("task", "node", consistency=Consistency.STALE)
+async def _report_remaining_tasks(context: Context) -> None:
+    """Say which tasks stay paused or down. The managers may be coming back only now, so do not wait for them."""
+    with trio.move_on_after(RECORDS_TIMEOUT_S), suppress(ExpectedError):
+        records = await context.cluster.records("service", "task", "node", consistency=Consistency.STALE)
         tables = tables_from_records(records)
         if paused := paused_tasks(faults_of_poll(await context.cluster.host.report(), tables.tasks, tables.nodes)):
             context.out.show(Note(resume_advice(paused)))
+        if killed := services_left_down(tables.services, tables.tasks):
+            context.out.show(Note(start_advice(killed)))
 
 
 ONE_WAY = flag("--one-way", "From A to B only")
@@ -354,7 +357,7 @@ COMMANDS: tuple[Command, ...] = (
         name=("heal",),
         summary="Undo all faults, or those of the given nodes, services or tasks",
         detail="This ends network faults and brings back nodes. If a node does not start, the exit code is 1. "
-        "To resume a service or task that you paused, use resume.",
+        "For a service or task that you paused, use resume, and for one that you killed, start.",
         parameters=(positional("nodes", required=False, repeated=True, completes=Completes.TARGET, metavar="TARGET"),),
         run=run_heal,
         risk=Risk.CHANGE,

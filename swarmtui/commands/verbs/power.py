@@ -15,7 +15,7 @@ import trio
 from msgspec.structs import replace
 
 from swarmtui.client.power import carry_out
-from swarmtui.client.power_plan import RestartTask, Revive, Start, Stop, plan_power, why_no_task_runs
+from swarmtui.client.power_plan import RestartTask, Revive, Start, Stop, plan_power, why_no_task_runs, with_time_limit
 from swarmtui.commands.deploy.finished_services import services_to_skip
 from swarmtui.commands.deploy.restart import Restarts, spec_for_restart
 from swarmtui.commands.framework.command import (
@@ -40,7 +40,6 @@ from swarmtui.commands.query.target_effects import pause_effect, power_off_effec
 from swarmtui.commands.query.targets import (
     NodeTarget,
     ServiceTarget,
-    Target,
     TaskTarget,
     as_command_errors,
     current_tasks,
@@ -100,12 +99,13 @@ async def _apply_action(context: Context, arguments: Arguments, action: PowerAct
             await restarts.request(target.service, view)
             return  # `restarts` shows the name, once the restart is accepted
         else:
-            _reject_duration_option(arguments, target)
+            for_s = arguments.if_declared(FOR)
+            if for_s is not None and action == "stop":
+                raise WrongUsage(f"stop --for applies only to nodes; {target.name} is a {target.kind}")
             # A scheduled job runs early only if it is named.
             own = "start" if action == "restart" and not words else action
-            await stop_with_timeout(
-                context, timeout_s, partial(_apply_to_service_or_task, context, view, target, own, skipped), target.id
-            )
+            apply = partial(_apply_to_service_or_task, context, view, target, own, skipped, for_s)
+            await stop_with_timeout(context, timeout_s, apply, target.id)
         context.out.show(Line(target.name))
 
     if words:
@@ -141,17 +141,13 @@ async def _start_node(context: Context, name: str, action: PowerAction) -> None:
         raise Reworded(error, f"{error.problem}; {advice}") from None
 
 
-def _reject_duration_option(arguments: Arguments, target: Target) -> None:
-    if arguments.if_declared(FOR) is not None:
-        raise WrongUsage(f"--for applies only to nodes; {target.name} is a {target.kind}")
-
-
 async def _apply_to_service_or_task(
     context: Context,
     view: View | None,
     target: TaskTarget | ServiceTarget,
     action: PowerAction,
     skipped: Collection[str],
+    for_s: float | None,
 ) -> None:
     """Carry out the action as `cluster.host.power` does, and then wait for its effect."""
     if view is None:  # cannot happen: without a view, every target is a node
@@ -163,7 +159,7 @@ async def _apply_to_service_or_task(
         for dependency in step.first if isinstance(step, Start) else ():
             context.out.show(Note(f"starting {dependency.name}, which {target.name} depends on"))
         spec = await spec_for_restart(context, step.service) if isinstance(step, Start) else None
-        written = await carry_out(context.cluster, view, step, spec)
+        written = await carry_out(context.cluster, view, with_time_limit(step, view, for_s), spec)
     match step:
         case Stop(service):
             await wait_until_stopped(context, service, hint_command=f"swarmtui service ps {service.name}")
@@ -241,16 +237,20 @@ def _power_command(action: PowerAction, summary: str, risk: Risk, undo: str, *, 
         risk=risk,
         undo=undo,
         effect=effect,
-        examples=(f"{action} leader", f"{action} n3 web.2") if action in ("kill", "pause") else (),
+        examples=(f"{action} leader", f"{action} n3 web.2", f"{action} db --for 10s")
+        if action in ("kill", "pause")
+        else (),
     )
 
 
 STOP = _power_command("stop", "Stop nodes, services or tasks gracefully", Risk.FAULT, "start", takes_for=True)
 COMMANDS: tuple[Command, ...] = (
-    _power_command("kill", "Kill nodes or tasks to simulate a crash (SIGKILL)", Risk.FAULT, "start", takes_for=True),
+    _power_command(
+        "kill", "Kill nodes, services or tasks to simulate a crash (SIGKILL)", Risk.FAULT, "start", takes_for=True
+    ),
     STOP,
     _power_command("start", "Start killed or stopped nodes and services", Risk.CHANGE, "stop"),
     _power_command("restart", "Restart nodes, services or tasks", Risk.FAULT, ""),
-    _power_command("pause", "Pause nodes or tasks (SIGSTOP)", Risk.FAULT, "resume", takes_for=True),
-    _power_command("resume", "Resume paused nodes or tasks", Risk.CHANGE, "pause"),
+    _power_command("pause", "Pause nodes, services or tasks (SIGSTOP)", Risk.FAULT, "resume", takes_for=True),
+    _power_command("resume", "Resume paused nodes, services or tasks", Risk.CHANGE, "pause"),
 )

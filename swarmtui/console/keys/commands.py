@@ -18,6 +18,8 @@ from swarmtui.console.model.services import ServiceState, TaskRow
 from swarmtui.health.connectivity import Writes
 from swarmtui.health.faults import paused_tasks, resume_advice
 from swarmtui.health.partitions import complete_sides
+from swarmtui.objects.killed_tasks import services_left_down, start_advice
+from swarmtui.objects.records import Service, Task
 from swarmtui.objects.states import Availability
 
 if TYPE_CHECKING:
@@ -79,8 +81,7 @@ def invocation_for(
     if action in ("undo", "heal"):
         if picture.can_heal or not picture.host_answers:
             return Invocation((action,))
-        paused = paused_tasks(picture.faults)
-        return NotApplicable(resume_advice(paused) if paused else "no faults to heal")
+        return NotApplicable(_describe_remaining_faults(picture) or "no faults to heal")
     if target is None:
         return NotApplicable("")
     word = target_argument(target, picture)
@@ -105,6 +106,18 @@ def invocation_for(
     if task is not None and task.state.is_terminal:
         return _exited_task_invocation(action, task, picture, hint)
     return Invocation((action, word))
+
+
+def _describe_remaining_faults(picture: Picture) -> str:
+    """Name the paused tasks and the killed services, which `heal` leaves as they are."""
+    sentences = []
+    if paused := paused_tasks(picture.faults):
+        sentences.append(resume_advice(paused))
+    services = [record for record in picture.facts.records if isinstance(record, Service)]
+    tasks = [record for record in picture.facts.records if isinstance(record, Task)]
+    if killed := services_left_down(services, tasks):
+        sentences.append(start_advice(killed))
+    return "; ".join(sentences)
 
 
 def is_paused_alone(target: Target, picture: Picture) -> bool:

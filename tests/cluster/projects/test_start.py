@@ -361,7 +361,12 @@ def test_wait_healthy_follows_faults_on_services_and_tasks(project: RealCluster)
         with pytest.raises(Refused, match="no such service: wbe"):
             cluster.services.wait_healthy("wbe")
         with pytest.raises(Refused, match="for_s applies only to nodes; web is a service"):
-            cluster.host.power("web", "pause", for_s=1)
+            cluster.host.power("web", "stop", for_s=1)
+        for action in ("kill", "pause"):
+            cluster.host.power("web", action, for_s=0.1)
+            wait_for("a task", lambda: any(task.status.state.name == "RUNNING" for task in cluster.tasks.list()))
+            cluster.services.wait_healthy()
+            assert page(address) == "hello"
         with pytest.raises(Refused, match="unknown action 'kil'"):
             cluster.host.power("web", "kil")
         with pytest.raises(Refused, match="web has no address for port 99"):

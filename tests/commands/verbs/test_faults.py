@@ -170,9 +170,9 @@ async def test_a_nodes_refusal_to_signal_a_task_is_reported(run_command, cluster
         await run_command("stop web.1")
 
 
-async def test_the_for_option_is_refused_for_services(run_command, web):
+async def test_the_for_option_is_refused_when_a_service_is_stopped(run_command, web):
     with pytest.raises(CommandFailed, match="--for applies only to nodes; web is a service"):
-        await run_command("kill web --for 3s")
+        await run_command("stop web --for 3s")
 
 
 async def test_partition_resolves_and_validates_its_groups(run_command, cluster):

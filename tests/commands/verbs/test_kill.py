@@ -1,6 +1,7 @@
 """`kill` on the virtual cluster."""
 
 import pytest
+import trio
 
 from tests.virtual.world import simulated
 
@@ -53,3 +54,104 @@ async def test_kill_needs_a_target_outside_a_compose_project(world):
     await world.must("up -d")
     assert "needs a TARGET" in await world.must_fail("kill", 2)
     assert world.running("web")
+
+
+MEMBERS = """
+services:
+  db: {command: sleep infinity, deploy: {replicas: 2}}
+  web: {command: sleep infinity, restart: always}
+  everywhere: {command: sleep infinity, deploy: {mode: global}}
+"""
+
+
+def paused(world) -> list[str]:
+    return sorted(task.name for task in world.store.tasks() if task.status.paused_at)
+
+
+async def healing_notes(world, command: str) -> str:
+    result = await world.run(command)
+    assert result.code == 0
+    return result.error
+
+
+@simulated
+async def test_heal_and_undo_name_only_the_killed_services_that_stay_down(world):
+    world.write("compose.yaml", MEMBERS)
+    await world.must("up -d")
+    await world.must("kill db.1 web")
+    await trio.sleep(5)
+    for command in ("heal", "undo", "heal db"):
+        assert "db was killed and stays down; start it with: swarmtui start db" in await healing_notes(world, command)
+    assert len(world.running("db")) == 1
+    await world.must("start db")
+    assert "killed" not in await healing_notes(world, "heal")
+    await world.must("kill db")
+    await world.must("stop db")
+    assert "killed" not in await healing_notes(world, "heal")
+
+
+@simulated
+async def test_heal_names_the_services_that_died_with_their_node(world):
+    world.write("compose.yaml", MEMBERS)
+    await world.must("up -d")
+    await world.must("kill n1")
+    await world.must("heal")
+    await trio.sleep(10)
+    assert "start them with: swarmtui start db everywhere" in await healing_notes(world, "heal")
+
+
+@simulated
+async def test_a_killed_service_starts_again_when_the_time_is_up(world):
+    world.write("compose.yaml", MEMBERS)
+    await world.must("up -d")
+    await world.must("kill db everywhere web --for 20s")
+    await trio.sleep(15)
+    (web,) = world.running()
+    await trio.sleep(10)
+    assert (len(world.running("db")), len(world.running("everywhere")), world.running("web")) == (2, 1, [web])
+
+
+@simulated
+async def test_the_time_limit_of_a_kill_undoes_no_later_command(world):
+    world.write("compose.yaml", MEMBERS)
+    await world.must("up -d")
+    await world.must("kill db everywhere --for 20s")
+    await world.must("start db")
+    await world.must("kill db")
+    await world.must("stop everywhere")
+    await trio.sleep(30)
+    assert world.running() == world.running("web")
+
+
+@simulated
+async def test_a_kill_is_undone_once_there_is_a_quorum_again(world):
+    world.write("compose.yaml", "services: {db: {command: sleep infinity}}")
+    await world.must("up -d --managers 3")
+    await world.must("kill db --for 5s")
+    await world.must("partition n1 / n2 / n3 --for 20s")
+    await trio.sleep(15)
+    assert not world.running()
+    await world.until(world.running, 30, "db runs")
+
+
+@simulated
+async def test_a_paused_service_resumes_when_the_time_is_up_unless_it_was_paused_again(world):
+    world.write("compose.yaml", MEMBERS)
+    await world.must("up -d")
+    await world.must("pause db web --for 20s")
+    await world.must("resume db.2")
+    await world.must("pause db.2")
+    await trio.sleep(15)
+    assert paused(world) == ["db.1", "db.2", "web.1"]
+    await trio.sleep(10)
+    assert paused(world) == ["db.2"]
+
+
+@simulated
+async def test_only_the_kill_of_a_job_refuses_a_time_limit(world):
+    await world.must("up -d --managers 1")
+    await world.must("service create -d --name report --mode replicated-job -- sleep infinity")
+    await world.until(world.running, 10, "the job runs")
+    assert "report is a job" in await world.must_fail("kill report --for 1s")
+    assert world.running()
+    await world.must("pause report --for 1s")
