@@ -12,12 +12,14 @@ from pathlib import Path
 import attrs
 
 from swarmtui.commands.framework.command import Arguments, Command, Context
+from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Item, Line, Note, Output
+from swarmtui.commands.logs.sources import resolve_sources
 from swarmtui.commands.logs.task_output import show_stored_logs
 from swarmtui.commands.machine.last_run import LastRun
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.query.targets import find_service
-from swarmtui.commands.query.views import fetch
+from swarmtui.commands.query.views import fetch, fetch_view
 from swarmtui.commands.verbs.cp import copy_files
 from swarmtui.commands.verbs.ps import run_ps
 from swarmtui.datadir.host_info import is_locked
@@ -31,7 +33,7 @@ async def run_without_cluster(context: Context, command: Command, arguments: Arg
     if command.words not in _HANDLERS or _is_fault(command, arguments) or is_locked(directory):
         return False
     run = LastRun.load(directory)
-    if run is not None and not (run.only_logs and command.words in _TEARDOWN):
+    if run is not None and await _can_answer(context, command, arguments, run):
         await _HANDLERS[command.words](attrs.evolve(context, swarm_reader=run), arguments, run)
         return True
     manifest = context.machine.manifest(directory)
@@ -40,6 +42,20 @@ async def run_without_cluster(context: Context, command: Command, arguments: Arg
         return False
     in_project = attrs.evolve(context, place=attrs.evolve(context.place, selector=str(directory)))
     return accept_teardown(in_project, command, arguments, f"{manifest.name} is not running")
+
+
+async def _can_answer(context: Context, command: Command, arguments: Arguments, run: LastRun) -> bool:
+    """After `run`, the project is down for every purpose but the output of the services that it has started."""
+    if not run.only_logs:
+        return True
+    if command.words != "logs":
+        return False
+    view = await fetch_view(attrs.evolve(context, swarm_reader=run), "node", "service", "task")
+    try:
+        resolve_sources(arguments.get_texts("targets"), view, arguments, since=0.0)
+    except CommandFailed:
+        return False
+    return True
 
 
 def accept_teardown(context: Context, command: Command, arguments: Arguments, why: str) -> bool:

@@ -86,3 +86,6 @@ def test_after_run_stop_and_rm_act_as_in_a_project_that_is_down(cluster: RealClu
             assert cluster.run(*command, *names).stdout == ""
         cluster.run(*command, "web", "wbe", expect=4)
     cluster.run("logs", "db")
+    cluster.run("logs")
+    for command in ("ps", "ps -a", "ps db", "ps web", "logs web", "cp db:file ."):
+        cluster.run(*command.split(), expect=4)
