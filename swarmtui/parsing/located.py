@@ -26,6 +26,7 @@ class Source(Struct, frozen=True, eq=False):
     name: str
     directory: str = ""
     environment: Mapping[str, str] = {}
+    is_procfile: bool = False
 
     def path(self, text: str) -> str:
         """Convert a path in this file to one relative to the project's directory."""

@@ -160,7 +160,7 @@ def parse_project(
             root, own_name if isinstance(own_name, str) else image_prefix or name, profiles, named, reader, is_stack
         )
         root = with_relative_source_paths(root).with_entries(services=services.table)
-        if not services.names and not may_be_empty and not is_cluster_file(root.source.name):
+        if not services.names and not may_be_empty and not is_cluster_file(root.source):
             raise InvalidClusterFile("", _no_services_message(services.inactive))
         tables = root.without("volumes").plain()  # their settings are now in the mounts
         read = _read_cluster(tables, name, managers, workers, surroundings, problems, _default_manager_count(root))
@@ -197,7 +197,7 @@ def _no_services_message(inactive: Sequence[str]) -> str:
 
 def _default_manager_count(root: Located) -> int:
     """Return the default number of managers. Compose files and Procfiles get one, as they only describe services."""
-    return MANAGERS_DEFAULT if is_cluster_file(root.source.name) else 1
+    return MANAGERS_DEFAULT if is_cluster_file(root.source) else 1
 
 
 def combine_errors(errors: list[InvalidClusterFile], root: Located, show_files: bool) -> InvalidClusterFile:

@@ -45,9 +45,9 @@ ReadFile = Callable[[str], str]
 """Returns the text of a file, given its path relative to the project. Raises OSError."""
 
 
-def is_cluster_file(name: str) -> bool:
+def is_cluster_file(source: Source) -> bool:
     """Whether the file is in `cluster.toml` format, which is assumed for all but YAML files and Procfiles."""
-    return not is_yaml(name) and not is_procfile(name)
+    return not is_yaml(source.name) and not source.is_procfile
 
 
 @attrs.define
@@ -100,9 +100,9 @@ class ProjectReader:
         self, file: FileText, directory: str, environment: Mapping[str, str], *, only_services: bool = False
     ) -> list[Located]:
         """Parse a file into documents, and interpolate their variables except in commands."""
-        source = Source(file.name, directory, environment)
+        source = Source(file.name, directory, environment, is_procfile(file))
         self.names.append(file.name)
-        if is_procfile(file.name):
+        if source.is_procfile:
             return [read_procfile(file.text, source)]
         if not is_yaml(file.name):
             root = with_lowercase_keys(read_located_toml(file.text, source), at_top=True)

@@ -13,18 +13,29 @@ from swarmtui.objects.notations import parse_port_number
 from swarmtui.objects.templates import as_plain_text
 from swarmtui.parsing.located import Located, Source, locate
 from swarmtui.parsing.tables import InvalidClusterFile
+from swarmtui.project.file_text import FileText, is_yaml
 
 PORT_FIRST = 5000
 PORT_STEP = 100
 LINES_MAX = 10_000
 
 _LINE = re.compile(r"([A-Za-z0-9_.-]+)\s*:\s*(\S.*)")  # for a stripped line; matching its end here takes quadratic time
+_COMPOSE_SERVICES = re.compile(r"^services: *($|[{#\r])", re.MULTILINE)
 
 
-def is_procfile(name: str) -> bool:
-    """Whether the file has a name like `Procfile`, `Procfile.dev` or `dev.procfile`."""
-    base = posixpath.basename(name).lower()
-    return base.partition(".")[0] == "procfile" or base.endswith(".procfile")
+def is_procfile(file: FileText) -> bool:
+    """Whether the file has a name like `Procfile`, `Procfile.dev` or `dev.procfile`, or else a Procfile's text.
+
+    honcho accepts any name. No TOML file begins with `NAME: COMMAND`, but a Compose file may.
+    """
+    base = posixpath.basename(file.name).lower()
+    if base.partition(".")[0] == "procfile" or base.endswith(".procfile"):
+        return True
+    if is_yaml(base) or base.endswith(".toml") or _COMPOSE_SERVICES.search(file.text):
+        return False
+    lines = (line.strip() for line in file.text.split("\n"))
+    first = next((line for line in lines if line and not line.startswith("#")), "")
+    return _LINE.fullmatch(first) is not None
 
 
 def read_procfile(text: str, source: Source) -> Located:

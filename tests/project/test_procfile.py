@@ -73,3 +73,20 @@ def test_all_invalid_lines_are_reported() -> None:
         "line 4: invalid process name 'worker/high': expected letters, digits, dots, - and _",
         "line 5: invalid entry 'web:': expected NAME: COMMAND",
     ]
+
+
+@pytest.mark.parametrize("name", ["Procfile-dev", "Procfile_test", "processes.txt", "dev"])
+def test_a_procfile_may_have_any_name(name: str) -> None:
+    text = "# for development\n\nweb: serve\nservices: start-all\n"
+    file = parse_project([FileText(name, text)], environment={}, name="shop")
+    assert (file.services, len(file.nodes)) == (procfile(text).services, 1)
+    with pytest.raises(InvalidClusterFile, match="expected NAME: COMMAND"):
+        parse_project([FileText(name, text + "worker")], environment={}, name="shop")
+
+
+def test_other_files_with_unusual_names_are_not_taken_for_procfiles() -> None:
+    toml = FileText("Procfile-dev", "# web: serve\n[services.web]\ncommand = 'serve'")
+    assert len(parse_project([toml], environment={}, name="shop").nodes) == 3
+    for file in (FileText("compose", "name: shop\nservices:\n  web: {command: x}"), FileText("a.toml", "web: serve")):
+        with pytest.raises(InvalidClusterFile, match="TOML"):
+            parse_project([file], environment={}, name="shop")

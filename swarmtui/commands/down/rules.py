@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
+from contextlib import suppress
 from pathlib import Path
 
 import attrs
@@ -23,8 +24,10 @@ from swarmtui.commands.selection.resolved import resolve_project
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.states import MountType
-from swarmtui.project.file_text import is_yaml
-from swarmtui.project.loader import is_cluster_file
+from swarmtui.parsing.text_files import decode_text
+from swarmtui.parsing.user_files import read_user_file
+from swarmtui.project.file_text import FileText, is_yaml
+from swarmtui.project.procfile import is_procfile
 from swarmtui.project.stated_name import may_hide_name
 
 UNKNOWN_FILES = Rules(protected=None)
@@ -123,5 +126,12 @@ def _is_full_reset(selection: Selection, cluster: Manifest) -> bool:
     """Whether this is not a Compose project. One with a Procfile beside its Compose file may have started either."""
     if not selection.files:
         return not cluster.compose_project and not is_yaml(cluster.cluster_file)
-    first = selection.files[0].name
-    return is_cluster_file(first) or not any(is_yaml(path.name) for path in (*selection.files, *selection.defaults))
+    if not any(is_yaml(path.name) for path in (*selection.files, *selection.defaults)):
+        return True
+    first = selection.files[0]
+    if is_yaml(first.name):
+        return False
+    text = ""
+    with suppress(OSError):
+        text = decode_text(read_user_file(first))
+    return not is_procfile(FileText(first.name, text))

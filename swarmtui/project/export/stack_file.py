@@ -188,7 +188,7 @@ def _note_refused_name(name: str, translation: Translation) -> None:
 def _as_container(service: Located, built_image: str) -> Located | None:
     """Return the service as a container, ignoring any process under `x-swarmtui`, or None if it has no image."""
     service = service.with_value({key.lower(): item for key, item in service.table().items()}).without("profiles")
-    if is_cluster_file(service.source.name):
+    if is_cluster_file(service.source):
         return service.without("runtime") if service.plain().get("runtime") == Runtime.CONTAINER else None
     if service.plain().get("image"):
         return service

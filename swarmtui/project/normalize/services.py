@@ -28,7 +28,6 @@ from swarmtui.project.normalize.containers import (
     with_name_aliases,
 )
 from swarmtui.project.normalize.literals import preserve_literals
-from swarmtui.project.procfile import is_procfile
 
 ALL_PROFILES = "*"
 
@@ -77,7 +76,7 @@ def normalize_services(
             continue
         service = _merge_x_swarmtui(service.without("profiles"))
         service = service.without(*(key for key, item in service.table().items() if item.value is None))
-        if not is_cluster_file(service.source.name):
+        if not is_cluster_file(service.source):
             if service.get("build"):
                 image = service.get("image")
                 image_name = str(image.value) if image is not None else default_image(project, name)
@@ -139,7 +138,7 @@ def _merge_x_swarmtui(service: Located) -> Located:
         return service
     if any(key in own.table() for key in _COMMANDS):
         service = service.without(
-            *_COMMANDS, "working_dir", *(() if is_cluster_file(service.source.name) else _CONTAINER_KEYS)
+            *_COMMANDS, "working_dir", *(() if is_cluster_file(service.source) else _CONTAINER_KEYS)
         )
     return merged(service.without(OWN_KEY), own, SERVICE)
 
@@ -157,7 +156,7 @@ def _to_cluster_file_form(service: Located, key: str, root: Located, reader: Pro
     has_port = bool(service.get("ports")) and not is_container
     service = interpolate_service(service, key, reader, has_port=has_port)
     if environment := service.get("environment"):
-        if (port := environment.get("PORT")) and is_procfile(port.source.name) and _has_auto_port(service):
+        if (port := environment.get("PORT")) and port.source.is_procfile and _has_auto_port(service):
             environment = environment.without("PORT")  # a fixed PORT would override the task's own port
         may_unset = is_container or bool(service.get("env_file"))
         changed["environment"] = _fill_valueless_variables(environment, reader.environment, may_unset=may_unset)
@@ -173,7 +172,7 @@ def _to_cluster_file_form(service: Located, key: str, root: Located, reader: Pro
         changed["working_dir"] = _relative_to_project(directory)
     elif service.source.directory:
         changed["working_dir"] = service.source.directory
-    if not is_cluster_file(service.source.name):
+    if not is_cluster_file(service.source):
         if ports := service.get("ports"):
             changed["ports"] = ports.with_value(normalize_ports(ports, f"{key}.ports", is_container, reader))
         if "restart" not in service.table() and not (service.get("deploy") or service).get("restart_policy"):
