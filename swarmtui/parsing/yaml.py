@@ -16,6 +16,7 @@ from swarmtui.parsing.text_files import invalid_utf8_message
 
 YAML_BYTES_MAX = 256 * 1024  # enough for a few thousand services; parsing runs at about 100 KiB per second
 VALUES_MAX = 100_000  # after expanding aliases, which can grow exponentially
+CHARACTERS_MAX = 10_000_000  # in all keys and values, also after expanding aliases
 
 _TAG = "tag:yaml.org,2002:"
 _AFTER_INDENTATION = re.compile(r"\S.*")
@@ -95,12 +96,13 @@ def _describe_syntax_error(error: Any, lines: list[str]) -> str:
 
 
 class _Reader:
-    """Converts the library's nodes to values. Every expansion of an alias counts toward `VALUES_MAX`."""
+    """Converts the library's nodes to values. Every expansion of an alias counts toward the limits."""
 
     def __init__(self, source: Source, unquoted: Callable[[str], str] | None) -> None:
         self._source = source
         self._unquoted = unquoted
         self._count = 0
+        self._characters = 0
 
     def read(self, node: Any, line: int, depth: int) -> Located:
         """Convert a node whose key is on `line`."""
@@ -115,7 +117,13 @@ class _Reader:
         if node.id == "sequence":
             items = [self.read(item, item.start_mark.line + 1, depth + 1) for item in node.value]
             return Located(items, self._source, line, merge)
+        self._count_characters(node.value, line)
         return Located(_read_scalar(node, self._unquoted), self._source, line, merge)
+
+    def _count_characters(self, text: str, line: int) -> None:
+        self._characters += len(text)
+        if self._characters > CHARACTERS_MAX:
+            raise self._error(line, f"its aliases expand to more than {CHARACTERS_MAX} characters")
 
     def _read_mapping(self, node: Any, depth: int) -> dict[str, Located]:
         own: dict[str, Located] = {}
@@ -124,6 +132,7 @@ class _Reader:
             line = key.start_mark.line + 1
             if key.id != "scalar":
                 raise self._error(line, "a key must be a string, not a list or a table")
+            self._count_characters(key.value, line)
             if key.tag == f"{_TAG}merge":
                 for name, value in self._read_merge_key(item, line, depth).items():
                     inherited.setdefault(name, value)
