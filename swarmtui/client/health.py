@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import re
 import time
 from collections.abc import Collection, Sequence
 from contextlib import suppress
@@ -29,6 +30,7 @@ from swarmtui.wire.node_calls import Consistency
 
 OUTPUT_LINES = 20  # per service, in an error message
 OUTPUT_TIMEOUT_S = 3.0  # for reading that output; a paused node never answers
+_PORT_VARIABLE = re.compile(r"\bPORT\b")
 
 
 async def wait_healthy(state: ReplicatedState, names: Collection[str], timeout_s: float) -> None:
@@ -68,7 +70,7 @@ async def wait_for_procfile_servers(tasks: Tasks, names: Collection[str] = ()) -
 
 def _expected_port(task: Task) -> int:
     """Every line of a Procfile gets a `PORT`, but only `web` and those that mention it are likely to use it."""
-    is_server = task.service_name == "web" or any("PORT" in word for word in task.spec.container_spec.args)
+    is_server = task.service_name == "web" or any(map(_PORT_VARIABLE.search, task.spec.container_spec.args))
     return slot_port(task.spec, task.slot) if is_server and task.status.state is TaskState.RUNNING else 0
 
 

@@ -1,0 +1,25 @@
+"""Only a Procfile's lines that are likely to listen on their `PORT` are awaited."""
+
+import pytest
+
+from swarmtui.client.health import _expected_port
+from swarmtui.objects.records import Task, TaskStatus
+from swarmtui.objects.states import TaskState
+from tests.project.test_procfile import procfile
+
+
+@pytest.mark.parametrize(
+    ("line", "port"),
+    [
+        ("web: serve", 5000),
+        ("api: serve --port=$PORT", 5000),
+        ("api: serve -b :${API_PORT:-${PORT}}", 5000),
+        ("reports: REPORT_DIR=x work --mode EXPORT", 0),
+        ("worker: DB_PORT=5432 PORTAL=x work", 0),
+    ],
+)
+def test_a_line_is_a_server_if_it_is_web_or_has_the_word_port(line: str, port: int) -> None:
+    (spec,) = procfile(line).services.values()
+    status = TaskStatus(TaskState.RUNNING)
+    task = Task(id="t", service_id="s", service_name=spec.name, slot=1, spec=spec.task_template, status=status)
+    assert _expected_port(task) == port
