@@ -20,6 +20,7 @@ clients wait at that port, and an event reports it.
 
 from __future__ import annotations
 
+import errno
 import itertools
 from collections.abc import Callable, Iterator
 
@@ -32,6 +33,7 @@ from swarmtui.host.network.guard import Guard
 from swarmtui.host.network.proxy import Connection, Proxy
 from swarmtui.host.network.relay import BROKEN
 from swarmtui.host.network.task_index import get_place
+from swarmtui.host.port_holder import is_held_by_leaving_task
 from swarmtui.host.port_targets import (
     Target,
     is_forwarded,
@@ -309,6 +311,9 @@ class PublishedPorts:
                 check_before_bind(ADDRESS, port)
                 (listener,) = await trio.open_tcp_listeners(port, host=ADDRESS)
             except OSError as error:
+                if error.errno == errno.EADDRINUSE and await is_held_by_leaving_task(port, self._view()):
+                    await trio.sleep(LISTEN_RETRY_S)
+                    continue
                 problem = f"{error.strerror or error}; retrying every second"
                 if not published.problem:
                     text = f"{name}: cannot listen on port {port}: {problem}"

@@ -7,12 +7,16 @@ theirs.
 from __future__ import annotations
 
 import time
+from collections import defaultdict
 from collections.abc import Iterable, Mapping
 
 import attrs
 import psutil
 
-from swarmtui.platforms.process_table import Process, Table, with_descendants
+from swarmtui.agent.launcher.task_labels import label_for, read_label
+from swarmtui.agent.launcher.trees import read_mark
+from swarmtui.platforms.parenthood import ADOPTS_ORPHANS
+from swarmtui.platforms.process_table import Process, with_descendants
 from swarmtui.platforms.processes import disk_bytes, pss_memory_bytes, scan
 
 
@@ -40,19 +44,33 @@ def memory_bytes_of_machine() -> int:
 
 def measure_usage(pids: Iterable[int]) -> Mapping[int, Usage]:
     """Return the usage of each task that still runs, keyed by the PID of its main process. Blocking."""
-    table = scan()
-    return {pid: _total_usage(_task_processes(table[pid], table)) for pid in pids if pid in table}
+    return {pid: _total_usage(processes) for pid, processes in _processes_by_task(pids).items()}
 
 
 def pids_of_task(pid: int) -> list[int]:
+    return sorted(process.pid for process in _processes_by_task([pid]).get(pid, ()))
+
+
+def _processes_by_task(pids: Iterable[int]) -> dict[int, list[Process]]:
+    """Return the processes of the tasks that still run, including the orphans in their sessions and their daemons."""
     table = scan()
-    return sorted(process.pid for process in _task_processes(table[pid], table)) if pid and pid in table else []
+    main_processes = [table[pid] for pid in pids if pid and pid in table]
+    adopters = {process.parent for process in main_processes} if ADOPTS_ORPHANS else {1}
+    adopted_by_label = defaultdict(list)
+    for process in table.values():
+        if process.parent in adopters and not process.zombie and (label := _task_label(process)):
+            adopted_by_label[label].append(process)
+    tasks = {}
+    for main in main_processes:
+        session = [process for process in table.values() if process.session == main.pid]
+        tasks[main.pid] = with_descendants([main, *session, *adopted_by_label[_task_label(main)]], table)
+    return tasks
 
 
-def _task_processes(main_process: Process, table: Table) -> list[Process]:
-    """Return a task's processes, including the orphans in its session."""
-    session = [process for process in table.values() if process.session == main_process.pid]
-    return with_descendants([main_process, *session], table)
+def _task_label(process: Process) -> int:
+    """Identify the process's task by the signs that the launcher uses (`launcher.trees`), or return 0."""
+    mark = read_mark(process.pid)
+    return label_for(mark) if mark else read_label(process.pid)
 
 
 def _total_usage(rows: list[Process]) -> Usage:
