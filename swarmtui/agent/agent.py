@@ -377,6 +377,7 @@ class Agent:
         self._reports.put(task.id, status)
         self._leader_session.wake()
         is_amended = (status.passed_monitor, status.paused_at) != (before.passed_monitor, before.paused_at)
+        is_amended |= status.passed_trial != before.passed_trial
         is_amended |= status.cause == TaskCause.NODE_STOPPING
         if status.state is TaskState.READY and status.error:
             self._narrate("task", f"{self._display_name(task)} on {self._node.name} {status.error}", object=task.id)

@@ -14,7 +14,8 @@ hooks have run and its health check passes. A task that becomes unhealthy is sto
 instead, with the failure in its status, if it is a Compose container or if nothing would replace it (because of its
 restart policy, or for lack of a leader).
 
-A task created by an update is reported once more when it has been healthy for its monitor period.
+A task created by an update is reported once more when it has been healthy for its monitor period. So is a task on
+trial when it has run for HEALTHY_AFTER_S.
 """
 
 from __future__ import annotations
@@ -34,9 +35,9 @@ from swarmtui.agent.task.executor import Executor, Exit, TaskAction, TaskFailed,
 from swarmtui.agent.task.volume_claims import VolumeClaims, WritableVolume
 from swarmtui.agent.task_secrets import TaskSecrets
 from swarmtui.objects.compose_containers import is_compose_container
-from swarmtui.objects.counting import is_last_attempt
 from swarmtui.objects.health import CHECK_FAILED, HEALTHY_AFTER_S, UNHEALTHY, HealthTiming, health_timing
 from swarmtui.objects.records import NOT_STARTED, Task, TaskStatus
+from swarmtui.objects.slots.restart_rule import is_last_attempt
 from swarmtui.objects.specs import PortConfig
 from swarmtui.objects.states import TaskCause, TaskState
 from swarmtui.util.exception_groups import primary_error
@@ -194,6 +195,7 @@ class TaskRunner:
     async def _report_start_and_check_health(self, workload: Workload, pid: int) -> None:
         await workload.wait_until_started()
         self._has_started = True
+        self._wake()
         check = workload.check
         health = "" if check is None else HealthState.STARTING.value
         self.status = attrs.evolve(self.status, container_id=workload.engine_and_container_id[1], health=health)
@@ -225,6 +227,8 @@ class TaskRunner:
             nursery.start_soon(self._report_start_and_check_health, workload, pid)
             if self.task.monitor_s:
                 nursery.start_soon(self._report_after_monitor_period)
+            if self.task.on_trial:
+                nursery.start_soon(self._report_after_trial)
             ended = await workload.wait()
             self._nursery = None
             nursery.cancel_scope.cancel()
@@ -270,21 +274,29 @@ class TaskRunner:
         await self._stop(workload)
 
     async def _report_after_monitor_period(self) -> None:
-        """Report when the task has been healthy for its monitor period.
+        await self._wait_until_healthy_for(self.task.monitor_s)
+        self._amend_status(passed_monitor=True)
+
+    async def _report_after_trial(self) -> None:
+        await self._wait_until(lambda: self._has_started)
+        await self._wait_until_healthy_for(HEALTHY_AFTER_S)
+        self._amend_status(passed_trial=True)
+
+    async def _wait_until_healthy_for(self, period_s: float) -> None:
+        """Wait until the task has been healthy for this long.
 
         This counts short sleeps instead of reading the clock, so that time during which the node was frozen is not
         counted.
         """
-        steps = math.ceil(self.task.monitor_s / MONITOR_STEP_S)
+        steps = math.ceil(period_s / MONITOR_STEP_S)
         healthy_steps = 0
         while healthy_steps < steps:
             was_healthy = self._is_healthy()
-            await trio.sleep(self.task.monitor_s / steps)
+            await trio.sleep(period_s / steps)
             if self.status.error:
                 healthy_steps = 0
             elif was_healthy and self._is_healthy():
                 healthy_steps += 1
-        self._amend_status(passed_monitor=True)
 
     def _is_healthy(self) -> bool:
         return self.status.state is TaskState.RUNNING and not (

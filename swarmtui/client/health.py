@@ -17,10 +17,11 @@ from swarmtui.client.replicated_state import ReplicatedState
 from swarmtui.client.silent_tasks import LISTEN_TIMEOUT_S, is_port_listening, silent_tasks
 from swarmtui.client.tasks import Tasks
 from swarmtui.client.waiting import POLL_INTERVAL_S
-from swarmtui.health.readiness import TEST, is_younger, names_to_complete, why_not_ready
+from swarmtui.health.readiness import TEST, is_younger, why_not_ready
 from swarmtui.health.verdict import judge_service
 from swarmtui.objects.addresses import slot_port
 from swarmtui.objects.counting import down_nodes
+from swarmtui.objects.dependencies import names_to_complete
 from swarmtui.objects.health import is_unhealthy
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.states import TaskState

@@ -13,8 +13,9 @@ import attrs
 
 from swarmtui.client.errors import Refused
 from swarmtui.client.targets import Names, ServiceTarget, TaskTarget, current_tasks, has_process, live_task, live_tasks
-from swarmtui.health.convergence import compute_convergence, paused_update_advice
+from swarmtui.health.convergence import compute_convergence
 from swarmtui.health.obstacles import Obstacle, Records, find_obstacle
+from swarmtui.health.troubles import paused_update_advice
 from swarmtui.objects.dependencies import starting_order
 from swarmtui.objects.jobs import has_finished
 from swarmtui.objects.matching import is_paused_halfway
@@ -215,7 +216,7 @@ def _refuse_if_update_paused(names: Names, service: Service) -> None:
         raise Refused(
             "update",
             f"cannot restart {service.name}: its update is paused, and the tasks that still run the "
-            f"other version would get the one that failed; {paused_update_advice(service, tasks, standing)}",
+            f"other version would get the one that failed; {paused_update_advice(service, standing)}",
         )
 
 

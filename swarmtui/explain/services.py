@@ -11,10 +11,11 @@ from swarmtui.explain.explanation import Explanation
 from swarmtui.explain.facts import Facts
 from swarmtui.objects.constraints import meets_placement, node_attribute, parse_constraint
 from swarmtui.objects.counting import count_replicas, down_nodes
-from swarmtui.objects.crashing import find_crash_loop, list_exits
 from swarmtui.objects.health import is_paused
 from swarmtui.objects.jobs import describe_job, run_progress
 from swarmtui.objects.records import Node, Service, Task
+from swarmtui.objects.slots.account import SlotAccount, account_for_slots
+from swarmtui.objects.slots.crash_loops import find_crash_loop, list_exits
 from swarmtui.objects.spec_merging import differing_keys
 from swarmtui.objects.specs import GlobalMode, Placement, ServiceSpec
 from swarmtui.objects.states import Availability, NodeState, TaskState
@@ -44,11 +45,12 @@ def explain_service(service: Service, facts: Facts) -> Explanation:
     own = [task for task in tasks if task.service_id == service.id]
     halted = {node.id for node in facts.nodes.values() if node.name in facts.halted}
     running, wanted = count_replicas(service, own, down_nodes(facts.nodes.values()), halted)
+    slots = account_for_slots(service, own, facts.nodes.values(), halted)
     answer = [f"{name} is stopped." if service.stopped else f"{name} runs {running} of {wanted} tasks."]
     if service.is_job and not service.stopped:
         answer = [f"{name} is a job, whose tasks run until they are done; running now: {running}."]
     if not service.stopped:
-        answer += _describe_outcome_and_failures(service, own, running < wanted, facts.now)
+        answer += _describe_outcome_and_failures(service, own, slots, running < wanted, facts.now)
     if paused := [facts.task_name(task) for task in own if is_paused(task)]:
         answer.append(f"Paused: {', '.join(paused)}.")
     pending = Counter(task.status.error for task in own if is_active(task) and task.status.state is TaskState.PENDING)
@@ -58,7 +60,7 @@ def explain_service(service: Service, facts: Facts) -> Explanation:
         answer.append(f"{facts.task_name(behind[0])} has a node but is not running yet.")
     if not facts.leader:
         answer.append("There is no leader, so nothing is placed or replaced now.")
-    update = describe_failing_update(service, own, running < wanted)
+    update = describe_failing_update(service, slots, running < wanted)
     if update and not any(pending):
         return Explanation(f"service {name}", [" ".join(answer), *update], [rules.UPDATE])
     answer += update
@@ -78,19 +80,25 @@ def explain_service(service: Service, facts: Facts) -> Explanation:
     )
 
 
-def _describe_outcome_and_failures(service: Service, tasks: Sequence[Task], lacks_tasks: bool, now: float) -> list[str]:
+def _describe_outcome_and_failures(
+    service: Service, tasks: Sequence[Task], slots: Sequence[SlotAccount], lacks_tasks: bool, now: float
+) -> list[str]:
     """Describe the last run or update, and any failures that explain missing tasks."""
     sentences = []
-    update, ends = service.update_status, list_exits(service, tasks)
+    update = service.update_status
+    failed = [task_exit for task_exit in list_exits(slots) if task_exit.failed]
     if service.is_job:
         run = run_progress(service, tasks)
         sentences.append(f"Its run: {describe_job(service, run)}{f' ({run.error})' if run.error else ''}.")
     elif update is not None and (update.state.is_paused or update.state.is_rollback):
         sentences.append(f"Its last change: {update.message}.")
-    if not service.wants_none and (loop := find_crash_loop(service, tasks, now)):
+    if not service.wants_none and (loop := find_crash_loop(slots, now)):
         sentences.append(f"It is {loop.text(now)}.")
-    elif lacks_tasks and not sentences and (failed := [end for end in ends if end.failed]):
-        sentences.append(f"Its last failure: {max(failed, key=lambda end: end.at).why}.")
+    elif given_up := [slot for slot in slots if slot.is_wanted and slot.failure and not service.is_job]:
+        sentences.append(f"Its last failure: {given_up[-1].failure}.")
+        sentences.append(f"The restart policy allows no new task in {len(given_up)} of its slots.")
+    elif lacks_tasks and not sentences and failed:
+        sentences.append(f"Its last failure: {failed[-1].why}.")
     return sentences
 
 
@@ -191,7 +199,7 @@ def _describe_node_attribute(node: Node, text: str) -> str:
     return f"which no node can meet: {key} is unknown" if value is None else f"and it has {value or 'none'}"
 
 
-def describe_failing_update(service: Service, tasks: Sequence[Task], lacks_tasks: bool) -> list[str]:
+def describe_failing_update(service: Service, slots: Sequence[SlotAccount], lacks_tasks: bool) -> list[str]:
     """Return paragraphs about the last update if it is paused or its tasks fail."""
     before, status = service.previous_spec, service.update_status
     if before is None or service.stopped or service.is_job or service.restarted:
@@ -200,7 +208,7 @@ def describe_failing_update(service: Service, tasks: Sequence[Task], lacks_tasks
         return []
     has_paused = status is not None and status.state.is_paused
     has_new_tasks = before.task_template != service.spec.task_template
-    if not has_paused and not (lacks_tasks and has_new_tasks and any(one.failed for one in list_exits(service, tasks))):
+    if not has_paused and not (lacks_tasks and has_new_tasks and any(end.failed for end in list_exits(slots))):
         return []
     changes = [_describe_change(key, before, service.spec) for key in differing_keys(before, service.spec)]
     if not changes and service.previous_image_id not in ("", service.image_id):

@@ -10,10 +10,13 @@ from swarmtui.explain.explanation import Explanation
 from swarmtui.explain.facts import Facts
 from swarmtui.explain.faults import fault_between
 from swarmtui.explain.services import HEADINGS, node_rows, placement_counts
+from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.dependencies import make_lookup, why_not_running
 from swarmtui.objects.dispatch import NEW_LEADER_PATIENCE
 from swarmtui.objects.health import is_paused
-from swarmtui.objects.records import Task
+from swarmtui.objects.records import Service, Task
+from swarmtui.objects.slots.account import Outlook, account_for_slot
+from swarmtui.objects.slots.lifecycle import is_runnable
 from swarmtui.objects.states import Availability, NodeState, RestartCondition, TaskState
 from swarmtui.placement.choice import spread_keys
 from swarmtui.placement.node_usage import has_failed
@@ -109,7 +112,8 @@ def _describe_status(task: Task, slot: Sequence[Task], facts: Facts) -> tuple[st
     node, at = facts.nodes.get(task.node_id), facts.format_time(status.timestamp)
     error = f": {status.error}" if status.error else ""
     if status.state.is_terminal:
-        return f"{name} ended on {where} at {at} ({status.state.word.lower()}){error}.", rules.DESIRED_STATE
+        place = f" on {where}" if task.node_id else ""
+        return f"{name} ended{place} at {at} ({status.state.word.lower()}){error}.", rules.DESIRED_STATE
     if node is not None and status.state > TaskState.PENDING:
         why = why_not_replaced(task, facts) if task.slot else "it belongs to its node"
         stays = f" It has no running replacement: {why}." if why else ""
@@ -170,6 +174,11 @@ def _describe_best_node(task: Task, facts: Facts) -> str:
     return f"{spread}, so the {group} was chosen first. Within that {group}, {best}"
 
 
+def _is_replacement_coming(service: Service, slot: Sequence[Task], facts: Facts) -> bool:
+    account = account_for_slot(service, slot, facts.nodes, down_nodes(facts.nodes.values()))
+    return account.is_wanted and account.outlook is Outlook.COMING and any(map(is_runnable, slot))
+
+
 def _describe_successor(task: Task, slot: Sequence[Task], facts: Facts) -> str:
     newest = slot[-1]
     if newest.id != task.id:
@@ -182,6 +191,9 @@ def _describe_successor(task: Task, slot: Sequence[Task], facts: Facts) -> str:
         return f"No task takes its place while {service.name} is stopped."
     if service is not None and service.is_job and task.status.state is TaskState.COMPLETE:
         return "Its part of the job is done, so no task takes its place."
+    if service is not None and _is_replacement_coming(service, slot, facts):
+        obstacle = "the leader has not created it yet" if facts.leader else "there is no leader"
+        return f"Its replacement is due, but {obstacle}."
     policy = task.spec.restart_policy
     attempts = f", at most {policy.max_attempts} attempts" if policy.max_attempts else ""
     return (

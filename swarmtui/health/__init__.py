@@ -5,7 +5,8 @@ Callers bring the facts, which they get by polling, from event streams or from a
     status         what a poll of the cluster found: the fields of `status --format json`
     assessment     who leads, according to the managers' reports
     quorum         how many managers may still fail
-    convergence    how far a service is from its desired state; `slot_progress` describes one of its slots
+    convergence    how far a service is from its desired state, by the accounts of its slots (`objects.slots`)
+    slot_text      one slot's `slot_progress`, in words
     troubles       what is wrong with a service
     obstacles      which failing dependency keeps a service from starting
     verdict        a service's convergence and troubles together, with dead nodes and frozen tasks

@@ -1,26 +1,25 @@
-"""Computes how far a service is from its desired state.
+"""Computes how far a service is from its desired state, by counting the accounts of its slots.
 
 A slot has converged when it runs a task with the service's current spec.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Sequence
 
-import attrs
 from msgspec import Struct
 
-from swarmtui.health.slot_progress import SlotMark, SlotProgress
+from swarmtui.health.slot_progress import SlotProgress
+from swarmtui.health.slot_text import describe_slot, why_unplaced
 from swarmtui.objects.causes import was_lost_in_restart
 from swarmtui.objects.constraints import meets_placement
-from swarmtui.objects.counting import down_nodes, may_stay_unreplaced, without_removed_slots
-from swarmtui.objects.crashing import failure_hint
 from swarmtui.objects.jobs import run_progress
-from swarmtui.objects.matching import matches_spec, predates_start
 from swarmtui.objects.records import Node, Service, Task
-from swarmtui.objects.specs import ReplicatedMode
-from swarmtui.objects.states import Availability, NodeState, RestartCondition, TaskState
-from swarmtui.objects.updates import is_plain_restart
+from swarmtui.objects.slots.account import SlotAccount, account_for_slots, may_run_on
+from swarmtui.objects.slots.lifecycle import died_with_its_node, is_running
+from swarmtui.objects.specs import Placement, ReplicatedMode
+from swarmtui.objects.states import Availability
+from swarmtui.objects.updates import is_plain_restart, is_under_way
 from swarmtui.util.natural_order import natural_sort_key
 
 
@@ -45,9 +44,11 @@ class Convergence(Struct, frozen=True):
     outdated: int = 0
     updating: bool = False
     queued: int = 0  # slots of a running job that are waiting for their turn
-    kept: int = 0  # unplaceable slots whose old task is still running
+    kept: int = 0  # unplaceable or failed slots whose old task is still running
     is_restart: bool = False  # the update is a rolling restart, which stops at the first failed slot
     lost_in_restart: bool = False  # whether a restart of its node ended one of the tasks that failed
+    why_no_node: str = ""  # why a global service has no slots
+    accounts: Sequence[SlotAccount] = ()
 
     @property
     def serving_count(self) -> int:
@@ -74,107 +75,111 @@ class Convergence(Struct, frozen=True):
         return self.is_converged or (not self.surplus and accounted + self.queued >= self.wanted)
 
     @property
+    def no_node_note(self) -> str:
+        """Say why a global service has no tasks, or return "". That is no trouble: it is also how one is turned off."""
+        return f"{self.service} has no tasks: {self.why_no_node}" if self.why_no_node else ""
+
+    @property
     def failure_summary(self) -> str:
         """A summary of the tasks that failed for good, or "" if there are none."""
         if not self.failures:
             return ""
         reasons = "; ".join(dict.fromkeys(self.failures))
-        return f"{len(self.failures)} of {self.wanted} tasks failed and will not be restarted: {reasons}"
+        summary = f"{len(self.failures)} of {self.wanted} tasks failed and will not be restarted: {reasons}"
+        if any(slot.failure and slot.serving for slot in self.accounts):
+            return f"{summary}; the old tasks keep running"
+        return summary
 
 
-def compute_convergence(service: Service, tasks: Iterable[Task], nodes: Iterable[Node]) -> Convergence:
-    """Compute a service's convergence from its tasks. Tasks on down nodes count as gone."""
-    if service.is_job and not service.stopped:
-        return _job_convergence(service, list(tasks))
+def compute_convergence(
+    service: Service, tasks: Iterable[Task], nodes: Iterable[Node], off: Collection[str] = ()
+) -> Convergence:
+    """Compute a service's convergence. Tasks count as gone if their node is down, or its ID is in `off`."""
+    tasks = list(tasks)
     nodes = list(nodes)
-    down = down_nodes(nodes)
-    by_id = {node.id: node for node in nodes}
-    own = [_mark_ended_if_node_lost(task, by_id.get(task.node_id)) for task in tasks if task.service_id == service.id]
-    own = without_removed_slots(service, own)
-    # Find each slot's newest task (highest spec version) before the tasks on down nodes are dropped below.
-    newest_of: dict[str, Task] = {}
-    for task in sorted(own, key=lambda task: -task.spec_version):
-        newest_of.setdefault(_slot_name(task, by_id), task)
-    own = [
-        task for task in own if task.node_id not in down or _has_ended_for_good(task, service, by_id.get(task.node_id))
-    ]
-    by_slot: dict[str, list[Task]] = {}
-    for task in own:
-        by_slot.setdefault(_slot_name(task, by_id), []).append(task)
-    progress: list[SlotProgress] = []
-    running, outdated, surplus, stuck = 0, 0, 0, []
-    ended: list[Task] = []
-    kept, skipped = 0, []
-    for name in sorted(by_slot, key=natural_sort_key):
-        wanted_here = [task for task in by_slot[name] if task.desired_state <= TaskState.RUNNING]
-        surplus += sum(
-            TaskState.STARTING <= task.status.state <= TaskState.RUNNING < task.desired_state for task in by_slot[name]
-        )
-        if not wanted_here:
-            newest = newest_of[name]
-            is_over = _has_ended_for_good(newest, service, by_id.get(newest.node_id))
-            if is_over and _will_be_replaced(newest, service):
-                progress.append(SlotProgress(name, SlotMark.WAITING, "new"))
-            elif is_over:
-                ended.append(newest)
-                progress.append(_ended_slot_progress(name, newest))
-            continue
-        slot = _slot_progress(name, service, wanted_here, by_id)
-        progress.append(slot)
-        running += slot.mark is SlotMark.RUNNING
-        outdated += slot.mark in (SlotMark.MOVING, SlotMark.WAITING) and any(map(_is_running, wanted_here))
-        if slot.mark is SlotMark.FAILED:
-            stuck.append(slot.text)
-            kept += any(map(_is_running, wanted_here))
-        elif slot.mark is not SlotMark.RUNNING and all(_is_skipped(task, by_id) for task in wanted_here):
-            skipped.append(paused_node_text(name))
-    if running + len(ended) + len(stuck) + len(skipped) == len(progress):  # the update has nothing else left to do
-        stuck, outdated, kept = [*stuck, *skipped], outdated - len(skipped), kept + len(skipped)
+    accounts = account_for_slots(service, tasks, nodes, off)
+    if service.is_job and not service.stopped:
+        return _job_convergence(service, tasks, accounts)
+    surplus = sum(len(slot.stopping) for slot in accounts)
     if service.stopped:
-        return Convergence(service.name, (), 0, 0, running + surplus)
-    wanted = service.mode.replicas if isinstance(service.mode, ReplicatedMode) else len(progress)
-    # Right after a scale-down, the leader may not have told the extra tasks to stop yet.
-    surplus += max(0, len({task.slot for task in own if task.desired_state <= TaskState.RUNNING}) - wanted)
+        running = sum(slot.serving is not None for slot in accounts)
+        return Convergence(service.name, (), 0, 0, running + surplus, accounts=accounts)
+
+    counted = sorted(
+        (slot for slot in accounts if _is_counted(slot, off)), key=lambda slot: natural_sort_key(slot.name)
+    )
+    progress = [describe_slot(slot) for slot in counted]
+    ended = [slot for slot in counted if slot.has_ended and (slot.failure or not slot.runnable)]
+    failed = [slot for slot in ended if slot.failure]
+    running = sum(slot.is_updated for slot in counted)
+    outdated = [slot for slot in counted if _serves_old_version(slot) and not slot.failure and not why_unplaced(slot)]
+    stuck = [why for slot in counted if (why := why_unplaced(slot))]
+    skipped = [slot for slot in outdated if _is_on_paused_node(slot)]
+    if running + len(ended) + len(stuck) + len(skipped) == len(counted):  # the update has nothing else left to do
+        stuck += [paused_node_text(slot.name) for slot in skipped]
+        outdated = [slot for slot in outdated if not _is_on_paused_node(slot)]
+
+    why_no_node = ""
+    if isinstance(service.mode, ReplicatedMode):
+        wanted = service.mode.replicas
+        # Right after a scale-down, the leader may not have told the extra tasks to stop yet.
+        surplus += max(0, sum(bool(slot.runnable) for slot in accounts) - wanted)
+    elif counted:
+        wanted = len(counted)
+    else:
+        why_no_node = explain_no_node(service, nodes)
+        wanted = 0 if why_no_node else 1  # the leader has not created its first task yet
     return Convergence(
         service.name,
         tuple(progress),
         running,
         wanted,
         surplus,
-        len(stuck),
-        tuple(dict.fromkeys(stuck)),
-        len(ended),
-        tuple(task.status.error or task.status.state.word for task in ended if _has_failed(task)),
-        outdated,
-        outdated > 0 or (service.update_status is not None and service.update_status.state.is_under_way),
-        kept=kept,
+        unplaceable=len(stuck),
+        stuck=tuple(dict.fromkeys(stuck)),
+        ended=len(ended),
+        failures=tuple(slot.failure for slot in failed),
+        outdated=len(outdated),
+        updating=bool(outdated) or is_under_way(service),
+        kept=sum(map(_serves_old_version, counted)) - len(outdated),
         is_restart=is_plain_restart(service),
-        lost_in_restart=any(was_lost_in_restart(task.status) for task in ended),
+        lost_in_restart=any(slot.final is not None and died_with_its_node(slot.final) for slot in failed),
+        why_no_node=why_no_node,
+        accounts=accounts,
     )
+
+
+def _is_counted(slot: SlotAccount, off: Collection[str]) -> bool:
+    """Whether the slot is one of the service's. A global service has none on a node that does not run."""
+    is_off = slot.node is not None and slot.node.id in off
+    return bool(slot.runnable) or (slot.is_wanted and not is_off)
+
+
+def _serves_old_version(slot: SlotAccount) -> bool:
+    return slot.serving is not None and not slot.is_updated
+
+
+def _is_on_paused_node(slot: SlotAccount) -> bool:
+    """Whether this is a global service's slot that updates leave alone."""
+    is_paused = slot.node is not None and slot.node.spec.availability is Availability.PAUSE
+    return is_paused and all(map(is_running, slot.runnable))
+
+
+def explain_no_node(service: Service, nodes: Sequence[Node]) -> str:
+    """Say why no node may run this global service, or return "" if one may."""
+    if any(may_run_on(node, service) for node in nodes):
+        return ""
+    placement = service.spec.task_template.placement
+    if not placement.constraints or any(meets_placement(node, placement) for node in nodes):
+        return "no suitable node is available"
+    for constraint in placement.constraints:
+        if not any(meets_placement(node, Placement((constraint,))) for node in nodes):
+            return f"no node meets the constraint {constraint}"
+    return f"no node meets all of the constraints {', '.join(placement.constraints)}"
 
 
 def paused_node_text(node_name: str) -> str:
     return f"{node_name} keeps its old task while its availability is pause"
-
-
-def _is_skipped(task: Task, nodes: Mapping[str, Node]) -> bool:
-    """Whether an update leaves this running task alone, as it does with a global service's task on a paused node."""
-    node = None if task.slot else nodes.get(task.node_id)
-    return node is not None and node.spec.availability is Availability.PAUSE and _is_running(task)
-
-
-def _mark_ended_if_node_lost(task: Task, node: Node | None) -> Task:
-    """If the node is down or drained and the task is never restarted, mark it as ended: no agent reports that."""
-    is_final = task.desired_state is TaskState.SHUTDOWN and task.spec.restart_policy.condition is RestartCondition.NONE
-    if node is None or not task.slot or not is_final:
-        return task
-    if node.status.state is NodeState.DOWN and not task.status.state.is_terminal:
-        why = f"{node.name} is down"
-    elif node.spec.availability is Availability.DRAIN and task.status.state is TaskState.SHUTDOWN:
-        why = f"{node.name} is drained"
-    else:
-        return task
-    return attrs.evolve(task, status=attrs.evolve(task.status, state=TaskState.SHUTDOWN, error=why, cause=""))
 
 
 def _is_lost_attempt(task: Task, job: Service) -> bool:
@@ -182,11 +187,11 @@ def _is_lost_attempt(task: Task, job: Service) -> bool:
     return task.service_id == job.id and is_latest_run and was_lost_in_restart(task.status)
 
 
-def _job_convergence(service: Service, tasks: Sequence[Task]) -> Convergence:
+def _job_convergence(service: Service, tasks: Sequence[Task], accounts: Sequence[SlotAccount]) -> Convergence:
     """Compute the convergence of a job, which counts as settled as soon as it has started."""
     run = run_progress(service, tasks)
     wanted = run.total if run.is_over else max(1, run.total)  # a global job has no slots at first
-    running, ended = sum(map(_is_running, run.active)), wanted if run.is_over else run.completed + run.failed
+    running, ended = sum(map(is_running, run.active)), wanted if run.is_over else run.completed + run.failed
     accounted = running + ended + len(run.scheduling_errors)
     return Convergence(
         service.name,
@@ -200,72 +205,5 @@ def _job_convergence(service: Service, tasks: Sequence[Task]) -> Convergence:
         failures=(run.error,) * run.failed,
         lost_in_restart=bool(run.failed) and any(_is_lost_attempt(task, service) for task in tasks),
         queued=wanted - accounted if accounted else 0,
+        accounts=accounts,
     )
-
-
-def _slot_name(task: Task, nodes: Mapping[str, Node]) -> str:
-    node = nodes.get(task.node_id)
-    return str(task.slot or (node.name if node is not None else "") or task.node_id)
-
-
-def _is_running(task: Task) -> bool:
-    return task.status.state is TaskState.RUNNING and task.desired_state is TaskState.RUNNING
-
-
-def _has_ended_for_good(task: Task, service: Service, node: Node | None) -> bool:
-    """Whether the task has ended and will not be restarted, so that it keeps its slot until an update."""
-    stays = task.status.state.is_terminal and task.desired_state is TaskState.SHUTDOWN
-    return stays and matches_spec(task, service, node) and bool(task.slot or _can_run_global_task(node, service))
-
-
-def _will_be_replaced(task: Task, service: Service) -> bool:
-    """Whether an ended task will be replaced, as happens after `start` or a scale-up."""
-    return predates_start(task, service) or (
-        0 < task.version < service.version and not may_stay_unreplaced(task, service)
-    )
-
-
-def _can_run_global_task(node: Node | None, service: Service) -> bool:
-    if node is None or node.status.state is NodeState.DOWN or node.spec.availability is not Availability.ACTIVE:
-        return False
-    return meets_placement(node, service.spec.task_template.placement)
-
-
-def _has_failed(task: Task) -> bool:
-    return task.status.state is not TaskState.COMPLETE
-
-
-def _ended_slot_progress(name: str, task: Task) -> SlotProgress:
-    word = task.status.state.name.lower()
-    if not _has_failed(task):
-        return SlotProgress(name, SlotMark.WAITING, f"{word}, not restarted")
-    text = f"{word}, not restarted" + (f": {task.status.error}" if task.status.error else "")
-    return SlotProgress(name, SlotMark.FAILED, text, trouble=True)
-
-
-def _slot_progress(name: str, service: Service, tasks: Sequence[Task], nodes: Mapping[str, Node]) -> SlotProgress:
-    clean = [task for task in tasks if matches_spec(task, service, nodes.get(task.node_id))]
-    task = max(
-        clean or tasks, key=lambda task: (task.desired_state, task.status.state <= TaskState.RUNNING, task.spec_version)
-    )
-    state = task.status.state
-    if clean and _is_running(task):
-        return SlotProgress(name, SlotMark.RUNNING, "running")
-    own_node = None if task.slot else nodes.get(task.node_id)
-    awaits_own_node = own_node is not None and own_node.status.state is not NodeState.READY
-    if state <= TaskState.PENDING and task.status.error and not awaits_own_node:
-        return SlotProgress(name, SlotMark.FAILED, task.status.error, trouble=True)
-    if state.is_terminal:
-        text = f"{state.name.lower()}: {task.status.error or 'to be replaced'}"
-        return SlotProgress(name, SlotMark.MOVING, text, trouble=bool(task.status.error))
-    mark = SlotMark.WAITING if state < TaskState.ASSIGNED else SlotMark.MOVING
-    return SlotProgress(name, mark, state.name.lower())
-
-
-def paused_update_advice(service: Service, tasks: Sequence[Task], convergence: Convergence) -> str:
-    has_new_version = service.previous_spec is not None and not service.restarted
-    back = f"roll back with: swarmtui service rollback {service.name}, or " if has_new_version else ""
-    if convergence.failures or service.spec.task_template.restart_policy.condition is RestartCondition.NONE:
-        # Resuming replaces only outdated tasks, so it would not retry the failed ones.
-        return f"{failure_hint(service, tasks)}; {back}try again with: swarmtui service update --force {service.name}"
-    return f"{back}resume with: swarmtui service update {service.name}"

@@ -11,20 +11,19 @@ run for HEALTHY_AFTER_S, as for `depends_on`. A server that has exited has not c
 
 from __future__ import annotations
 
-from collections.abc import Iterable
-
 from msgspec import Struct
 
 from swarmtui.health.troubles import Kind, Trouble, explain_delay
 from swarmtui.health.verdict import Verdict
-from swarmtui.objects.crashing import find_crash_loop
 from swarmtui.objects.health import HEALTHY_AFTER_S, enabled_health_check, fails_health_check, is_paused, is_unhealthy
 from swarmtui.objects.jobs import run_progress
 from swarmtui.objects.matching import matches_spec
-from swarmtui.objects.records import Service, Task
+from swarmtui.objects.records import Task
+from swarmtui.objects.slots.account import SlotAccount
+from swarmtui.objects.slots.crash_loops import find_crash_loop
 from swarmtui.objects.specs import replicas_of
-from swarmtui.objects.states import DependencyCondition, TaskState
-from swarmtui.objects.updates import current_update
+from swarmtui.objects.states import FailureAction, TaskState
+from swarmtui.objects.updates import active_update_config, current_update
 
 
 class Policy(Struct, frozen=True, kw_only=True):
@@ -55,7 +54,7 @@ def why_not_ready(verdict: Verdict, policy: Policy, now: float, *, must_complete
 def is_fatal(trouble: Trouble, verdict: Verdict, policy: Policy, *, has_new_exit: bool) -> bool:
     """Whether the trouble ends the wait at once. Exits from before the command do not, as it may have fixed them."""
     service = verdict.service
-    if policy.needs_health or (policy.trusts_updates and current_update(service) is not None):
+    if policy.needs_health or (policy.trusts_updates and _is_left_to_update(verdict)):
         return False
     if trouble.kind in (Kind.CRASHING, Kind.NOT_STARTING, Kind.FAILED):
         return has_new_exit
@@ -65,6 +64,27 @@ def is_fatal(trouble: Trouble, verdict: Verdict, policy: Policy, *, has_new_exit
     return trouble.kind in (Kind.PAUSED, Kind.UNHEALTHY)
 
 
+def _is_left_to_update(verdict: Verdict) -> bool:
+    """Whether an open update will still act on a failure, or has slots left to try.
+
+    An update that tolerates its failures may never end: with start-first, it keeps trying beside the old tasks.
+    """
+    update = current_update(verdict.service)
+    if update is None:
+        return False
+    lacking = [slot for slot in verdict.slots if slot.is_wanted and not slot.is_updated]
+    if not update.slots or not lacking or not all(map(_has_failed_attempt, lacking)):
+        return True
+    config = active_update_config(verdict.service)
+    if config.failure_action is FailureAction.CONTINUE:
+        return False
+    return sum(map(_has_failed_attempt, verdict.slots)) / update.slots > config.max_failure_ratio
+
+
+def _has_failed_attempt(slot: SlotAccount) -> bool:
+    return bool(slot.exits or slot.failure) or any(map(fails_health_check, slot.attempts))
+
+
 def describe_progress(verdict: Verdict, waits_for: str = "", *, must_complete: bool = False) -> str:
     slots = verdict.convergence
     if must_complete and slots.running:
@@ -72,13 +92,7 @@ def describe_progress(verdict: Verdict, waits_for: str = "", *, must_complete: b
     text = f"{slots.service} has {slots.running} of {slots.wanted} tasks running"
     if slots.updating:
         text = f"{slots.service}: {slots.running} of {slots.wanted} tasks updated, {slots.serving_count} serving"
-    return _with_reason(text, waits_for or explain_delay(verdict.service, verdict.tasks, slots))
-
-
-def names_to_complete(services: Iterable[Service]) -> set[str]:
-    """Return the services that others depend on with `service_completed_successfully`."""
-    dependencies = (dependency for service in services for dependency in service.spec.depends_on)
-    return {dependency.service for dependency in dependencies if dependency.condition is DependencyCondition.COMPLETED}
+    return _with_reason(text, waits_for or explain_delay(verdict.service, slots))
 
 
 def _why_unhealthy(verdict: Verdict, now: float, must_complete: bool) -> str:
@@ -100,7 +114,7 @@ def _why_unhealthy(verdict: Verdict, now: float, must_complete: bool) -> str:
         return trouble.text
     if not must_complete and (exited := why_server_exited(verdict)):
         return exited
-    if wanted and (loop := find_crash_loop(service, verdict.tasks, now)):  # the tasks keep exiting with code 0
+    if wanted and (loop := find_crash_loop(verdict.slots, now)):  # the tasks keep exiting with code 0
         return f"{name} is {loop.text(now)}"
     running = sum(task.status.state is TaskState.RUNNING for task in verdict.tasks)
     return f"{name} has tasks that are still stopping" if running > wanted else ""
@@ -127,18 +141,24 @@ def _is_steady(task: Task, now: float) -> bool:
     return enabled_health_check(task.spec.container_spec) is not None or not is_younger(task, HEALTHY_AFTER_S, now)
 
 
+def describe_replaced_script(verdict: Verdict, since: float) -> str:
+    """Say so if tasks were running until the epoch time `since`, and the ones that replaced them have all ended."""
+    if verdict.service.is_job or not verdict.has_completed:
+        return ""
+    stopped = (task.status for task in verdict.tasks if task.status.state is TaskState.SHUTDOWN)
+    if not any(status.healthy_s and status.timestamp >= since for status in stopped):
+        return ""
+    return f"the new tasks of {verdict.service.name} exited with code 0; they replaced running tasks, and none runs now"
+
+
 def is_younger(task: Task, age_s: float, now: float) -> bool:
     return 0 <= now - task.status.timestamp < age_s  # the clock may have been set back
 
 
 def _count_healthy(verdict: Verdict, now: float) -> int:
-    nodes = {node.id: node for node in verdict.nodes}
-    count = verdict.convergence.ended - len(verdict.convergence.failures)
-    for task in verdict.tasks:
-        is_running = task.status.state is task.desired_state is TaskState.RUNNING and not is_paused(task)
-        is_current = matches_spec(task, verdict.service, nodes.get(task.node_id))
-        count += is_running and is_current and _is_steady(task, now) and not is_unhealthy(task)
-    return count
+    running = [slot.serving for slot in verdict.slots if slot.serving is not None and slot.is_updated]
+    healthy = [task for task in running if _is_steady(task, now) and not is_paused(task) and not is_unhealthy(task)]
+    return len(healthy) + verdict.convergence.ended - len(verdict.convergence.failures)
 
 
 def _last_error(verdict: Verdict) -> str:

@@ -84,7 +84,7 @@ def service_status(
     if service.is_job:
         run = run_progress(service, own)
         return ServiceStatus(service.name, *counts, service.stopped, run.completed, describe_job(service, run))
-    return ServiceStatus(service.name, *counts, service.stopped, completed_slot_count(own))
+    return ServiceStatus(service.name, *counts, service.stopped, completed_slot_count(service, own))
 
 
 def quorum_from_status(status: ClusterStatus) -> quorum.Quorum:

@@ -1,7 +1,7 @@
 """Determines a service's health for `up`, `status`, `service ls`, the console and `wait_healthy`.
 
     update paused  an update was paused because its tasks failed
-    crashing       its tasks keep exiting and being restarted (`objects.crashing`)
+    crashing       its tasks keep exiting and being restarted (`objects.slots.crash_loops`)
     not starting   its tasks keep failing before the program runs
     unreachable    a published port cannot be bound
     unhealthy      a task fails its health check and is not restarted
@@ -21,11 +21,11 @@ from collections.abc import Iterable, Sequence
 
 from msgspec import Struct
 
-from swarmtui.health.convergence import Convergence, paused_update_advice
-from swarmtui.objects.crashing import failure_hint, find_crash_loop, list_exits
+from swarmtui.health.convergence import Convergence
 from swarmtui.objects.health import is_paused, is_unhealthy
 from swarmtui.objects.records import Service, Task
-from swarmtui.objects.states import TaskState
+from swarmtui.objects.slots.crash_loops import failure_hint, find_crash_loop, list_exits
+from swarmtui.objects.states import RestartCondition, TaskState
 from swarmtui.objects.updates import current_update, is_automatic_rollback
 from swarmtui.wire.host_calls import HostReport, PublishedPort
 
@@ -69,20 +69,19 @@ def diagnose_service(service: Service, tasks: Sequence[Task], convergence: Conve
     if service.stopped:
         return None
     if (update := current_update(service)) is not None and update.state.is_paused and not service.wants_none:
-        return paused_update_trouble(service, update.message, tasks, convergence)
-    loop = find_crash_loop(service, tasks, now) if convergence.wanted else None
-    if loop is not None and loop.failed:
-        kind = Kind.CRASHING if loop.ran else Kind.NOT_STARTING
-        return Trouble(name, kind, f"{name} is {loop.text(now)}", failure_hint(service, tasks))
+        return paused_update_trouble(service, update.message, convergence)
+    loop = find_crash_loop(convergence.accounts, now) if convergence.wanted else None
+    if loop is not None and loop.last.failed:
+        kind = Kind.CRASHING if loop.last.ran else Kind.NOT_STARTING
+        return Trouble(name, kind, f"{name} is {loop.text(now)}", failure_hint(service, convergence.accounts))
     if sick := next((task for task in tasks if task.desired_state <= TaskState.RUNNING and is_unhealthy(task)), None):
         return Trouble(name, Kind.UNHEALTHY, f"{name} is {sick.status.error}", f"see: swarmtui logs {name}")
     if convergence.stuck:
         return Trouble(name, Kind.STUCK, f"{name}: {'; '.join(convergence.stuck)}", f"see: swarmtui service ps {name}")
     if convergence.failures:
-        has_crashed = any(task.status.state in (TaskState.FAILED, TaskState.REJECTED) for task in tasks)
-        advice = (
-            failure_hint(service, tasks) if has_crashed else f"its restart policy is no; use: swarmtui start {name}"
-        )
+        advice = f"its restart policy is no; use: swarmtui start {name}"
+        if list_exits(convergence.accounts):
+            advice = failure_hint(service, convergence.accounts)
         return Trouble(name, Kind.FAILED, f"{name}: {convergence.failure_summary}", advice)
     if paused := [task for task in tasks if is_paused(task)]:
         text = (
@@ -94,10 +93,21 @@ def diagnose_service(service: Service, tasks: Sequence[Task], convergence: Conve
     return None
 
 
-def paused_update_trouble(service: Service, message: str, tasks: Sequence[Task], convergence: Convergence) -> Trouble:
-    cause = explain_delay(service, tasks, convergence) if _ENDS_WITH_TASK_ID.search(message) else ""
+def paused_update_trouble(service: Service, message: str, convergence: Convergence) -> Trouble:
+    cause = explain_delay(service, convergence) if _ENDS_WITH_TASK_ID.search(message) else ""
     text = ": ".join(filter(None, (service.name, message, cause)))
-    return Trouble(service.name, Kind.PAUSED, text, paused_update_advice(service, tasks, convergence))
+    return Trouble(service.name, Kind.PAUSED, text, paused_update_advice(service, convergence))
+
+
+def paused_update_advice(service: Service, convergence: Convergence) -> str:
+    name = service.name
+    has_new_version = service.previous_spec is not None and not service.restarted
+    back = f"roll back with: swarmtui service rollback {name}, or " if has_new_version else ""
+    if convergence.failures or service.spec.task_template.restart_policy.condition is RestartCondition.NONE:
+        # On Docker, resuming replaces only outdated tasks, so it would not retry the failed ones.
+        hint = failure_hint(service, convergence.accounts)
+        return f"{hint}; {back}try again with: swarmtui service update --force {name}"
+    return f"{back}resume with: swarmtui service update {name}"
 
 
 def find_rollback_since(service: Service, since: float) -> Trouble | None:
@@ -109,13 +119,16 @@ def find_rollback_since(service: Service, since: float) -> Trouble | None:
     return Trouble(name, Kind.ROLLED_BACK, f"{name}: {status.message}", f"see: swarmtui logs {name}")
 
 
-def explain_delay(service: Service, tasks: Iterable[Task], convergence: Convergence) -> str:
+def explain_delay(service: Service, convergence: Convergence) -> str:
     """Explain why some of a service's tasks are not running yet. Return "" if nothing has gone wrong."""
     update = current_update(service)
     since = update.started_at if update is not None else 0.0  # ignore failures from before this update
-    ends = [end for end in list_exits(service, tasks) if end.failed and end.at >= since]
-    last = max(ends, key=lambda end: end.at).why if ends else ""
-    return "; ".join(filter(None, [*convergence.stuck, last]))
+    lacking = [slot for slot in convergence.accounts if not slot.is_updated or slot.streak is not None]
+    exits = [task_exit for task_exit in list_exits(lacking) if task_exit.at >= since]
+    reasons = list(convergence.stuck)
+    if exits:
+        reasons.append(exits[-1].why or "exited with code 0")
+    return "; ".join(reasons)
 
 
 def port_trouble_text(port: PublishedPort) -> str:

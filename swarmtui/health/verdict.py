@@ -13,9 +13,8 @@ from msgspec import Struct
 
 from swarmtui.health.convergence import Convergence, compute_convergence
 from swarmtui.health.troubles import Kind, Trouble, diagnose_service, port_troubles, worst_first
-from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.records import Node, Service, Task
-from swarmtui.objects.states import TaskState
+from swarmtui.objects.slots.account import SlotAccount
 from swarmtui.wire.host_calls import HostReport
 
 
@@ -25,6 +24,10 @@ class Verdict(Struct, frozen=True):
     nodes: Sequence[Node]
     convergence: Convergence
     frozen: Sequence[Task] = ()
+
+    @property
+    def slots(self) -> Sequence[SlotAccount]:
+        return self.convergence.accounts
 
     def trouble(self, now: float) -> Trouble | None:
         """Return the worst problem, if any. `now` is in seconds since the epoch."""
@@ -55,9 +58,7 @@ class Verdict(Struct, frozen=True):
     @property
     def completed_tasks(self) -> list[Task]:
         """The tasks that have exited with code 0 and will not be restarted."""
-        if self.convergence.ended == len(self.convergence.failures):
-            return []
-        return [task for task in newest_tasks(self.tasks) if task.status.state is TaskState.COMPLETE]
+        return [slot.final for slot in self.slots if slot.final is not None and slot.has_ended and not slot.failure]
 
 
 def newest_tasks(tasks: Iterable[Task]) -> Iterable[Task]:
@@ -76,10 +77,8 @@ def judge_service(
 
     `off` has the IDs of the nodes that do not run, and `frozen` those of the tasks that another program has paused.
     """
-    unnoticed = set(off) - down_nodes(nodes)
     own = [task for task in tasks if task.service_id == service.id]
-    own = [task for task in own if task.node_id not in unnoticed or task.status.state.is_terminal]
-    convergence = compute_convergence(service, own, nodes)  # finds the tasks that a down node has lost for good
+    convergence = compute_convergence(service, own, nodes, off)
     own = [task for task in own if task.node_id not in off or task.status.state.is_terminal]
     return Verdict(service, own, nodes, convergence, [task for task in own if task.id in frozen])
 

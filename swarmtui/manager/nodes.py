@@ -19,20 +19,6 @@ ORPHANED_AFTER_S = 24 * 3600.0
 ENDS_MAX = (OPERATIONS_MAX - 1) // 2  # tasks ended per transaction; each takes two operations
 
 
-def is_down(node: Node | None) -> bool:
-    """Whether the node is Down or removed, so that its processes are presumed dead."""
-    return node is None or node.status.state is NodeState.DOWN
-
-
-def is_drained(node: Node | None) -> bool:
-    return node is not None and node.spec.availability is Availability.DRAIN
-
-
-def is_down_or_drained(node: Node | None) -> bool:
-    """Whether the node is removed, Down or drained, so that its tasks must move."""
-    return is_down(node) or is_drained(node)
-
-
 def is_paused(node: Node) -> bool:
     return node.spec.availability is Availability.PAUSE
 

@@ -1,49 +1,26 @@
-"""Pure functions that inspect and create tasks.
-
-A task has an observed state (`status.state`) and a desired state. Both only ever increase (`objects.states`).
-"""
+"""Finds, creates and names tasks for the leader. `objects.slots` says what their states mean."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 
 from swarmtui.manager.allocator import pending_status
-from swarmtui.objects.causes import was_lost_in_restart
 from swarmtui.objects.compose_containers import may_reuse_container
 from swarmtui.objects.jobs import job_status_of
-from swarmtui.objects.matching import matches_spec, predates_start
+from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.operations import Advance
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.secret_references import without_values
+from swarmtui.objects.slots.exits import failure_streak
+from swarmtui.objects.slots.lifecycle import creation_order, ended_by_itself, has_ended
+from swarmtui.objects.slots.restart_rule import is_attempt
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.templates import labels_for_templates
 from swarmtui.objects.updates import is_rolling_back
 from swarmtui.store import Store
 
-ENDED_BY_ITSELF = frozenset({TaskState.COMPLETE, TaskState.FAILED, TaskState.REJECTED})
-"""The states of a task that ended on its own, which excludes SHUTDOWN and ORPHANED."""
-
-
 FAILURE_RESET_S = 10.0
 """Once a task has been healthy for this long, its slot's count of consecutive failures is reset."""
-
-
-def is_runnable(task: Task) -> bool:
-    """Whether the task is meant to run, now or after a delay. Such a task occupies its slot."""
-    return task.desired_state <= TaskState.RUNNING
-
-
-def has_ended(task: Task) -> bool:
-    return task.status.state.is_terminal
-
-
-def died_with_its_node(task: Task) -> bool:
-    """Whether the task was lost in a restart of its node that was too quick for the node to be marked Down."""
-    return task.status.state is TaskState.FAILED and was_lost_in_restart(task.status)
-
-
-def ended_by_itself(task: Task) -> bool:
-    return task.status.state in ENDED_BY_ITSELF and not died_with_its_node(task)
 
 
 def consecutive_failures(task: Task) -> int:
@@ -59,11 +36,6 @@ def was_assigned(task: Task) -> bool:
 def is_stopped(task: Task, node_is_gone: bool) -> bool:
     """Whether the task cannot have a running process: it ended, was never assigned or lost its node."""
     return has_ended(task) or not was_assigned(task) or node_is_gone
-
-
-def creation_order(task: Task) -> tuple[int, str]:
-    """Return a key that sorts tasks oldest first. A task's `spec_version` is set once, when it is created."""
-    return (task.spec_version, task.id)
 
 
 SlotKey = tuple[str, int, str]
@@ -96,11 +68,14 @@ def new_task(
 ) -> Task:
     """Build a slot's next task. It inherits its preferred port and its failure and restart counts from `history`."""
     last_port = failures = restarts = 0
+    attempts = []
     for task in sorted(history, key=creation_order):
         last_port = task.status.port or task.port_hint or last_port
         failures = consecutive_failures(task) if ended_by_itself(task) and matches_spec(task, service) else 0
-        is_counted = matches_spec(task, service) and not predates_start(task, service)  # as for `max_attempts`
-        restarts = task.restarts + ended_by_itself(task) if is_counted else 0
+        restarts = 0
+        if is_attempt(task, service):
+            restarts = task.restarts + ended_by_itself(task)
+            attempts.append(task)
     return Task(
         id=id,
         service_id=service.id,
@@ -114,6 +89,7 @@ def new_task(
         port_hint=last_port,
         failures=failures,
         restarts=restarts,
+        streak=failure_streak(attempts, wall),
         image_id=service.image_id,
         container_token=service.container_token,
         volumes_token=service.volumes_token,

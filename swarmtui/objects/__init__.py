@@ -4,7 +4,7 @@
     operations, transactions, one_put, codec    changes to the store, and the encoding of all objects
     dispatch, events, manifest                  agent messages, events, and a cluster's initial settings
     matching, updates, jobs, dependencies       when tasks are outdated, replaced, run or held back
-    health, crashing, counting                  how a service is doing
+    slots/, health, counting                    how a slot and a service are doing
     causes, older_wording                       why a task is in its state; the text of releases that lack a field
     spec_changes, spec_merging                  comparing and merging specs
     notations, quantities, templates            parsing names, durations, sizes and templates

@@ -21,6 +21,11 @@ def was_lost_in_restart(status: TaskStatus) -> bool:
     return cause_of(status) == TaskCause.NODE_RESTARTED
 
 
+def was_evicted(status: TaskStatus) -> bool:
+    """Whether the task had to leave a node that had changed. That is a move, not a failure."""
+    return status.cause == TaskCause.EVICTED
+
+
 def brief_error(status: TaskStatus) -> str:
     """Return the task's error for a narrow column, as in `exit 1: KeyError: 'database'`."""
     match cause_of(status):

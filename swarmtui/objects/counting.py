@@ -12,8 +12,9 @@ from collections.abc import Collection, Iterable
 from swarmtui.objects.health import is_paused
 from swarmtui.objects.jobs import desired_task_count, run_progress
 from swarmtui.objects.records import Node, Service, Task
+from swarmtui.objects.slots.account import Outlook, account_for_slots
 from swarmtui.objects.specs import ReplicatedJobMode, ReplicatedMode
-from swarmtui.objects.states import NodeState, RestartCondition, TaskState
+from swarmtui.objects.states import NodeState, TaskState
 
 LOST = "lost"  # a live task on a node that is down
 PAUSED = "paused"  # a task that the user has paused, alone or with its node
@@ -61,51 +62,11 @@ def docker_replica_counts(service: Service, tasks: Iterable[Task], down_ids: Col
     return running, wanted
 
 
-def without_removed_slots(service: Service, tasks: Iterable[Task]) -> list[Task]:
-    """Return the tasks, leaving out finished ones in slots that a scale-down removed.
-
-    A slot without a live task is kept only if it is needed to reach the number of replicas.
-    """
-    tasks = list(tasks)
-    if not isinstance(service.mode, ReplicatedMode) or service.stopped:
-        return tasks
-    slots = {task.slot for task in tasks if task.desired_state <= TaskState.RUNNING}
-    newest = {task.slot: task for task in sorted(tasks, key=lambda task: task.spec_version) if task.slot not in slots}
-    ended = [task for task in newest.values() if task.desired_state is TaskState.SHUTDOWN]
-    ended.sort(key=lambda task: (may_stay_unreplaced(task, service), task.spec_version), reverse=True)
-    slots.update(task.slot for task in ended[: max(0, service.mode.replicas - len(slots))])
-    return [task for task in tasks if task.slot in slots or not task.status.state.is_terminal]
-
-
-def may_stay_unreplaced(task: Task, service: Service) -> bool:
-    """Whether the restart policy may leave this finished task without a replacement."""
-    policy = service.spec.task_template.restart_policy
-    if policy.condition is RestartCondition.NONE or policy.max_attempts:
-        return True
-    return policy.condition is RestartCondition.ON_FAILURE and task.status.state is TaskState.COMPLETE
-
-
-def has_used_restart_attempts(task: Task) -> bool:
-    """Whether the slot has had `max_attempts` restarts. It gets no more, unless some are outside the window."""
-    return 0 < task.spec.restart_policy.max_attempts <= task.restarts
-
-
-def is_last_attempt(task: Task) -> bool:
-    """Whether the restart policy certainly gives the slot no other task if this one fails."""
-    policy = task.spec.restart_policy
-    return policy.condition is RestartCondition.NONE or (has_used_restart_attempts(task) and not policy.window_ns)
-
-
-def completed_slot_count(tasks: Iterable[Task]) -> int:
-    """Count the slots whose last task completed successfully and will not be replaced."""
-    newest: dict[tuple[int, str], Task] = {}
-    for task in tasks:
-        slot = (task.slot, "" if task.slot else task.node_id)
-        if slot not in newest or newest[slot].spec_version <= task.spec_version:
-            newest[slot] = task
-    return sum(
-        task.status.state is TaskState.COMPLETE and task.desired_state is TaskState.SHUTDOWN for task in newest.values()
-    )
+def completed_slot_count(service: Service, tasks: Collection[Task]) -> int:
+    """Count the slots whose task has done its work and will not be replaced."""
+    if not any(task.status.state is TaskState.COMPLETE for task in tasks):
+        return 0  # the usual case, which needs no accounts
+    return sum(slot.has_ended and slot.outlook is Outlook.COMPLETED for slot in account_for_slots(service, tasks))
 
 
 def task_counts(

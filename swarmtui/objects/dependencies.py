@@ -15,13 +15,14 @@ from collections.abc import Callable, Collection, Iterable, Mapping
 
 from msgspec import Struct
 
-from swarmtui.objects.causes import cause_of, was_lost_in_restart
+from swarmtui.objects.causes import cause_of
 from swarmtui.objects.engine_options import volume_owners
 from swarmtui.objects.health import HEALTHY_AFTER_S, enabled_health_check, is_unhealthy
 from swarmtui.objects.jobs import run_progress
 from swarmtui.objects.matching import matches_spec, predates_start
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.run_state import RunState
+from swarmtui.objects.slots.lifecycle import ended_by_itself
 from swarmtui.objects.specs import Dependency, ReplicatedMode, ServiceSpec, replicas_of
 from swarmtui.objects.stacks import prefix_of, stack_of
 from swarmtui.objects.states import DependencyCondition, NodeState, TaskCause, TaskState
@@ -150,7 +151,7 @@ def _last_attempts(tasks: Iterable[Task]) -> Iterable[Task]:
 
 
 def _has_failed(task: Task) -> bool:
-    return task.status.state in (TaskState.FAILED, TaskState.REJECTED) and not was_lost_in_restart(task.status)
+    return ended_by_itself(task) and task.status.state is not TaskState.COMPLETE
 
 
 def _is_alive(task: Task, lookup: RecordLookup) -> bool:
@@ -186,6 +187,12 @@ def _is_complete(service: Service, tasks: Iterable[Task]) -> bool:
     done = {(task.slot, "" if task.slot else task.node_id) for task in tasks if task.status.state is TaskState.COMPLETE}
     wanted = service.mode.replicas if isinstance(service.mode, ReplicatedMode) else max(1, len(slots))
     return len(done) >= wanted
+
+
+def names_to_complete(services: Iterable[Service]) -> set[str]:
+    """Return the services that others depend on with `service_completed_successfully`."""
+    dependencies = (dependency for service in services for dependency in service.spec.depends_on)
+    return {dependency.service for dependency in dependencies if dependency.condition is Condition.COMPLETED}
 
 
 def dependency_graph(specs: Iterable[ServiceSpec]) -> dict[str, tuple[str, ...]]:

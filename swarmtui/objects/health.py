@@ -75,6 +75,11 @@ def is_unhealthy(task: Task) -> bool:
     return not task.status.state.is_terminal and cause_of(task.status) in (TaskCause.CHECK_FAILED, TaskCause.OUTAGE)
 
 
+def awaits_trial(task: Task) -> bool:
+    """Whether the task's node has yet to report that it ran for HEALTHY_AFTER_S. The lack of news proves nothing."""
+    return task.on_trial and not task.status.passed_trial
+
+
 def is_paused(task: Task) -> bool:
     """Whether the user has paused a task that should run. The managers leave such a task alone."""
     return bool(task.status.paused_at) and task.desired_state <= TaskState.RUNNING

@@ -11,6 +11,7 @@ from collections.abc import Iterable
 
 import attrs
 
+from swarmtui.objects.causes import was_evicted
 from swarmtui.objects.records import JobStatus, Service, Task
 from swarmtui.objects.schedules import check_schedule, check_timezone, format_local_time
 from swarmtui.objects.specs import REPLICAS_MAX, JobMode, ReplicatedJobMode, ServiceSpec, UpdateConfig, replicas_of
@@ -95,7 +96,7 @@ def run_progress(service: Service, tasks: Iterable[Task]) -> Run:
 
 def _lost_its_node(task: Task) -> bool:
     """Whether this is a global job's task whose node left before it finished. The run does not wait for that node."""
-    has_failed = task.status.state in (TaskState.FAILED, TaskState.REJECTED)
+    has_failed = task.status.state in (TaskState.FAILED, TaskState.REJECTED) and not was_evicted(task.status)
     return not task.slot and not has_failed and task.spec.restart_policy.condition is not RestartCondition.NONE
 
 

@@ -243,6 +243,7 @@ class TaskStatus:
     healthy_s: float = 0.0  # how long the task had been healthy when it ended
     ports: tuple[PortConfig, ...] = ()  # the host port to which each of a container's ports is mapped
     passed_monitor: bool = False  # whether it stayed healthy for `Task.monitor_s`; never reset
+    passed_trial: bool = False  # whether it ran for `HEALTHY_AFTER_S`; reported only if `Task.on_trial`
     image_id: str = ""  # the image that its container was created from
     container_id: str = ""  # set once its container has started
     health: str = ""  # with a health check, while running: "starting", "healthy" or "unhealthy"
@@ -255,6 +256,15 @@ class TaskStatus:
 
 NOT_STARTED = "could not be started"  # the message of a task that failed before its program ran
 NODE_WAS_RESTARTED = "node was restarted"  # the error of a task that was lost in that way
+
+
+@attrs.frozen
+class FailureStreak:
+    """A slot's exits in a row (`objects.slots.exits`): the first task, when it exited, and their number."""
+
+    first_task_id: str
+    since: float
+    count: int
 
 
 @attrs.frozen(kw_only=True)
@@ -274,6 +284,10 @@ class Task(_Object):
     node_hint: str = ""  # the node that a rebalance chose, used if the task still fits there
     failures: int = 0  # how many of the slot's tasks in a row ended after being healthy only briefly, or never
     restarts: int = 0  # how many tasks in this slot exited since the service was started or changed
+    streak: FailureStreak | None = None  # the exits that led to this task
+    backoff_s: float = 0.0  # by how much the slot's restart delays have grown, in total; kept only for a restart window
+    must_keep_running: bool = False  # whether it replaces a server's running task, so that exit code 0 is a failure
+    on_trial: bool = False  # whether other tasks are replaced once it is healthy, and it has no health check
     by_update: bool = False  # whether an update created this task; inherited by the replacement of a lost task
     monitor_s: float = 0.0  # how long a task created by an update must stay healthy; 0 if not monitored
     image_id: str = ""  # the image to use if the engine still has it (`objects.image_pins`)

@@ -165,3 +165,4 @@ class TaskCause(enum.StrEnum):
     EXITED = "exited"  # with a code other than 0: the signal, the exceeded limit or the last line of stderr
     NODE_STOPPING = "node-stopping"  # it still runs, but its node is about to stop it
     NODE_RESTARTED = "node-restarted"
+    EVICTED = "evicted"  # the leader rejected it, because it does not fit its node any more

@@ -27,6 +27,7 @@ import attrs
 
 from swarmtui.objects import older_wording
 from swarmtui.objects.fixed_ports import why_tasks_cannot_overlap
+from swarmtui.objects.image_label import with_placement
 from swarmtui.objects.image_pins import uses_same_image
 from swarmtui.objects.records import Service, UpdateStatus
 from swarmtui.objects.run_state import RunState
@@ -98,18 +99,38 @@ def has_open_update(service: Service) -> bool:
     return status is not None and (status.state.is_under_way or status.state.is_paused)
 
 
+def is_under_way(service: Service) -> bool:
+    """Whether the service is being updated or rolled back, and is not paused."""
+    return service.update_status is not None and service.update_status.state.is_under_way
+
+
+def update_start_version(service: Service) -> int:
+    """Return the store version at which the update began.
+
+    An update that supersedes another inherits its start. One that supersedes a rollback does not, because it may bring
+    the version that was rolled back, whose failures must not count twice.
+    """
+    status = service.update_status
+    if status is None or not status.state.is_under_way or (not status.slots and status.placed is None):
+        return service.version
+    if status.state.is_rollback and current_update(service) is None:
+        return service.version
+    return status.since
+
+
 def awaits_update(service: Service) -> bool:
     """Whether the task spec has changed and the leader has not started the update yet."""
-    status, before = service.update_status, service.previous_spec
+    before = service.previous_spec
     if before is None or service.version != service.spec_version or service.restarted or service.is_job:
         return False
-    if status is not None and status.tasks == tasks_digest(service.spec):
-        return False
-    old, new = before.task_template, service.spec.task_template
+    old = before.task_template
+    new = service.spec.task_template
     if old.force_update != new.force_update:  # Version 0.6.0 recorded `start` only in `force_update`.
         return False
-    # A change of placement alone may need no update.
-    return attrs.evolve(old, placement=new.placement) != new or before.endpoint_spec != service.spec.endpoint_spec
+    if with_placement(old, new.placement) == new and before.endpoint_spec == service.spec.endpoint_spec:
+        return False  # A change of placement alone may need no update.
+    status = service.update_status
+    return status is None or status.tasks != tasks_digest(service.spec)
 
 
 def is_rolling_back(service: Service) -> bool:
@@ -298,7 +319,8 @@ def _with_update_status(service: Service) -> Service:
         since=service.version,
     )
     if (before := service.update_status) is not None and before.state.is_under_way:
-        status = attrs.evolve(status, since=before.since, placed=before.placed)
+        since = status.since if before.state.is_rollback else before.since  # as in `update_start_version`
+        status = attrs.evolve(status, since=since, placed=before.placed)
     return attrs.evolve(service, update_status=status)
 
 

@@ -15,11 +15,11 @@ from swarmtui.client.errors import TryAgain
 from swarmtui.client.silent_tasks import LISTEN_TIMEOUT_S
 from swarmtui.client.waiting import POLL_INTERVAL_S
 from swarmtui.health.verdict import Verdict, judge_service, newest_tasks
-from swarmtui.objects.crashing import list_exits
 from swarmtui.objects.health import enabled_health_check, is_paused, is_unhealthy
 from swarmtui.objects.records import Node, Service, Task
+from swarmtui.objects.slots.crash_loops import list_exits
 from swarmtui.objects.specs import ServiceSpec
-from swarmtui.objects.states import TaskState
+from swarmtui.objects.states import RestartCondition, TaskState
 from swarmtui.wire.host_calls import Heal, Power
 
 RESET_TIMEOUT_S = 60.0
@@ -73,9 +73,11 @@ def services_to_restart(now: State) -> list[str]:
     """Return the services whose crashes would lengthen a later restart delay, or use up its attempts."""
 
     def has_crashed(service: Service) -> bool:
-        exits = list_exits(service, [task for task in now.tasks if task.service_id == service.id])
-        is_limited = bool(service.spec.task_template.restart_policy.max_attempts)
-        return any(one.restarted and (is_limited or not one.by_user) for one in exits)
+        policy = service.spec.task_template.restart_policy
+        if policy.condition is RestartCondition.NONE:
+            return False
+        exits = list_exits(now.verdict(service).slots)
+        return any(policy.max_attempts or not task_exit.by_user for task_exit in exits)
 
     restartable = (
         one for one in now.services if not (one.stopped or one.is_job or _has_completed_script(now.verdict(one)))

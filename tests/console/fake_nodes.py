@@ -19,10 +19,11 @@ from swarmtui.objects.specs import (
     NodeSpec,
     PortConfig,
     ReplicatedMode,
+    RestartPolicy,
     ServiceSpec,
     TaskSpec,
 )
-from swarmtui.objects.states import Availability, NodeRole, NodeState, TaskState
+from swarmtui.objects.states import Availability, NodeRole, NodeState, RestartCondition, TaskState
 from swarmtui.wire.host_calls import FaultReport, HostReport, NodePower, Power, PublishedPort
 from swarmtui.wire.node_calls import LinkFault, Mark, NodeReport, RecordsChanged
 
@@ -296,6 +297,17 @@ class ScriptedNodes:
             else service
             for service in self.services
         )
+
+    def end_without_restart(
+        self, service_name: str, state: TaskState, error: str = "", exit_code: int | None = None
+    ) -> None:
+        """Give the service the restart condition `none`, and end its tasks."""
+        service = next(service for service in self.services if service.name == service_name)
+        template = attrs.evolve(service.spec.task_template, restart_policy=RestartPolicy(RestartCondition.NONE))
+        changed = attrs.evolve(service, spec=attrs.evolve(service.spec, task_template=template))
+        self.services = tuple(changed if other is service else other for other in self.services)
+        for task in [task for task in self.tasks.values() if task.service_name == service_name]:
+            self.change(attrs.evolve(task, spec=template, desired_state=TaskState.SHUTDOWN), state, error, exit_code)
 
     def change(self, task: Task, state: TaskState, error: str = "", exit_code: int | None = None) -> None:
         status = attrs.evolve(task.status, state=state, timestamp=self.now, error=error, exit_code=exit_code)

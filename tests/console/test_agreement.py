@@ -14,17 +14,19 @@ from tests.console.test_timeline import folded, stream_of
 
 
 @pytest.mark.parametrize(
-    ("state", "desired", "error", "word"),
+    ("state", "error", "word"),
     [
-        (TaskState.RUNNING, TaskState.RUNNING, "unhealthy: exit 1", "UNHEALTHY"),
-        (TaskState.FAILED, TaskState.SHUTDOWN, "task: non-zero exit (1)", "FAILED"),
+        (TaskState.RUNNING, "unhealthy: exit 1", "UNHEALTHY"),
+        (TaskState.FAILED, "task: non-zero exit (1)", "FAILED"),
     ],
 )
-def test_a_task_that_is_not_replaced_is_in_the_badge(observed, state, desired, error: str, word: str) -> None:
+def test_a_task_that_is_not_replaced_is_in_the_badge(observed, state, error: str, word: str) -> None:
     cluster = observed.cluster
     task = next(task for task in cluster.tasks.values() if task.service_name == "ticker")
     status = attrs.evolve(task.status, state=state, error=error)
-    cluster.tasks[task.id] = attrs.evolve(task, status=status, desired_state=desired)
+    cluster.tasks[task.id] = attrs.evolve(task, status=status)
+    if state.is_terminal:
+        cluster.end_without_restart("ticker", state, error)
     cluster.emit_records()
     assert health_badge(observed.picture()) == (f" ✗ ticker {word} ", "bad-fill")
     assert "exit 1" in observed.picture().service("ticker").text

@@ -119,9 +119,7 @@ def test_earlier_faults_stay_in_the_timeline_of_a_large_screen(ui) -> None:
 
 def test_one_manager_shows_no_raft_until_asked_and_a_crash_once() -> None:
     async def scene(app, cluster, pilot):
-        task = next(task for task in cluster.tasks.values() if task.service_name == "ticker")
-        cluster.change(task, TaskState.FAILED, "task: non-zero exit (1): KeyError: 'SMTP_HOST'", exit_code=1)
-        cluster.tasks[task.id] = attrs.evolve(cluster.tasks[task.id], desired_state=TaskState.SHUTDOWN)
+        cluster.end_without_restart("ticker", TaskState.FAILED, "task: non-zero exit (1): KeyError: 'SMTP_HOST'", 1)
         cluster.emit_records()
         lines = await lines_after(app, cluster, pilot)
         assert not re.search(r"(?i)leader|leads|term|needed|writes|quorum|n1", shown(app))

@@ -237,10 +237,7 @@ def test_an_update_that_was_paused_says_so(observed) -> None:
 
 
 def test_a_service_whose_tasks_completed_is_complete(observed) -> None:
-    for task in observed.cluster.tasks.values():
-        if task.service_name == "ticker":
-            status = attrs.evolve(task.status, state=TaskState.COMPLETE)
-            observed.cluster.tasks[task.id] = attrs.evolve(task, desired_state=TaskState.SHUTDOWN, status=status)
+    observed.cluster.end_without_restart("ticker", TaskState.COMPLETE)
     observed.cluster.emit_records()
     picture = observed.picture()
     assert picture.service("ticker").text == "complete"

@@ -16,7 +16,7 @@ import trio
 from swarmtui.docker_swarm.client import connect
 from swarmtui.health.troubles import Kind, diagnose_service
 from swarmtui.health.verdict import judge_services
-from swarmtui.objects.crashing import EXITS_MIN
+from swarmtui.objects.slots.crash_loops import EXITS_MIN
 from tests.commands.docker_swarm.conftest import Shell
 from tests.docker_swarm.real_swarm import wait_until
 from tests.real_engine.container_engine import why_unavailable

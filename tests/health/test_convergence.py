@@ -23,7 +23,7 @@ from swarmtui.objects.specs import (
 )
 from swarmtui.objects.states import Availability, NodeState, RestartCondition, TaskState
 
-TEMPLATE = TaskSpec(ContainerSpec(args=("x",)))
+TEMPLATE = TaskSpec(ContainerSpec(args=("x",)), restart_policy=RestartPolicy(RestartCondition.NONE))
 WEB = Service(id="w", spec=ServiceSpec("web", task_template=TEMPLATE, mode=ReplicatedMode(2)), spec_version=9)
 NODES = [Node(id=f"id{number}", spec=NodeSpec(f"n{number}"), status=NodeStatus(NodeState.READY)) for number in (1, 2)]
 
@@ -305,9 +305,10 @@ def test_failed_tasks_of_removed_slots_are_no_trouble():
 
 
 def test_a_removed_slot_has_not_failed_before_a_scale_up_fills_it():
-    standing = compute_convergence(
-        attrs.evolve(WEB, version=8), [task(1, TaskState.RUNNING), crashed(2, version=7)], NODES
-    )
+    template = attrs.evolve(TEMPLATE, restart_policy=RestartPolicy())
+    service = attrs.evolve(WEB, spec=attrs.evolve(WEB.spec, task_template=template))
+    tasks = [task(1, TaskState.RUNNING, spec=template), crashed(2, spec=template)]
+    standing = compute_convergence(service, tasks, NODES)
     assert (standing.is_settled, standing.failures) == (False, ())
 
 

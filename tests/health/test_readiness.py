@@ -6,9 +6,10 @@ import attrs
 import pytest
 
 from swarmtui.health.convergence import compute_convergence
-from swarmtui.health.readiness import CHANGE, TEST, UP, has_exited_before_healthy, names_to_complete, why_not_ready
+from swarmtui.health.readiness import CHANGE, TEST, UP, has_exited_before_healthy, why_not_ready
 from swarmtui.health.troubles import diagnose_service
 from swarmtui.health.verdict import judge_service
+from swarmtui.objects.dependencies import names_to_complete
 from swarmtui.objects.records import Node, NodeStatus, Service, Task, TaskStatus
 from swarmtui.objects.specs import (
     ContainerSpec,
@@ -43,10 +44,9 @@ def why(*tasks: Task, service: Service = WEB, off: Collection[str] = ()) -> str:
     "second",
     [
         task(2),
-        task(2, TaskState.COMPLETE, desired_state=TaskState.SHUTDOWN),
         task(2, age_s=0, spec=TaskSpec(ContainerSpec(healthcheck=HealthConfig(("TCP",))))),
     ],
-    ids=["runs", "has completed", "has just passed its check"],
+    ids=["runs", "has just passed its check"],
 )
 def test_a_service_is_healthy_when_every_replica_is(second: Task) -> None:
     assert why(task(1), second) == ""
@@ -64,6 +64,12 @@ def test_a_service_is_healthy_when_every_replica_is(second: Task) -> None:
 )
 def test_one_unhealthy_replica_makes_the_service_unhealthy(second: Task) -> None:
     assert why(task(1), second) == "web has 1 of 2 healthy tasks"
+
+
+def test_a_replica_that_has_completed_counts_as_healthy() -> None:
+    once = TaskSpec(restart_policy=RestartPolicy(RestartCondition.ON_FAILURE))
+    service = attrs.evolve(WEB, spec=attrs.evolve(WEB.spec, task_template=once))
+    assert why(task(1), task(2, TaskState.COMPLETE, desired_state=TaskState.SHUTDOWN, spec=once), service=service) == ""
 
 
 def test_the_reason_includes_the_failed_checks_error() -> None:
@@ -99,9 +105,12 @@ def with_status(task: Task, **fields) -> Task:
 
 def crashes(*, last_s: float, healthy_s: float, state: TaskState = TaskState.FAILED, **fields) -> list[Task]:
     """Return three tasks of slot 2 that each exited after `healthy_s`, the last one `last_s` ago."""
-    ages = (last_s + number * (healthy_s + 1) for number in range(3))
-    ended = (task(2, state, age_s=age, error="boom", id=f"old{age}", desired_state=TaskState.SHUTDOWN) for age in ages)
-    return [with_status(one, healthy_s=healthy_s, **fields) for one in ended]
+    tasks = []
+    for number in range(3):
+        age_s = last_s + (2 - number) * (healthy_s + 1)
+        ended = task(2, state, age_s=age_s, error="boom", id=f"old{number}", desired_state=TaskState.SHUTDOWN)
+        tasks.append(with_status(ended, healthy_s=healthy_s, **fields))
+    return tasks
 
 
 def test_a_paused_task_is_not_healthy() -> None:
@@ -140,7 +149,8 @@ def test_tasks_that_the_user_killed_make_no_crash_loop() -> None:
     ],
 )
 def test_a_server_that_exited_with_0_has_not_completed(has_port, has_check, healthy_s, is_awaited, reason) -> None:
-    spec = TaskSpec(ContainerSpec(healthcheck=HealthConfig(("TCP",)) if has_check else None))
+    container = ContainerSpec(healthcheck=HealthConfig(("TCP",)) if has_check else None)
+    spec = TaskSpec(container, restart_policy=RestartPolicy(RestartCondition.NONE))
     ports = (PortConfig(published_port=80),) * has_port
     service = attrs.evolve(WEB, spec=ServiceSpec("web", task_template=spec, endpoint_spec=EndpointSpec(ports)))
     condition = DependencyCondition.COMPLETED if is_awaited else DependencyCondition.STARTED

@@ -17,10 +17,11 @@ from swarmtui.manager.dispatcher.dispatcher import Confirm, Probe, Send
 from swarmtui.manager.driver import Batch
 from swarmtui.manager.leadership import SessionBroken, SessionKey
 from swarmtui.manager.manager import Manager
-from swarmtui.manager.nodes import is_down
 from swarmtui.manager.reconciler import Moment
 from swarmtui.objects import codec
 from swarmtui.objects.dispatch import Assignment, Beat, Register, Registered, ReportReceived, SessionEnded, StatusReport
+from swarmtui.objects.health import HEALTHY_AFTER_S
+from swarmtui.objects.node_states import is_down
 from swarmtui.objects.operations import Advance, Create, Operation, Remove, Result, Transaction, Update, Verdict
 from swarmtui.objects.records import Cluster, Move, Node, NodeDescription, NodeStatus, Service, Task, TaskStatus
 from swarmtui.objects.specs import (
@@ -78,6 +79,12 @@ class Process:
         if self.up_since is None or not self.task.monitor_s or self.status.passed_monitor or self.status.error:
             return None
         return self.up_since + self.task.monitor_s if self.task.desired_state is TaskState.RUNNING else None
+
+    @property
+    def trial_ends_at(self) -> float | None:
+        if self.up_since is None or not self.task.on_trial or self.status.passed_trial or self.status.error:
+            return None
+        return self.up_since + HEALTHY_AFTER_S
 
 
 class FakeAgent:
@@ -209,6 +216,10 @@ class FakeAgent:
         elif state is TaskState.STARTING and now >= (process.healthy_at or 0.0):
             self.set(process, TaskState.RUNNING)
             process.healthy_at = None
+        elif process.trial_ends_at is not None and now >= process.trial_ends_at:
+            timestamp = process.status.timestamp + 1e-6
+            process.status = attrs.evolve(process.status, timestamp=timestamp, passed_trial=True)
+            self.unreported[process.task.id] = None
         elif process.passes_at is not None and now >= process.passes_at:
             timestamp = process.status.timestamp + 1e-6
             process.status = attrs.evolve(process.status, timestamp=timestamp, passed_monitor=True)
@@ -223,6 +234,7 @@ class FakeAgent:
             return None
         living = [process for process in self.tasks.values() if not process.status.state.is_terminal]
         times = [when for process in living for when in (process.ends_at, process.healthy_at, process.passes_at)]
+        times += [process.trial_ends_at for process in living]
         return min((when for when in (self.beat_at, self.reconnect_at, *times) if when is not None), default=None)
 
 

@@ -5,10 +5,10 @@ from __future__ import annotations
 import attrs
 import pytest
 
-from swarmtui.manager.orchestrator.restart import count_restart_attempts
 from swarmtui.manager.tasks import new_task
 from swarmtui.objects.quantities import SECOND_NS
-from swarmtui.objects.records import Cluster, Node, Service, Task, TaskStatus
+from swarmtui.objects.records import Node, Service, Task, TaskStatus
+from swarmtui.objects.slots.restart_rule import count_restart_attempts
 from swarmtui.objects.specs import RestartPolicy
 from swarmtui.objects.states import NodeState, TaskState
 from tests.manager.minicluster import MiniCluster, make_spec
@@ -28,7 +28,7 @@ def test_failures_of_before_the_clock_was_put_back_are_not_within_the_window(win
     policy = RestartPolicy(max_attempts=3, window_ns=window_s * SECOND_NS)
     service = Service(id="s", spec=make_spec("web", 1, restart=policy))
     tasks = [failed(service, n, at) for n, at in enumerate([HOUR_S + 1, HOUR_S + 2, 3.0, 4.0], start=1)]
-    assert count_restart_attempts(tasks[-1], tasks, service, Cluster(id="c", name="test")) == counted
+    assert count_restart_attempts(tasks[-1], tasks, service) == counted
 
 
 @pytest.mark.parametrize("jump_s", [-2 * HOUR_S, 0.0, 2 * HOUR_S])

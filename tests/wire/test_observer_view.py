@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from swarmtui.objects.crashing import list_exits
 from swarmtui.objects.records import Service, Task, TaskStatus, UpdateStatus
+from swarmtui.objects.slots.account import account_for_slots
+from swarmtui.objects.slots.crash_loops import list_exits
 from swarmtui.objects.specs import ContainerSpec, ServiceSpec, TaskSpec
 from swarmtui.objects.states import TaskState, UpdateState
 from swarmtui.objects.updates import current_update, tasks_digest
@@ -36,11 +37,14 @@ def test_crashes_before_a_value_was_corrected_do_not_count() -> None:
             service_id="s",
             service_name="web",
             spec=spec.task_template,
+            slot=1,
             version=at + 2,
+            spec_version=at + 1,
             service_spec_version=at,
             status=TaskStatus(state=TaskState.FAILED),
+            desired_state=TaskState.SHUTDOWN,
         )
         for id, spec, at in (("before", OLD, 3), ("after", NEW, 9))
     ]
     service, *tasks = observed(service, *tasks)
-    assert [end.task_id for end in list_exits(service, tasks)] == ["after"]
+    assert [end.task_id for end in list_exits(account_for_slots(service, tasks))] == ["after"]

@@ -21,10 +21,10 @@ from swarmtui.health.partitions import complete_sides, cuts_between
 from swarmtui.health.quorum import Quorum, QuorumHealth
 from swarmtui.health.status import connectivity_from_status, quorum_from_status
 from swarmtui.objects.constraints import meets_placement
-from swarmtui.objects.counting import has_used_restart_attempts
 from swarmtui.objects.dependencies import starting_order
 from swarmtui.objects.membership import majority
 from swarmtui.objects.records import Node, Service, Task, TaskStatus
+from swarmtui.objects.slots.restart_rule import has_used_restart_attempts
 from swarmtui.objects.specs import ReplicatedMode
 from swarmtui.objects.states import RestartCondition, TaskState
 from swarmtui.placement.filters import is_available

@@ -5,8 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Sequence
 from typing import TypeVar
 
-from msgspec.structs import replace
-
 from swarmtui.client.silent_tasks import closed_slot_ports
 from swarmtui.commands.framework.command import Arguments, Context, flag, option
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed
@@ -16,9 +14,11 @@ from swarmtui.commands.query.filters import apply_filters, parse_filter, task_fi
 from swarmtui.commands.query.listings import task_display_name, task_listing
 from swarmtui.commands.query.views import Tables
 from swarmtui.objects.counting import down_nodes
-from swarmtui.objects.crashing import find_crash_loop, list_exits
 from swarmtui.objects.dependencies import make_lookup, why_not_running
-from swarmtui.objects.records import Service, Task
+from swarmtui.objects.records import Task
+from swarmtui.objects.slots.account import SlotAccount, account_for_slots
+from swarmtui.objects.slots.crash_loops import find_crash_loop
+from swarmtui.objects.slots.lifecycle import is_runnable
 
 T = TypeVar("T")
 
@@ -51,21 +51,23 @@ def show_tasks(context: Context, arguments: Arguments, tables: Tables, tasks: It
     now, by_service = context.wall(), tables.tasks_by_service()
     crashing: dict[str, str] = {}
     for service in tables.services:
-        crashing |= _crash_loops_by_slot(service, by_service[service.id], now)
+        crashing |= _describe_crash_loops(account_for_slots(service, by_service[service.id], tables.nodes), now)
     known = make_lookup(tables.services, tables.tasks, tables.nodes, now)
-    reasons = {task.id: why_not_running(task, known) or crashing.get(task.name, "") for task in wanted}
+    reasons = {task.id: why_not_running(task, known) or crashing.get(task.id, "") for task in wanted}
     shown = tables.row_format(context, arguments)
     closed = closed_slot_ports(wanted)
     context.out.show(task_listing(wanted, tables.nodes, shown, resolve=resolve, reasons=reasons, closed_ports=closed))
 
 
-def _crash_loops_by_slot(service: Service, tasks: Sequence[Task], now: float) -> dict[str, str]:
-    """Describe the service's crash loop for each slot that is part of it, with that slot's own error."""
-    if (loop := find_crash_loop(service, tasks, now)) is None:
-        return {}
-    slots = {task.id: task.name for task in tasks}
-    exits = sorted((end for end in list_exits(service, tasks) if end.at >= loop.since), key=lambda end: end.at)
-    return {slots[end.task_id]: replace(loop, why=end.why).text(now) for end in exits}
+def _describe_crash_loops(slots: Iterable[SlotAccount], now: float) -> dict[str, str]:
+    """Describe each slot's crash loop, keyed by the ID of its current attempt. An old task may run beside that."""
+    texts = {}
+    for slot in slots:
+        loop = find_crash_loop([slot], now)
+        current = [task for task in slot.attempts if is_runnable(task)]
+        if loop is not None and current:
+            texts[current[-1].id] = loop.text(now)
+    return texts
 
 
 def look_up_all(words: Iterable[str], find: Callable[[str], T]) -> tuple[list[T], list[str]]:

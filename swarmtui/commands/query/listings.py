@@ -16,7 +16,7 @@ from swarmtui.commands.framework.output import Column, Listing, Row
 from swarmtui.commands.query.container_state import ContainerState, container_state
 from swarmtui.health.status import LIVE_MANAGER_STATES
 from swarmtui.objects.addresses import LOOPBACK, process_ports, slot_ports
-from swarmtui.objects.counting import completed_slot_count, docker_replica_counts, down_nodes, without_removed_slots
+from swarmtui.objects.counting import completed_slot_count, docker_replica_counts, down_nodes
 from swarmtui.objects.jobs import describe_job, run_progress
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.specs import EndpointSpec, ServiceSpec, replicas_of
@@ -142,7 +142,7 @@ def format_replicas(service: Service, tasks: Iterable[Task], down_node_ids: Coll
         return f"{running}/{replicas_of(service.mode) or 0} (stopped)"
     if service.is_job:
         return f"{running}/{wanted} ({describe_job(service, run_progress(service, tasks))})"
-    if completed := completed_slot_count(without_removed_slots(service, tasks)):
+    if completed := completed_slot_count(service, tasks):
         return f"{running}/{wanted} ({completed}/{max(wanted, completed)} completed)"
     most = service.spec.task_template.placement.max_replicas
     return f"{running}/{wanted}" + (f" (max {most} per node)" if most else "")

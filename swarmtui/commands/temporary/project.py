@@ -46,7 +46,8 @@ from swarmtui.commands.temporary.sharing import Plan, describe_shared, list_shar
 from swarmtui.commands.up.bring_up import prepare, start_host, up_detached
 from swarmtui.datadir.old_port_uses import OldPortReader
 from swarmtui.engine.virtual_machine import wait_for_release
-from swarmtui.health.readiness import has_exited_before_healthy, names_to_complete, why_server_exited
+from swarmtui.health.readiness import has_exited_before_healthy, why_server_exited
+from swarmtui.objects.dependencies import names_to_complete
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.states import TaskState

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from swarmtui.commands.framework.advice import with_selection
@@ -12,7 +13,7 @@ from swarmtui.commands.query.status_text import format_status, status_json
 from swarmtui.commands.query.views import Tables, tables_from_records
 from swarmtui.commands.selection.project import selecting_options
 from swarmtui.health.faults import faults_of_poll
-from swarmtui.health.verdict import find_troubles
+from swarmtui.health.verdict import Verdict, find_troubles
 from swarmtui.objects.causes import cause_of
 from swarmtui.objects.dependencies import make_lookup, why_not_running
 from swarmtui.objects.run_state import RunState
@@ -27,8 +28,9 @@ async def run_status(context: Context, arguments: Arguments) -> None:
     status, records, host = await context.cluster.status_with_sources()
     advice = await quorum_advice(context.cluster, status)
     tables = tables_from_records(records) if records is not None else Tables(0, False)
-    troubles = find_troubles(tables.verdicts(), host, context.wall())
-    waiting = _describe_waiting_services(tables, context.wall()) if status.quorum.held else ()
+    verdicts = tables.verdicts()
+    troubles = find_troubles(verdicts, host, context.wall())
+    waiting = _describe_waiting_services(tables, verdicts, context.wall()) if status.quorum.held else ()
     faults = faults_of_poll(host, tables.tasks, tables.nodes)
     text = format_status(status, advice, troubles, waiting, faults) + _upgrade_note(host)
     context.out.show(Document(status_json(status, troubles), with_selection(text, selecting_options(context))))
@@ -41,10 +43,10 @@ def _upgrade_note(host: HostReport | None) -> str:
     return f"\nNOTE: the cluster runs an older swarmtui ({running}); upgrade it to {__version__} with: swarmtui up"
 
 
-def _describe_waiting_services(tables: Tables, now: float) -> tuple[str, ...]:
+def _describe_waiting_services(tables: Tables, verdicts: Sequence[Verdict], now: float) -> tuple[str, ...]:
     """Describe what each service's tasks are waiting for, as in `api waits for db to be healthy`."""
     known = make_lookup(tables.services, tables.tasks, tables.nodes, now)
-    waits = set()
+    waits = {verdict.convergence.no_node_note for verdict in verdicts} - {""}
     if held := sorted(one.name for one in tables.services if one.run_state is RunState.HELD):
         waits.add(f"up has not started {', '.join(held)} yet; if it has ended, run: swarmtui up")
     for task in tables.tasks:

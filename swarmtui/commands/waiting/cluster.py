@@ -40,7 +40,7 @@ from swarmtui.commands.waiting.startup import (
 )
 from swarmtui.datadir.markers.shell_variables import withheld_names
 from swarmtui.health.obstacles import diagnose_unmet
-from swarmtui.health.readiness import UP, describe_progress, is_fatal, why_not_ready
+from swarmtui.health.readiness import UP, describe_progress, describe_replaced_script, is_fatal, why_not_ready
 from swarmtui.health.slot_progress import SlotMark
 from swarmtui.health.status import LIVE_MANAGER_STATES
 from swarmtui.health.troubles import (
@@ -52,11 +52,12 @@ from swarmtui.health.troubles import (
     worst_first,
 )
 from swarmtui.health.verdict import Verdict
-from swarmtui.objects.crashing import TaskExit, crash_loop, list_exits, unrequested_exit
 from swarmtui.objects.dependencies import RecordLookup, make_lookup, why_not_running
 from swarmtui.objects.health import HEALTHY_AFTER_S, enabled_health_check
-from swarmtui.objects.jobs import is_of_current_run, job_status_of
+from swarmtui.objects.jobs import job_status_of
 from swarmtui.objects.records import Service, Task
+from swarmtui.objects.slots.crash_loops import list_exits, recent_crash_loop
+from swarmtui.objects.slots.exits import TaskExit
 from swarmtui.objects.states import TaskState
 from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.host_calls import HostReport, NodePower
@@ -93,10 +94,9 @@ class _ServiceState(Struct, frozen=True):
     @property
     def exits(self) -> list[TaskExit]:
         """The unrequested exits. Those of a job's failed run count only if other services are waiting for it."""
-        if self.service.is_job and self.must_complete and self.verdict.convergence.failures:
-            own = (task for task in self.tasks if is_of_current_run(task, self.service))
-            return [end for end in map(unrequested_exit, own) if end is not None]
-        return list_exits(self.service, self.tasks)
+        if self.service.is_job and not self.must_complete:
+            return list_exits(slot for slot in self.verdict.slots if slot.final is None)
+        return list_exits(self.verdict.slots)
 
 
 def _service_state(verdict: Verdict, lookup: RecordLookup, one_shots: Collection[str]) -> _ServiceState:
@@ -221,10 +221,9 @@ class HealthWait:
             if task.status.state is TaskState.COMPLETE and task.status.error and task.status.timestamp >= self._began:
                 context.out.show(Note(f"{task.name} exited: {task.status.error}"))
         self._show_nonfatal_notes([one for one in every if not self._is_awaited(one.service)], report)
-        for one in states:
-            loop = crash_loop(list_exits(one.service, one.tasks), now)
-            if loop is not None and loop.failed and loop.ran and one.verdict.convergence.wanted:
-                context.out.show(Note(f"{one.service.name} crashed recently but is running now"))
+        for state in states:
+            for text in _notes_on_success(state.verdict, self._began, now):
+                context.out.show(Note(text))
         return HealthOutcome(lost_nodes, lasting, counted_status)
 
     def _is_awaited(self, service: Service) -> bool:
@@ -320,7 +319,7 @@ class HealthWait:
             return ProgressLine(
                 name, SlotMark.MOVING, "waiting", f"for it to listen on port {self._silent_ports[name]}"
             )
-        why = state.waits_for or explain_delay(state.service, state.tasks, state.verdict.convergence)
+        why = state.waits_for or explain_delay(state.service, state.verdict.convergence)
         return service_line(
             state.service,
             state.tasks,
@@ -337,6 +336,18 @@ class HealthWait:
         coming = [next_run_text(one.service) for one in others if job_status_of(one.service).next_at]
         for text in [*map(str, filter(None, troubles)), *coming, *port_problems(report)]:
             self._context.out.show(Note(text))
+
+
+def _notes_on_success(verdict: Verdict, began: float, now: float) -> Iterator[str]:
+    """Yield what the user must know about a service that does not fail the wait."""
+    name = verdict.service.name
+    loops = filter(None, (recent_crash_loop(slot, now) for slot in verdict.slots))
+    if any(loop.last.failed and loop.last.ran for loop in loops):
+        yield f"{name} crashed recently but is running now"
+    if verdict.convergence.no_node_note:
+        yield verdict.convergence.no_node_note
+    if replaced := describe_replaced_script(verdict, began):
+        yield replaced
 
 
 def _is_ready(node: NodeStatus) -> bool:

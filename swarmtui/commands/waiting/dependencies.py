@@ -11,7 +11,6 @@ from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.commands.waiting.polling import STALL_TIMEOUT_S, Poller
 from swarmtui.health.obstacles import diagnose_unmet, unmet_services
 from swarmtui.health.troubles import Kind
-from swarmtui.objects.crashing import EXITS_MIN
 from swarmtui.objects.dependencies import (
     Condition,
     RecordLookup,
@@ -39,7 +38,7 @@ async def wait_for_one_shots(context: Context, service_ids: Sequence[str], *, qu
         if not quiet:
             context.out.show(Progress(first, (), 0, 1, text=f"waiting for {first} to complete", word="completed"))
         runs = not tables.stale and is_any_service_running(names, known)
-        poller.observe(_tasks_outside_crash_loops(one_shots, known), one_shot_runs=runs)
+        poller.observe(_tasks_of(one_shots, known), one_shot_runs=runs)
         if poller.has_stalled(STALL_TIMEOUT_S):
             raise CommandFailed(f"{first} has not completed", advice=f"see: swarmtui service ps {first}")
 
@@ -49,7 +48,7 @@ def observe_with_dependencies(poller: Poller, service: Service, tables: Tables, 
     needed = _unmet_dependencies(service, lookup)
     _raise_if_failed(needed, tables, lookup)
     one_shots = unfinished_one_shots([service, *needed], lookup) if needed and not tables.stale else set()
-    tasks = [*lookup.tasks(service.id), *_tasks_outside_crash_loops(needed, lookup)]
+    tasks = _tasks_of([service, *needed], lookup)
     poller.observe(tasks, tables.stale, service.spec_version, one_shot_runs=is_any_service_running(one_shots, lookup))
 
 
@@ -82,7 +81,5 @@ def _raise_if_failed(services: Iterable[Service], tables: Tables, lookup: Record
             raise CommandFailed(str(trouble))
 
 
-def _tasks_outside_crash_loops(services: Iterable[Service], lookup: RecordLookup) -> list[Task]:
-    """Return the services' live tasks. Tasks in a restart loop are skipped, because restarts are not progress."""
-    tasks = (task for service in services for task in lookup.tasks(service.id))
-    return [task for task in tasks if not task.status.state.is_terminal and task.restarts < EXITS_MIN]
+def _tasks_of(services: Iterable[Service], lookup: RecordLookup) -> list[Task]:
+    return [task for service in services for task in lookup.tasks(service.id)]

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
@@ -10,11 +10,12 @@ from swarmtui.commands.framework.output import Note, Progress
 from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.commands.waiting.polling import STALL_TIMEOUT_S, STUCK_S, Poller
 from swarmtui.health.slot_progress import SlotMark, SlotProgress
-from swarmtui.objects.crashing import crash_loop, failure_hint, list_exits
 from swarmtui.objects.dependencies import make_lookup, why_not_running
 from swarmtui.objects.jobs import Run, is_run_requested, job_status_of, run_progress
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.schedules import format_local_time
+from swarmtui.objects.slots.account import SlotAccount, account_for_slots
+from swarmtui.objects.slots.crash_loops import EXITS_MIN, CrashLoop, failure_hint
 from swarmtui.objects.states import TaskState
 
 
@@ -71,10 +72,21 @@ def _raise_if_failed(service: Service, run: Run, tables: Tables, wall: float, do
         raise CommandFailed(f"{name}: {run}: {run.error}", advice=f"see: swarmtui logs {name}")
     if done and not run.total and not service.wants_none:
         raise CommandFailed(f"{name}: no suitable node, so no task ran", advice="see: swarmtui node ls")
-    if not service.spec.task_template.restart_policy.max_attempts and (
-        loop := crash_loop(list_exits(service, tables.tasks), wall)
-    ):
-        raise CommandFailed(f"{name} is {loop.text(wall)} and will be retried; {failure_hint(service, tables.tasks)}")
+    slots = account_for_slots(service, tables.tasks, tables.nodes)
+    if loop := _find_endless_retries(service, slots):
+        raise CommandFailed(f"{name} is {loop.text(wall)} and will be retried; {failure_hint(service, slots)}")
+
+
+def _find_endless_retries(service: Service, slots: Sequence[SlotAccount]) -> CrashLoop | None:
+    """Return the failures of a slot that keeps failing, if `max_attempts` is not set or does not end that."""
+    max_attempts = service.spec.task_template.restart_policy.max_attempts
+    for slot in slots:
+        streak = slot.streak
+        if streak is None or slot.final is not None or not slot.exits:
+            continue
+        if streak.count >= EXITS_MIN and streak.count > max_attempts + 1:
+            return CrashLoop(streak.count, streak.since, slot.exits[-1])
+    return None
 
 
 def _waiting_reason(run: Run, tables: Tables, wall: float) -> str:

@@ -5,12 +5,15 @@ A wait fails after a period without progress, not after a fixed time, because a 
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterable
+from collections import defaultdict
+from collections.abc import Hashable, Iterable, Sequence
 
 import trio
 
 from swarmtui.objects.health import HealthTiming, enabled_health_check, health_timing, is_unhealthy
 from swarmtui.objects.records import Task
+from swarmtui.objects.slots.crash_loops import EXITS_MIN
+from swarmtui.objects.slots.exits import unrequested_exit
 from swarmtui.objects.specs import HealthConfig
 from swarmtui.objects.states import TaskState
 
@@ -35,6 +38,8 @@ class Poller:
         self._has_polled = False
         self._seen: frozenset[Hashable] = frozenset()
         self._starting_since: dict[str, float] = {}
+        self._earlier_exits: set[str] | None = None  # the IDs of the tasks that had exited at the first poll
+        self._exits: defaultdict[str, set[str]] = defaultdict(set)  # the later ones, by slot
 
     def __aiter__(self) -> Poller:
         return self
@@ -52,11 +57,12 @@ class Poller:
         return trio.current_time() - self.progress_at >= limit_s
 
     def observe(self, tasks: Iterable[Task], *others: Hashable, one_shot_runs: bool = False) -> None:
-        """Record a poll's result. Any change counts as progress.
+        """Record a poll's result. Any change counts as progress, except in a slot whose tasks keep exiting.
 
         A slow start counts too: a health check that still has time left, or a one-shot service that is still running.
         """
-        now, tasks = trio.current_time(), list(tasks)
+        now = trio.current_time()
+        tasks = self._without_failing_slots(list(tasks))
         seen = frozenset([*others, *((task.id, task.status.state, _pull_progress(task)) for task in tasks)])
         starting = [task for task in tasks if task.status.state is TaskState.STARTING]
         self._starting_since = {task.id: self._starting_since.get(task.id, now) for task in starting}
@@ -65,6 +71,16 @@ class Poller:
         )
         if seen != self._seen or (is_slow and self._allows_slow_starts):
             self._seen, self.progress_at = seen, now
+
+    def _without_failing_slots(self, tasks: Sequence[Task]) -> list[Task]:
+        exited = [task for task in tasks if unrequested_exit(task) is not None]
+        if self._earlier_exits is None:
+            self._earlier_exits = {task.id for task in exited}
+        for task in exited:
+            if task.id not in self._earlier_exits:
+                self._exits[task.name].add(task.id)
+        failing = {name for name, ids in self._exits.items() if len(ids) >= EXITS_MIN}
+        return [task for task in tasks if task.name not in failing]
 
 
 def _pull_progress(task: Task) -> str:

@@ -14,25 +14,22 @@ from msgspec.structs import replace
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.framework.output import Progress
+from swarmtui.commands.framework.output import Note, Progress
 from swarmtui.commands.query.port_notes import show_port_problems
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.waiting.dependencies import observe_with_dependencies, wait_for_one_shots
 from swarmtui.commands.waiting.jobs import wait_for_job
 from swarmtui.commands.waiting.polling import STALL_TIMEOUT_S, STUCK_S, Poller
 from swarmtui.health.convergence import Convergence
-from swarmtui.health.readiness import CHANGE, is_fatal, names_to_complete, why_not_ready
-from swarmtui.health.troubles import paused_update_trouble
+from swarmtui.health.readiness import CHANGE, describe_replaced_script, is_fatal, why_not_ready
+from swarmtui.health.troubles import explain_delay, paused_update_trouble
 from swarmtui.health.verdict import Verdict, judge_service
-from swarmtui.objects.crashing import list_exits
-from swarmtui.objects.dependencies import make_lookup, why_not_running
+from swarmtui.objects.dependencies import make_lookup, names_to_complete, why_not_running
 from swarmtui.objects.health import HEALTHY_AFTER_S, enabled_health_check
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Service, Task
-from swarmtui.objects.specs import ReplicatedMode
+from swarmtui.objects.slots.crash_loops import list_exits
 from swarmtui.objects.updates import active_update_config, current_update, is_automatic_rollback, is_plain_restart
-
-EMPTY_GLOBAL_S = 2.0  # a global service that has no task after this long matches no node
 
 
 async def wait_for_services(
@@ -100,10 +97,12 @@ async def wait_for_service(
             context.out.show(progress)
         if done:
             _raise_if_failed(service, standing, outcome)
+            for text in filter(None, (standing.no_node_note, describe_replaced_script(verdict, _changed_at(service)))):
+                context.out.show(Note(text))
             await show_port_problems(context, {port.published_port for port in service.spec.endpoint_spec.ports})
             return
         observe_with_dependencies(wait.poller, service, tables, known)
-        wait.fail_if_stalled(service, standing, progress.text)
+        wait.fail_if_stalled(service, standing, tables.why_stale or waits)
 
 
 async def _must_complete(context: Context, service: Service) -> bool:
@@ -128,7 +127,7 @@ class UpdateOutcome:
         self._written_version = min(self._written_version, service.version)
         update = None if service.wants_none else current_update(service)  # no tasks, so no update can fail
         if update is not None and update.state.is_paused:
-            raise CommandFailed(str(paused_update_trouble(service, update.message, tasks, convergence)))
+            raise CommandFailed(str(paused_update_trouble(service, update.message, convergence)))
         self.is_open = update is not None
         status = service.update_status
         if (
@@ -145,7 +144,7 @@ class _ServiceWait:
     def __init__(self, outcome: UpdateOutcome, until_updated: bool, stall_timeout_s: float) -> None:
         self.poller = Poller()
         self._outcome, self._until_updated, self._stall_timeout_s = outcome, until_updated, stall_timeout_s
-        self._began = self._placeable_at = trio.current_time()
+        self._placeable_at = trio.current_time()
         self._steady_since: float | None = None
         self._ended_before: set[str] | None = None
 
@@ -159,7 +158,7 @@ class _ServiceWait:
 
     def fail_if_tasks_failed(self, verdict: Verdict, now: float) -> None:
         """Raise CommandFailed if the tasks cannot recover."""
-        ended = {end.task_id for end in list_exits(verdict.service, verdict.tasks)}
+        ended = {end.task_id for end in list_exits(verdict.slots)}
         if self._ended_before is None:
             self._ended_before = ended
         trouble = verdict.trouble(now)
@@ -168,9 +167,7 @@ class _ServiceWait:
 
     def is_done(self, service: Service, convergence: Convergence, is_ready: bool) -> bool:
         now = trio.current_time()
-        is_empty_global = not (service.stopped or convergence.wanted or isinstance(service.mode, ReplicatedMode))
-        has_begun = not is_empty_global or now - self._began > EMPTY_GLOBAL_S
-        if not (is_ready and has_begun):
+        if not is_ready:
             self._steady_since = None
             return False
         self._steady_since = self._steady_since or now
@@ -189,7 +186,7 @@ class _ServiceWait:
             self._stall_timeout_s + _expected_pause_s(service)
         )
         if has_stalled and not self.has_converged:
-            why = "; ".join(convergence.stuck) or wait_reason or "no progress"
+            why = explain_delay(service, convergence) or wait_reason or _describe_lack_of_progress(convergence)
             count = f"{convergence.running} of {convergence.wanted} tasks running"
             if convergence.serving_count > convergence.running:
                 verb = _restarted_or_updated(service)
@@ -197,6 +194,16 @@ class _ServiceWait:
                     f"{convergence.running} of {convergence.wanted} tasks {verb}, {convergence.serving_count} serving"
                 )
             raise CommandFailed(f"{name}: {count}: {why}", advice=f"see: swarmtui service ps {name}")
+
+
+def _describe_lack_of_progress(convergence: Convergence) -> str:
+    return f"{convergence.surplus} to stop" if convergence.surplus else "no progress"
+
+
+def _changed_at(service: Service) -> float:
+    """Return when the service's last update began, in epoch seconds."""
+    status = service.update_status
+    return service.updated_at if status is None or service.restarted else status.started_at
 
 
 def _expected_pause_s(service: Service) -> float:
@@ -226,6 +233,8 @@ def _build_progress(
         text = f"Service {convergence.service} is stopped; start it with: swarmtui start {convergence.service}"
     elif done and convergence.ended:
         text = f"{convergence.ended} of {convergence.wanted} tasks exited and will not be restarted"
+    elif done and convergence.why_no_node:
+        text = convergence.why_no_node
     elif done:
         text = f"Service {convergence.service} converged"
     elif why_stale:

@@ -30,11 +30,12 @@ from swarmtui.health.troubles import (
 from swarmtui.health.verdict import Verdict, find_troubles, judge_service
 from swarmtui.objects.causes import brief_error
 from swarmtui.objects.counting import completed_slot_count, count_replicas, down_nodes
-from swarmtui.objects.crashing import TaskExit, crash_loop, find_crash_loop, list_exits
 from swarmtui.objects.dependencies import make_lookup, why_not_running
 from swarmtui.objects.health import is_paused
 from swarmtui.objects.jobs import Run, describe_job, run_progress
 from swarmtui.objects.records import Node, Service, Task
+from swarmtui.objects.slots.account import SlotAccount
+from swarmtui.objects.slots.crash_loops import find_crash_loop
 from swarmtui.objects.updates import with_brief_message
 from swarmtui.wire.host_calls import FaultReport, HostReport
 
@@ -78,8 +79,8 @@ class _Entry:
         return judge_service(self.service, self.tasks, self.context.nodes)
 
     @cached_property
-    def _task_exits(self) -> list[TaskExit]:
-        return list_exits(self._verdict.service, self._verdict.tasks)
+    def _slots_with_failures(self) -> list[SlotAccount]:
+        return [slot for slot in self._verdict.slots if slot.streak is not None]
 
     @cached_property
     def _base_row(self) -> ServiceRow:
@@ -89,7 +90,7 @@ class _Entry:
         outages = self.context.outages
         halted = {node.id for node in nodes if node.name in outages.died or node.name in outages.paused}
         running, wanted = count_replicas(service, own, down_nodes(nodes), halted)
-        completed = 0 if service.is_job else completed_slot_count(own)
+        completed = 0 if service.is_job else completed_slot_count(service, own)
         replicas = Replicas(service.name, running, wanted, completed, service.is_job)
         update = update_progress(service, (task.generation for task in self.task_rows if task.is_running), wanted)
         row = service_row(service, replicas, list(self.task_rows), self.ink, update)
@@ -103,12 +104,12 @@ class _Entry:
 
     def _diagnosed_row(self, host: HostReport | None, now: float) -> ServiceRow:
         worst = next(iter(find_troubles([self._verdict], host, now)), None)
-        return _add_trouble_to_row(self._base_row, self._verdict.service, self._verdict.tasks, worst, now)
+        return _add_trouble_to_row(self._base_row, self._verdict, worst, now)
 
     def row(self, host: HostReport | None, now: float) -> ServiceRow:
         if self.context.outages.is_down:
             return attrs.evolve(self._base_row, state=ServiceState.STOPPED, text="stopped with swarmtui down")
-        if (host is not None and self._base_row.ports) or (self._task_exits and crash_loop(self._task_exits, now)):
+        if (host is not None and self._base_row.ports) or find_crash_loop(self._slots_with_failures, now):
             return self._diagnosed_row(host, now)
         return self._row_without_crash_loop
 
@@ -175,9 +176,9 @@ def _with_brief_errors(text: str, service: Service, tasks: Sequence[Task]) -> st
     return text
 
 
-def _add_trouble_to_row(
-    row: ServiceRow, service: Service, tasks: Sequence[Task], trouble: Trouble | None, now: float
-) -> ServiceRow:
+def _add_trouble_to_row(row: ServiceRow, verdict: Verdict, trouble: Trouble | None, now: float) -> ServiceRow:
+    service = verdict.service
+    tasks = verdict.tasks
     if trouble is not None and trouble.kind is Kind.TASK_PAUSED:
         # A task that died with its node is still recorded as paused.
         return attrs.evolve(row, trouble=trouble, text=trouble.reason) if row.state is ServiceState.PAUSED else row
@@ -192,7 +193,7 @@ def _add_trouble_to_row(
             update = replace(update, cause=without_outcome(text, update.state))
             text = update.text
         return attrs.evolve(row, state=ServiceState.IN_TROUBLE, text=text, trouble=trouble, update=update)
-    if row.wanted and (loop := find_crash_loop(service, tasks, now)):  # the tasks keep exiting with code 0
+    if row.wanted and (loop := find_crash_loop(verdict.slots, now)):  # the tasks keep exiting with code 0
         return attrs.evolve(row, state=ServiceState.RESTARTING, text=loop.text(now))
     return row
 

@@ -22,7 +22,6 @@ from swarmtui.manager.dispatcher.reports import Reports
 from swarmtui.manager.dispatcher.sessions import RegistrationLimit, Session, manager_address
 from swarmtui.manager.leadership import SessionBroken, SessionKey
 from swarmtui.manager.reconciler import Moment, Narration, get_cluster
-from swarmtui.manager.tasks import is_runnable
 from swarmtui.objects.dispatch import (
     Beat,
     DispatchMessage,
@@ -33,6 +32,7 @@ from swarmtui.objects.dispatch import (
     StatusReport,
 )
 from swarmtui.objects.records import Node, Record, Task
+from swarmtui.objects.slots.lifecycle import is_runnable
 from swarmtui.objects.states import TaskState
 from swarmtui.store import Change, Store
 

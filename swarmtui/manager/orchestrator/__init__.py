@@ -5,7 +5,7 @@ a global service. A task is *runnable* while its desired state is at most RUNNIN
 date* if it matches its service's current spec, and *outdated* otherwise.
 
     replicated, global_, jobs   decide which slots a service has, one module per service mode
-    slots, restart              replace a slot's task when it exits or loses its node
+    slots, restart_delay        replace a slot's task when it exits or loses its node
     update_and_rollback         replaces outdated tasks, using update_slots, update_outcomes and update_status
     moves                       replaces healthy tasks for a drain or a rebalance
     released_tasks              starts the tasks that wait for a delay, a predecessor or a dependency

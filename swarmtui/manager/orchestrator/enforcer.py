@@ -2,7 +2,7 @@
 
 A task on an active node is marked REJECTED if the node no longer meets its constraints or has no room for its
 reservations. The newest tasks are evicted first; swarmkit picks arbitrarily. The orchestrator then shuts the task down
-and replaces it according to the restart policy.
+and replaces it, unless its restart condition is none. Like any move, that is no restart attempt.
 
 Unlike in swarmkit, a task that fails only the constraints of a newer spec is left to the update, which may be waiting
 or paused.
@@ -14,11 +14,12 @@ from typing import ClassVar
 
 from swarmtui.manager.nodes import ENDS_MAX, end_task
 from swarmtui.manager.reconciler import Decision, Moment, Narration, Reconciler, get_cluster
-from swarmtui.manager.tasks import creation_order, task_name
+from swarmtui.manager.tasks import task_name
 from swarmtui.objects.constraints import meets_placement
 from swarmtui.objects.operations import Advance, Require
 from swarmtui.objects.records import Node, Service, Task, TaskStatus
-from swarmtui.objects.states import Availability, TaskState
+from swarmtui.objects.slots.lifecycle import creation_order
+from swarmtui.objects.states import Availability, TaskCause, TaskState
 from swarmtui.objects.updates import has_open_update
 from swarmtui.store import Change
 
@@ -52,7 +53,11 @@ class Enforcer(Reconciler):
         narrations: list[Narration] = []
         for task, error in victims[:ENDS_MAX]:
             status = TaskStatus(
-                TaskState.REJECTED, timestamp=moment.wall, message="rejected by the manager", error=error
+                TaskState.REJECTED,
+                timestamp=moment.wall,
+                message="rejected by the manager",
+                error=error,
+                cause=TaskCause.EVICTED.value,
             )
             operations += end_task(task, status)
             text = f"{task_name(task, node)} evicted from {node.name}: {error}"

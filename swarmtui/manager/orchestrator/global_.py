@@ -13,16 +13,18 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from swarmtui.manager.nodes import is_down_or_drained, is_paused
+from swarmtui.manager.nodes import is_paused
 from swarmtui.manager.orchestrator.replicated import Orchestrator
 from swarmtui.manager.orchestrator.slots import Slot, Slots, Step
 from swarmtui.manager.orchestrator.update_and_rollback import UpdatePlan
 from swarmtui.manager.reconciler import IncrementalDecision, Moment, get_cluster
-from swarmtui.manager.tasks import has_ended, set_all_desired
+from swarmtui.manager.tasks import set_all_desired
 from swarmtui.objects.constraints import meets_placement
+from swarmtui.objects.node_states import is_down_or_drained
 from swarmtui.objects.operations import Create
 from swarmtui.objects.records import Node, Service
 from swarmtui.objects.run_state import RunState
+from swarmtui.objects.slots.lifecycle import has_ended
 from swarmtui.objects.specs import GlobalMode
 from swarmtui.objects.states import TaskState
 

@@ -7,9 +7,9 @@ from typing import ClassVar
 import attrs
 
 from swarmtui.manager.reconciler import Decision, Moment, Narration, Reconciler
-from swarmtui.manager.tasks import creation_order
 from swarmtui.objects.operations import Update
 from swarmtui.objects.records import Service, Task
+from swarmtui.objects.slots.lifecycle import creation_order
 from swarmtui.objects.updates import with_pending_status
 from swarmtui.store import Change
 

@@ -17,18 +17,19 @@ from typing import ClassVar
 
 import attrs
 
-from swarmtui.manager.nodes import is_down
 from swarmtui.manager.orchestrator import timetable
 from swarmtui.manager.orchestrator.global_ import node_change_affects_tasks, step_for_node
 from swarmtui.manager.orchestrator.replicated import Orchestrator
 from swarmtui.manager.orchestrator.slots import Slot, Slots, Step
 from swarmtui.manager.orchestrator.update_and_rollback import UpdatePlan
 from swarmtui.manager.reconciler import Decision, IncrementalDecision, Moment, Narration, get_cluster
-from swarmtui.manager.tasks import is_runnable, is_stopped, set_desired
+from swarmtui.manager.tasks import is_stopped, set_desired
 from swarmtui.objects.jobs import is_run_requested, job_spec_digest, job_status_of, run_progress
+from swarmtui.objects.node_states import is_down
 from swarmtui.objects.operations import OPERATIONS_MAX, Create
 from swarmtui.objects.records import JobStatus, Node, Service, Task
 from swarmtui.objects.run_state import RunState
+from swarmtui.objects.slots.lifecycle import is_runnable
 from swarmtui.objects.specs import GlobalJobMode, JobMode, ReplicatedJobMode
 from swarmtui.objects.states import TaskState
 

@@ -13,17 +13,18 @@ from collections.abc import Iterable, Mapping
 
 import attrs
 
-from swarmtui.manager.nodes import is_down, is_drained
-from swarmtui.manager.orchestrator.restart import Cause, may_restart
 from swarmtui.manager.orchestrator.slots import NO_STEP, Slot, Slots, Step
 from swarmtui.manager.orchestrator.update_and_rollback import UpdatePlan
 from swarmtui.manager.reconciler import Narration
-from swarmtui.manager.tasks import ended_by_itself, set_all_desired, set_desired, why_ended
+from swarmtui.manager.tasks import set_all_desired, set_desired, why_ended
 from swarmtui.objects.fixed_ports import why_tasks_cannot_overlap
-from swarmtui.objects.health import HEALTHY_AFTER_S, enabled_health_check, is_unhealthy
+from swarmtui.objects.health import awaits_trial, is_unhealthy
+from swarmtui.objects.node_states import is_down, is_drained
 from swarmtui.objects.operations import Create
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Move, Task
+from swarmtui.objects.slots.lifecycle import ended_by_itself
+from swarmtui.objects.slots.restart_rule import Cause, may_restart
 from swarmtui.objects.states import TaskState, UpdateOrder
 from swarmtui.placement.filters import is_available
 
@@ -58,7 +59,7 @@ def _is_out_of_restarts(slots: Slots, slot: Slot, drained_at: int) -> bool:
         last.spec_version > drained_at
         and ended_by_itself(last)
         and slots.matches_spec(last)
-        and not may_restart(last, Cause.ENDED, slot.tasks, slots.service, slots.cluster)
+        and not may_restart(last, Cause.ENDED, slot.tasks, slots.service)
     )
 
 
@@ -68,13 +69,12 @@ def _stop_old_once_new_is_healthy(slots: Slots, old: Task, new: Task) -> Step:
 
 def _wait_until_healthy(slots: Slots, task: Task, delay_s: float = 0.0) -> Step | None:
     """Return a step that waits for the task, or None once it is healthy and has run for `delay_s`."""
-    if task.status.state is not TaskState.RUNNING or is_unhealthy(task):
+    if task.status.state is not TaskState.RUNNING or is_unhealthy(task) or awaits_trial(task):
         return NO_STEP
-    needed_s = delay_s if enabled_health_check(task.spec.container_spec) is not None else max(delay_s, HEALTHY_AFTER_S)
     age_s = slots.moment.wall - task.status.timestamp
-    if abs(age_s) >= needed_s:  # a large negative age means that the clock was set back since the task started
+    if abs(age_s) >= delay_s:  # a large negative age means that the clock was set back since the task started
         return None
-    return Step(deadline=slots.moment.now + needed_s - age_s)
+    return Step(deadline=slots.moment.now + delay_s - age_s)
 
 
 def _begin_move(slots: Slots, slot: Slot, order: UpdateOrder, subject: str, cause: str, node_hint: str = "") -> Step:

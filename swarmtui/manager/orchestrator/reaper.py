@@ -8,28 +8,31 @@ Unlike in swarmkit, lowering the limit prunes at once. Regardless of the limit, 
 restart attempts or to decide an update's outcome, and a finished slot keeps its newest task. Each deletion is
 conditional on the task's version, so a task that has just been assigned is not deleted.
 
-A slot also keeps the task that last ran its reusable container, because the node removes the container with that task.
+While a slot keeps failing, one of the tasks that it keeps is the one that failed first, because its output has the
+cause. A slot also keeps the task that last ran its reusable container, because the node removes the container with it.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from typing import ClassVar
 
-from swarmtui.manager.nodes import is_drained
 from swarmtui.manager.orchestrator.update_outcomes import first_task_with_outcome, monitored_tasks
-from swarmtui.manager.orchestrator.update_status import is_under_way
 from swarmtui.manager.reconciler import Decision, Moment, Reconciler, get_cluster
-from swarmtui.manager.tasks import SlotKey, creation_order, has_ended, is_runnable, slot_key, slot_tasks
+from swarmtui.manager.tasks import SlotKey, slot_key, slot_tasks
 from swarmtui.objects.compose_containers import may_reuse_container
 from swarmtui.objects.matching import matches_spec
+from swarmtui.objects.node_states import is_drained
 from swarmtui.objects.operations import OPERATIONS_MAX, Remove
 from swarmtui.objects.records import Cluster, Node, Service, Task
+from swarmtui.objects.slots.lifecycle import creation_order, has_ended, is_runnable
 from swarmtui.objects.states import TaskState
+from swarmtui.objects.updates import is_under_way
 from swarmtui.store import Change
 
 SLOT = "slot"
 TASK = "task"
+LIMIT_FOR_FIRST_FAILURE = 4  # the first failure, the last two, and the current task
 
 
 class Reaper(Reconciler):
@@ -107,8 +110,13 @@ class Reaper(Reconciler):
                 -_max_attempts(service) - 1 :
             ]
             history = [task for task in history if task not in tried]
+        first = _first_failure(by_age) if limit >= LIMIT_FOR_FIRST_FAILURE else None
+        if first is not None and first in history:
+            history.remove(first)
+            if service is not None and service.spec.task_template.restart_policy.window_ns:
+                limit = max(limit, _max_attempts(service) + 2)  # it must not displace an attempt in the window
         holder = _container_holder(tasks)
-        return [task for task in history[: len(tasks) - limit] if task is not holder]
+        return [task for task in history[: max(0, len(tasks) - limit)] if task is not holder]
 
     def _task_that_decides_update(self, service: Service, oldest_first: list[Task]) -> Task | None:
         since = service.update_status.since if service.update_status is not None else 0
@@ -134,6 +142,14 @@ def is_removable(task: Task) -> bool:
 def _is_history_task(task: Task) -> bool:
     """Whether the task will never run again, and its orchestrator has already shut it down or removed it."""
     return not is_runnable(task) and (has_ended(task) or task.status.state < TaskState.ASSIGNED)
+
+
+def _first_failure(oldest_first: Sequence[Task]) -> Task | None:
+    """Return the task that began the failures that led to the slot's newest task."""
+    streak = oldest_first[-1].streak
+    if streak is None:
+        return None
+    return next((task for task in oldest_first if task.id == streak.first_task_id), None)
 
 
 def _container_holder(tasks: Iterable[Task]) -> Task | None:

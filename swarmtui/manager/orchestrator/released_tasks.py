@@ -17,14 +17,16 @@ from typing import ClassVar
 
 from msgspec.structs import replace
 
-from swarmtui.manager.nodes import is_down
-from swarmtui.manager.orchestrator.restart import Cause, delay_s, restart_cause
+from swarmtui.manager.orchestrator.restart_delay import delay_s
 from swarmtui.manager.reconciler import Decision, Moment, Reconciler, get_cluster
-from swarmtui.manager.tasks import SlotKey, creation_order, has_ended, is_runnable, is_stopped, slot_key, slot_tasks
+from swarmtui.manager.tasks import SlotKey, is_stopped, slot_key, slot_tasks
 from swarmtui.objects.dependencies import RecordLookup, seconds_until_met, unmet_dependencies
 from swarmtui.objects.matching import matches_spec
+from swarmtui.objects.node_states import is_down
 from swarmtui.objects.operations import Advance
 from swarmtui.objects.records import Cluster, Node, Service, Task
+from swarmtui.objects.slots.lifecycle import creation_order, has_ended, is_runnable
+from swarmtui.objects.slots.restart_rule import Cause, restart_cause
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.stopping import time_to_stop_s
 from swarmtui.store import Change, Store

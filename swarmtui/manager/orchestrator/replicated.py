@@ -13,11 +13,9 @@ from functools import partial
 from itertools import chain, count
 from typing import ClassVar
 
-from swarmtui.manager.nodes import is_down, is_down_or_drained, is_drained
 from swarmtui.manager.orchestrator.moves import drain_step, rebalance
 from swarmtui.manager.orchestrator.slots import Slot, Slots, Step
 from swarmtui.manager.orchestrator.update_and_rollback import UpdatePlan, Updater, idle_plan
-from swarmtui.manager.orchestrator.update_status import is_under_way
 from swarmtui.manager.reconciler import (
     BATCH_SIZE,
     Decision,
@@ -28,24 +26,18 @@ from swarmtui.manager.reconciler import (
     get_cluster,
 )
 from swarmtui.manager.sizes import tasks_per_transaction
-from swarmtui.manager.tasks import (
-    creation_order,
-    has_ended,
-    is_runnable,
-    set_all_desired,
-    set_desired,
-    slot_key,
-    slot_tasks,
-)
+from swarmtui.manager.tasks import set_all_desired, set_desired, slot_key, slot_tasks
 from swarmtui.objects.dependencies import heirs_of
 from swarmtui.objects.engine_options import VOLUMES_FROM
 from swarmtui.objects.matching import is_paused_halfway, matches_spec
+from swarmtui.objects.node_states import is_down, is_down_or_drained, is_drained
 from swarmtui.objects.operations import OPERATIONS_MAX, Create, Operation, Require, Update
 from swarmtui.objects.records import Cluster, Node, Service, Task
 from swarmtui.objects.run_state import RunState
+from swarmtui.objects.slots.lifecycle import creation_order, has_ended, is_runnable
 from swarmtui.objects.specs import GlobalMode, ReplicatedMode
 from swarmtui.objects.states import TaskState
-from swarmtui.objects.updates import apply_restart, has_open_update
+from swarmtui.objects.updates import apply_restart, has_open_update, is_under_way
 from swarmtui.store import Change, Store
 
 OPERATIONS_PER_TASK = 2  # to replace a task: shut down the old one and create the new one
@@ -282,7 +274,7 @@ def _affects_slots(before: object, after: object) -> bool:
 
 
 def _affects_update(before: object, after: object) -> bool:
-    """Whether a task got a node or an error, started running or passed its monitor period."""
+    """Whether a task got a node or an error, started running, or passed its trial or its monitor period."""
     return (
         isinstance(before, Task)
         and isinstance(after, Task)
@@ -290,6 +282,7 @@ def _affects_update(before: object, after: object) -> bool:
             before.node_id != after.node_id
             or before.status.error != after.status.error
             or before.status.passed_monitor != after.status.passed_monitor
+            or before.status.passed_trial != after.status.passed_trial
             or before.status.state < TaskState.RUNNING <= after.status.state
         )
     )

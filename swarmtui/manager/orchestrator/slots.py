@@ -11,28 +11,22 @@ from functools import cached_property
 
 import attrs
 
-from swarmtui.manager.nodes import is_down
-from swarmtui.manager.orchestrator.restart import Cause, count_restart_attempts, delay_s, may_restart, restart_cause
+from swarmtui.manager.orchestrator.restart_delay import backoff_s, delay_s
 from swarmtui.manager.reconciler import BATCH_SIZE, Moment, Narration
-from swarmtui.manager.tasks import (
-    creation_order,
-    ended_by_itself,
-    is_runnable,
-    is_stopped,
-    new_task,
-    set_all_desired,
-    set_desired,
-    task_name,
-    why_ended,
-)
+from swarmtui.manager.tasks import is_stopped, new_task, set_all_desired, set_desired, task_name, why_ended
+from swarmtui.objects.dependencies import names_to_complete
 from swarmtui.objects.fixed_ports import has_one_task
 from swarmtui.objects.health import HEALTHY_AFTER_S, enabled_health_check
 from swarmtui.objects.matching import matches_spec
+from swarmtui.objects.node_states import is_down
 from swarmtui.objects.operations import Create, Operation
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Cluster, Node, Service, Task
+from swarmtui.objects.slots.lifecycle import creation_order, ended_by_itself, has_ended, is_runnable, is_running
+from swarmtui.objects.slots.outcomes import has_kept_running
+from swarmtui.objects.slots.restart_rule import Cause, count_restart_attempts, may_restart, restart_cause
 from swarmtui.objects.specs import GlobalMode
-from swarmtui.objects.states import DataOwner, TaskState, UpdateOrder
+from swarmtui.objects.states import DataOwner, FailureAction, TaskState, UpdateOrder
 from swarmtui.objects.updates import (
     active_update_config,
     awaits_update,
@@ -132,7 +126,7 @@ class Slots:
         if staying and not runnable:
             newest = staying[-1]
             cause = restart_cause(newest, self.node(newest.node_id)) or Cause.STOPPED
-            if not may_restart(newest, cause, staying, self.service, self.cluster):
+            if not may_restart(newest, cause, staying, self.service):
                 finished = newest
         leaving = tuple(task for task in tasks if task.desired_state >= TaskState.REMOVE)
         return Slot(key[0], key[1], staying, leaving, runnable, finished)
@@ -159,7 +153,7 @@ class Slots:
             operations += set_desired(task, TaskState.SHUTDOWN)
             if replaced or (alive and not self._is_only_up_to_date_task(task, slot)):
                 continue  # another task already fills the slot
-            if not may_restart(task, cause, slot.tasks, self.service, self.cluster):
+            if not may_restart(task, cause, slot.tasks, self.service):
                 if not (self.service.is_job and task.status.state is TaskState.COMPLETE):
                     narrations.append(self._narrate_finished(task, cause, slot))
                 continue
@@ -212,11 +206,56 @@ class Slots:
             desired=desired,
             wall=self.moment.wall,
         )
-        task = attrs.evolve(task, data_owner=DataOwner.ANYONE if start_first or overlaps else self._data_owner)
         by_update = bool(slot.tasks) and self._is_replaced_by_update(slot.tasks[-1])
+        task = attrs.evolve(
+            task,
+            data_owner=DataOwner.ANYONE if start_first or overlaps else self._data_owner,
+            backoff_s=self._total_backoff_s(slot, task),
+            must_keep_running=self._replaces_server(slot),
+            on_trial=self._is_on_trial(slot, is_replacement=by_update or start_first or overlaps),
+        )
         if self.should_skip_monitoring or not (by_update or self._is_updating):
             return task
         return attrs.evolve(task, by_update=by_update, monitor_s=self._monitor_s)
+
+    def _total_backoff_s(self, slot: Slot, task: Task) -> float:
+        if not slot.tasks or not task.spec.restart_policy.window_ns:
+            return 0.0
+        return slot.tasks[-1].backoff_s + backoff_s(task.failures, self.service, self.cluster)
+
+    def _is_on_trial(self, slot: Slot, *, is_replacement: bool) -> bool:
+        """Whether an update or a move will ask if the slot's next task is healthy, and no health check can say."""
+        if self.service.is_job or enabled_health_check(self.service.spec.task_template.container_spec):
+            return False
+        return is_replacement or self._is_updating or not all(map(self.is_lost, slot.runnable))
+
+    def _replaces_server(self, slot: Slot) -> bool:
+        """Whether the slot's next task takes the place of a server's running task, or retries one that did."""
+        if not slot.tasks:
+            return False
+        last = slot.tasks[-1]
+        is_retry = last.must_keep_running and not self._has_been_running(last)
+        is_replacement = any(is_running(task) and self._has_been_running(task) for task in slot.runnable)
+        return (is_retry or is_replacement) and self._is_server
+
+    def _has_been_running(self, task: Task) -> bool:
+        """Whether the task has shown that its program does not exit at once."""
+        if has_ended(task):
+            return has_kept_running(task)
+        if task.status.state is not TaskState.RUNNING:
+            return False
+        is_checked = enabled_health_check(task.spec.container_spec) is not None
+        return is_checked or abs(self.moment.wall - task.status.timestamp) >= HEALTHY_AFTER_S
+
+    @cached_property
+    def _is_server(self) -> bool:
+        """Whether the spec says that the program is meant to keep running, and no service waits for it to end."""
+        spec = self.service.spec
+        asks_for_rollback = spec.update_config.failure_action is FailureAction.ROLLBACK
+        starts_first = spec.update_config.order is UpdateOrder.START_FIRST
+        if self.service.is_job or not (spec.endpoint_spec.ports or asks_for_rollback or starts_first):
+            return False
+        return spec.name not in names_to_complete(self._store.all(Service))
 
     @cached_property
     def _data_owner(self) -> DataOwner:
@@ -281,6 +320,8 @@ class Slots:
                 text = f"{name} is being replaced: {where} {'is down' if is_down(node) else 'was restarted'}"
             case Cause.DRAINED:
                 text = f"{name} is being replaced: {where} is drained"
+            case Cause.EVICTED:
+                text = f"{name} is being replaced: it does not fit {where} any more"
         return self._build_narration(text, task, cause)
 
     def _narrate_vacating(self, task: Task, cause: Cause) -> Narration:
@@ -301,7 +342,7 @@ class Slots:
         return self._build_narration(f"{name} is not restarted ({why}): {why_ended(task)}", task, cause)
 
     def _attempts_before(self, task: Task, slot: Slot) -> int:
-        return count_restart_attempts(task, slot.tasks, self.service, self.cluster)
+        return count_restart_attempts(task, slot.tasks, self.service)
 
     def _node_name(self, task: Task) -> str:
         node = self.node(task.node_id)

@@ -21,7 +21,7 @@ from collections.abc import Iterable, Sequence
 import attrs
 
 from swarmtui.manager.orchestrator.slots import NO_STEP, Slot, Slots, Step
-from swarmtui.manager.orchestrator.update_outcomes import Outcome, Outcomes, collect_outcomes, task_outcome
+from swarmtui.manager.orchestrator.update_outcomes import Outcomes, collect_outcomes
 from swarmtui.manager.orchestrator.update_slots import (
     Stage,
     find_new_task,
@@ -38,20 +38,23 @@ from swarmtui.manager.orchestrator.update_slots import (
     tasks_to_shut_down,
     waits_for_dependency,
 )
-from swarmtui.manager.orchestrator.update_status import (
-    begin_update,
-    complete_update,
-    is_under_way,
-    pause_or_roll_back,
-    update_start_version,
-)
-from swarmtui.manager.tasks import has_ended, set_all_desired
-from swarmtui.objects.health import HEALTHY_AFTER_S, enabled_health_check
+from swarmtui.manager.orchestrator.update_status import begin_update, complete_update, pause_or_roll_back
+from swarmtui.manager.tasks import set_all_desired
+from swarmtui.objects.health import HEALTHY_AFTER_S, awaits_trial
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Service, Task, UpdateStatus
+from swarmtui.objects.slots.lifecycle import has_ended, is_running
+from swarmtui.objects.slots.outcomes import Outcome, task_outcome
 from swarmtui.objects.specs import UpdateConfig
 from swarmtui.objects.states import FailureAction, TaskState, UpdateOrder
-from swarmtui.objects.updates import active_update_config, current_update, has_open_update, with_pending_status
+from swarmtui.objects.updates import (
+    active_update_config,
+    current_update,
+    has_open_update,
+    is_under_way,
+    update_start_version,
+    with_pending_status,
+)
 
 
 @attrs.frozen
@@ -129,14 +132,15 @@ class _Rollout:
         self._finished = [
             (task, self._finish_time(task)) for task in self._tasks_created_by_update() if _has_started_or_ended(task)
         ]
-        self._is_proven = any(self._is_healthy_new_task(task, when) for task, when in self._finished)
+        self._is_proven = any(self._is_healthy_new_task(task) for task, _ in self._finished)
         self._steps: list[Step] = []
         self._busy: list[Slot] = []
         for slot, stage in taken:
-            step = self._shut_down_old_tasks(slot)
+            is_on_trial = self._keeps_old_task_for_trial(slot)
+            step = NO_STEP if is_on_trial else self._shut_down_old_tasks(slot)
             if step is not NO_STEP:
                 self._steps.append(step)
-            if (stage is Stage.STARTING or step.deadline) and slot.runnable and is_first_attempt(slots, slot):
+            if (stage is Stage.STARTING or is_on_trial) and slot.runnable and is_first_attempt(slots, slot):
                 self._busy.append(slot)
 
     # ---- plans
@@ -184,19 +188,25 @@ class _Rollout:
 
     # ---- steps
 
+    def _keeps_old_task_for_trial(self, slot: Slot) -> bool:
+        """Whether the slot's new task runs beside the old one, and the new version has yet to prove healthy."""
+        if self.config.order is not UpdateOrder.START_FIRST or self._is_proven or not has_old_task(self._slots, slot):
+            return False
+        new = find_new_task(self._slots, slot)
+        return new is not None and _is_on_trial(new)
+
     def _shut_down_old_tasks(self, slot: Slot) -> Step:
-        """Shut down the slot's old tasks. With start-first, wait until the new task is healthy."""
-        slots, new = self._slots, find_new_task(self._slots, slot)
+        """Shut down the slot's old tasks. With start-first, wait until the new task is running."""
+        slots = self._slots
+        new = find_new_task(slots, slot)
         assert new is not None
-        is_on_trial = self.config.order is UpdateOrder.START_FIRST and not self._is_proven
-        if is_on_trial and has_old_task(slots, slot) and (healthy_at := self._healthy_at(new)) > slots.moment.now:
-            return Step(deadline=healthy_at)
         surplus = tasks_to_shut_down(slots, slot, new, self.config)
         return Step(set_all_desired(surplus, TaskState.SHUTDOWN)) if surplus else NO_STEP
 
     def _start_replacements(self, busy: int) -> tuple[tuple[Step, ...], float | None]:
         """Start as many replacements as `parallelism` allows. Return all steps and the time to start more, if any."""
         delayed = self._update_delay_end_times()
+        busy += self._count_overdue_trials()
         free = max(0, self.config.parallelism - busy - len(delayed)) if self.config.parallelism else len(self._next)
         # Tasks that wait for a dependency are replaced at once, regardless of `parallelism`. They are not running yet,
         # and would otherwise start with the old version.
@@ -225,6 +235,14 @@ class _Rollout:
             delay_s = max(delay_s, HEALTHY_AFTER_S)
         return [when + delay_s for _, when in self._finished if when + delay_s > self._slots.moment.now]
 
+    def _count_overdue_trials(self) -> int:
+        """Count the new tasks whose update delay is over, although their node has not said yet that they still run."""
+        if self._is_proven or not self._are_old_tasks_at_risk:
+            return 0
+        delay_s = max(self.config.delay_ns / SECOND_NS, HEALTHY_AFTER_S)
+        now = self._slots.moment.now
+        return sum(_is_on_trial(task) and when + delay_s <= now for task, when in self._finished)
+
     def _tasks_created_by_update(self) -> list[Task]:
         """Return the tasks that this update or restart has created to replace outdated ones."""
         service, since = self._slots.service, update_start_version(self._slots.service)
@@ -235,17 +253,9 @@ class _Rollout:
             return [task for task in tasks if self._slots.matches_spec(task)]
         return []
 
-    def _is_healthy_new_task(self, task: Task, finished_at: float) -> bool:
+    def _is_healthy_new_task(self, task: Task) -> bool:
         slots = self._slots
-        is_checked = enabled_health_check(task.spec.container_spec) is not None
-        is_healthy = is_checked or finished_at + HEALTHY_AFTER_S <= slots.moment.now
-        return is_healthy and is_serving(task) and not slots.is_lost(task) and slots.matches_spec(task)
-
-    def _healthy_at(self, task: Task) -> float:
-        """Return the time from which a running task without a health check counts as healthy; 0 for other tasks."""
-        if task.status.state is not TaskState.RUNNING or enabled_health_check(task.spec.container_spec):
-            return 0.0
-        return self._finish_time(task) + HEALTHY_AFTER_S
+        return is_serving(task) and not awaits_trial(task) and not slots.is_lost(task) and slots.matches_spec(task)
 
     def _finish_time(self, task: Task) -> float:
         """Return the monotonic time at which the task started running or ended.
@@ -255,6 +265,10 @@ class _Rollout:
         """
         moment = self._slots.moment
         return self._finished_at.setdefault(task.id, moment.now - max(0.0, moment.wall - task.status.timestamp))
+
+
+def _is_on_trial(task: Task) -> bool:
+    return is_running(task) and awaits_trial(task)
 
 
 def _has_started_or_ended(task: Task) -> bool:

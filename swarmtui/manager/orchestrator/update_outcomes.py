@@ -1,39 +1,25 @@
-"""Decides whether the new version has passed or failed in a slot. It uses only the slot's tasks, so every leader
-agrees.
+"""Decides whether the new version has passed or failed in each slot. It uses only tasks, so every leader agrees.
 
-A task created during an update is monitored for `Task.monitor_s`. Its agent measures that period and reports when the
-task has passed it. swarmkit uses the leader's clock instead, which keeps running while the task's node is dead.
-
-    the task                                                 its slot
-    was healthy for the monitor period                       has passed
-    exited with 0, and its restart condition is not `any`    has passed
-    ended by itself in any other way, or is unhealthy        has failed
-    was lost or stopped with its node                        is decided by its replacement,
-                                                             and has failed if the restart policy allows none
-
-The first task with an outcome decides, so a slot counts once however often it restarts.
+The first task with an outcome (`objects.slots.outcomes`) decides, so a slot counts once however often it restarts. If
+a task was lost or stopped with its node, its replacement decides; if there is none, the slot has failed.
 """
 
 from __future__ import annotations
 
-import enum
 from collections.abc import Callable, Sequence
 
 import attrs
 
-from swarmtui.manager.nodes import is_down, is_drained
-from swarmtui.manager.orchestrator.restart import Cause, may_restart, restart_cause
 from swarmtui.manager.orchestrator.slots import Slot, Slots
-from swarmtui.manager.tasks import ended_by_itself, has_ended, is_runnable, why_ended
-from swarmtui.objects.health import fails_health_check
+from swarmtui.manager.tasks import why_ended
+from swarmtui.objects.causes import was_evicted
+from swarmtui.objects.node_states import is_down, is_drained
 from swarmtui.objects.records import Task
-from swarmtui.objects.states import RestartCondition, TaskState
-
-
-class Outcome(enum.Enum):
-    PENDING = enum.auto()
-    PASSED = enum.auto()
-    FAILED = enum.auto()
+from swarmtui.objects.slots.exits import SERVER_EXITED
+from swarmtui.objects.slots.lifecycle import has_ended, is_runnable
+from swarmtui.objects.slots.outcomes import Outcome, task_outcome
+from swarmtui.objects.slots.restart_rule import Cause, may_restart, restart_cause
+from swarmtui.objects.states import TaskState
 
 
 @attrs.frozen
@@ -42,14 +28,6 @@ class Outcomes:
 
     pending: Sequence[Slot] = ()
     failed: Sequence[Task] = ()
-
-
-def task_outcome(task: Task) -> Outcome:
-    if task.status.passed_monitor:
-        return Outcome.PASSED
-    if task.status.state is TaskState.COMPLETE and task.spec.restart_policy.condition is not RestartCondition.ANY:
-        return Outcome.PASSED
-    return Outcome.FAILED if ended_by_itself(task) or fails_health_check(task) else Outcome.PENDING
 
 
 def monitored_tasks(oldest_first: Sequence[Task], since: int, matches_spec: Callable[[Task], bool]) -> list[Task]:
@@ -88,11 +66,13 @@ def _is_lost_without_replacement(slots: Slots, slot: Slot, task: Task) -> bool:
     if task is not slot.tasks[-1] or any(map(slots.matches_spec, slot.runnable)):
         return False
     cause = restart_cause(task, slots.node(task.node_id)) or Cause.STOPPED
-    return not may_restart(task, cause, slot.tasks, slots.service, slots.cluster)
+    return not may_restart(task, cause, slot.tasks, slots.service)
 
 
 def why_failed(slots: Slots, task: Task) -> str:
-    if task_outcome(task) is Outcome.FAILED:
+    if task.status.state is TaskState.COMPLETE:
+        return SERVER_EXITED
+    if task_outcome(task) is Outcome.FAILED or was_evicted(task.status):
         return task.status.error or why_ended(task)
     node = slots.node(task.node_id)
     how = "was drained" if is_drained(node) and not is_down(node) else "went down"

@@ -3,6 +3,7 @@
 the slot holds                      stage          action
 only one new, running task          DONE           none
 a new, running task and others      HANDING_OVER   shut the others down (start-first: once the version is healthy)
+  or one that has completed
 a new task that is not running      STARTING       count it against `parallelism`, if it is the first attempt
 only outdated tasks                 NEXT           start a new task beside them, or after they stop (stop-first)
 outdated tasks, and a new one       LEFT_ALONE     none, until the spec changes or the update is resumed
@@ -14,15 +15,15 @@ from __future__ import annotations
 import enum
 from collections.abc import Sequence
 
-from swarmtui.manager.orchestrator.restart import may_restart, restart_cause
 from swarmtui.manager.orchestrator.slots import Slot, Slots, Step
-from swarmtui.manager.orchestrator.update_outcomes import Outcome, task_outcome
-from swarmtui.manager.orchestrator.update_status import is_under_way, update_start_version
 from swarmtui.manager.reconciler import Narration
-from swarmtui.manager.tasks import ended_by_itself, has_ended, is_runnable, set_all_desired, task_name
+from swarmtui.manager.tasks import set_all_desired, task_name, was_assigned
 from swarmtui.objects.health import fails_health_check, is_unhealthy
 from swarmtui.objects.operations import Create, Operation
 from swarmtui.objects.records import Task
+from swarmtui.objects.slots.lifecycle import ended_by_itself, has_ended, is_runnable
+from swarmtui.objects.slots.outcomes import Outcome, has_completed, task_outcome
+from swarmtui.objects.slots.restart_rule import Cause, is_attempt, is_retried_by_update, may_restart, restart_cause
 from swarmtui.objects.specs import UpdateConfig
 from swarmtui.objects.states import TaskState, UpdateOrder
 from swarmtui.objects.updates import awaits_update
@@ -49,7 +50,10 @@ def slot_stage(slots: Slots, slot: Slot) -> Stage:
 def find_new_task(slots: Slots, slot: Slot) -> Task | None:
     """Return the up-to-date task that should take over the slot, if there is one."""
     up_to_date = [task for task in _current_tasks(slot) if slots.matches_spec(task)]
-    return _most_advanced_task(up_to_date) if up_to_date else None
+    if up_to_date:
+        return _most_advanced_task(up_to_date)
+    last = slot.tasks[-1]
+    return last if has_completed(last) and is_attempt(last, slots.service, slots.node(last.node_id)) else None
 
 
 def waits_for_dependency(slots: Slots, slot: Slot) -> bool:
@@ -64,7 +68,7 @@ def has_old_task(slots: Slots, slot: Slot) -> bool:
 
 def tasks_to_shut_down(slots: Slots, slot: Slot, new: Task, config: UpdateConfig) -> list[Task]:
     """Return the tasks other than `new` that should be shut down now."""
-    keeps_old = config.order is UpdateOrder.START_FIRST and not is_serving(new)
+    keeps_old = config.order is UpdateOrder.START_FIRST and not (is_serving(new) or has_completed(new))
     return [task for task in slot.runnable if task is not new and (slots.matches_spec(task) or not keeps_old)]
 
 
@@ -79,7 +83,7 @@ def is_failing(slots: Slots, slot: Slot) -> bool:
 def has_or_had_node(slots: Slots, slot: Slot) -> bool:
     """Whether the slot has a node, or had one before its task was replaced."""
     last_old = next((task for task in reversed(slot.tasks) if not slots.matches_spec(task)), None)
-    return has_node(slot) or (last_old is not None and bool(last_old.node_id))
+    return has_node(slot) or (last_old is not None and was_assigned(last_old))
 
 
 def is_serving(task: Task) -> bool:
@@ -93,7 +97,8 @@ def is_outdated(slots: Slots, slot: Slot) -> bool:
 
 
 def has_node(slot: Slot) -> bool:
-    return any(task.node_id for task in _current_tasks(slot))
+    """Whether a node has taken the slot's task. A global task names its node even while it does not fit there."""
+    return any(map(was_assigned, _current_tasks(slot)))
 
 
 def fits_no_node(slot: Slot) -> bool:
@@ -152,13 +157,14 @@ def _is_out_of_restarts(slots: Slots, slot: Slot) -> bool:
     if not tried:
         return False
     cause = restart_cause(tried[-1], slots.node(tried[-1].node_id))
-    return cause is not None and not may_restart(tried[-1], cause, slot.tasks, slots.service, slots.cluster)
+    if cause is None or cause is Cause.STOPPED:  # the leader stopped it, as in a rollback
+        return False
+    return not may_restart(tried[-1], cause, slot.tasks, slots.service)
 
 
 def _needs_retry(slots: Slots, slot: Slot) -> bool:
-    """Whether a resumed update must retry this slot, because its new task failed and was not restarted."""
+    """Whether this update must retry the slot, because its new task failed before and was not restarted."""
     last = slot.tasks[-1]
-    if not is_under_way(slots.service) or last.version > update_start_version(slots.service):
+    if not is_retried_by_update(last, slots.service):
         return False
-    has_failed = bool(last.monitor_s) and task_outcome(last) is not Outcome.PASSED
-    return has_failed and slots.matches_spec(last) and not any(map(slots.matches_spec, slot.runnable))
+    return slots.matches_spec(last) and not any(map(slots.matches_spec, slot.runnable))

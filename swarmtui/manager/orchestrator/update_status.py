@@ -23,6 +23,7 @@ from swarmtui.objects.updates import (
     has_open_update,
     is_automatic_rollback,
     tasks_digest,
+    update_start_version,
 )
 
 COMPLETED = {
@@ -35,18 +36,6 @@ PAUSED = {
     UpdateState.UPDATING: UpdateState.PAUSED,
     UpdateState.ROLLBACK_STARTED: UpdateState.ROLLBACK_PAUSED,
 }
-
-
-def is_under_way(service: Service) -> bool:
-    """Whether the service is being updated or rolled back, and is not paused."""
-    return service.update_status is not None and service.update_status.state.is_under_way
-
-
-def update_start_version(service: Service) -> int:
-    """Return the store version at which the update began. An update that supersedes another inherits its start."""
-    status = service.update_status
-    has_begun = status is not None and status.state.is_under_way and (status.slots > 0 or status.placed is not None)
-    return status.since if status is not None and has_begun else service.version
 
 
 def begin_update(slots: Slots, status: UpdateStatus | None, outdated: int, placed: int) -> Service | None:

@@ -12,7 +12,6 @@ from collections.abc import Callable
 
 import attrs
 
-from swarmtui.objects.counting import is_last_attempt
 from swarmtui.objects.dispatch import (
     Assignment,
     Beat,
@@ -23,8 +22,9 @@ from swarmtui.objects.dispatch import (
     SessionEnded,
     StatusReport,
 )
-from swarmtui.objects.health import CHECK_FAILED, UNHEALTHY, enabled_health_check
+from swarmtui.objects.health import CHECK_FAILED, HEALTHY_AFTER_S, UNHEALTHY, enabled_health_check
 from swarmtui.objects.records import NODE_WAS_RESTARTED, NodeDescription, Task, TaskStatus
+from swarmtui.objects.slots.restart_rule import is_last_attempt
 from swarmtui.objects.specs import Resources
 from swarmtui.objects.states import TaskCause, TaskState
 from swarmtui.raft.errors import require
@@ -252,10 +252,14 @@ class SimulatedAgent:
 
     def _update_running_task(self, process: Process) -> None:
         status = process.status
+        running_s = self.cluster.now - process.state_since
         may_fail = self.scheduling.in_fault_phase and not self.cluster.parameters.updates
         if may_fail and self.rng.random() < FAILURE_SHARE:
             self._set_state(process, TaskState.FAILED, error="it ended by itself")
-        elif not status.passed_monitor and 0 < process.task.monitor_s <= self.cluster.now - process.state_since:
+        elif process.task.on_trial and not status.passed_trial and running_s >= HEALTHY_AFTER_S:
+            process.status = attrs.evolve(status, timestamp=status.timestamp + 1e-6, passed_trial=True)
+            self.unreported[process.task.id] = None
+        elif not status.passed_monitor and 0 < process.task.monitor_s <= running_s:
             process.status = attrs.evolve(status, timestamp=status.timestamp + 1e-6, passed_monitor=True)
             self.unreported[process.task.id] = None
 

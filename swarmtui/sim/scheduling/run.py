@@ -15,11 +15,11 @@ from __future__ import annotations
 from collections import Counter
 from functools import partial
 
-from swarmtui.manager.nodes import is_down
 from swarmtui.manager.reconciler import get_cluster
 from swarmtui.manager.tasks import SlotKey, slot_key
 from swarmtui.objects.dispatch import DispatchMessage
 from swarmtui.objects.matching import matches_spec
+from swarmtui.objects.node_states import is_down
 from swarmtui.objects.records import Cluster, Node, Service, Task, UpdateStatus
 from swarmtui.objects.specs import ReplicatedMode
 from swarmtui.objects.states import Availability, NodeState, TaskState

@@ -72,10 +72,10 @@ def test_a_new_replica_count_keeps_tasks_that_were_restarted_manually() -> None:
 @pytest.mark.parametrize("state", [TaskState.COMPLETE, TaskState.FAILED])
 @pytest.mark.parametrize("is_restore", BOTH)
 def test_an_ended_service_runs_again_unless_a_backup_has_it_as_completed(state, is_restore) -> None:
-    task = Task(id="t", service_id="web", service_name="web", slot=1, desired_state=TaskState.SHUTDOWN)
-    decision = decide(
-        web(), applied(web()), tasks=[attrs.evolve(task, status=TaskStatus(state))], is_restore=is_restore
-    )
+    file = web('restart = "no"')
+    task = Task(id="t", service_id="web", service_name="web", slot=1, spec=file.task_template)
+    ended = attrs.evolve(task, status=TaskStatus(state), desired_state=TaskState.SHUTDOWN)
+    decision = decide(file, applied(file), tasks=[ended], is_restore=is_restore)
     stays = is_restore and state is TaskState.COMPLETE
     assert decision.action is (Action.LEAVE if stays else Action.RUN_AGAIN)
     assert operation_for(decision).record.spec.task_template.force_update == (0 if stays else 1)

@@ -22,6 +22,7 @@ from tests.commands.fakes import FakeCluster
 FILE = """
 [services.db]
 command = "sleep 100"
+restart = "no"
 [services.tests]
 command = "pytest"
 restart = "no"

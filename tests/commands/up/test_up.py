@@ -556,7 +556,7 @@ async def test_an_unplaceable_service_is_named_and_not_waited_for(run_command, e
 
 
 async def test_a_service_that_ran_once_is_not_waited_for(run_command, empty, tmp_path, autojump_clock):
-    write(tmp_path)
+    write(tmp_path, FILE + 'restart = "no"')
     empty.after_connect = lambda cluster: setattr(
         cluster, "play", lambda cluster: cluster.run_services_once(TaskState.COMPLETE)
     )
@@ -564,7 +564,7 @@ async def test_a_service_that_ran_once_is_not_waited_for(run_command, empty, tmp
 
 
 async def test_a_service_that_failed_for_good_is_not_up(run_command, empty, tmp_path, autojump_clock):
-    write(tmp_path)
+    write(tmp_path, FILE + 'restart = "no"')
     empty.after_connect = lambda cluster: setattr(
         cluster, "play", lambda cluster: cluster.run_services_once(TaskState.FAILED, "task: non-zero exit (3)")
     )

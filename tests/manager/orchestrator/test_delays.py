@@ -74,8 +74,8 @@ def test_a_spec_change_resets_the_backoff() -> None:
     assert delays(cluster) == [1, 2, 4]
 
 
-def test_delays_do_not_count_towards_the_restart_window() -> None:
-    policy = RestartPolicy(max_attempts=4, window_ns=5 * SECOND_NS)
+def test_the_growth_of_the_delay_does_not_count_towards_the_restart_window() -> None:
+    policy = RestartPolicy(max_attempts=4, window_ns=7 * SECOND_NS)
     cluster = crashing(policy, restart_delay_max_s=30.0)
     cluster.run(200.0)
     assert delays(cluster) == [1, 2, 4, 8]

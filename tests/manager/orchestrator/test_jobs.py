@@ -6,10 +6,11 @@ import attrs
 import pytest
 
 from swarmtui.manager.orchestrator.timetable import POLL_INTERVAL_S
-from swarmtui.objects.crashing import list_exits
 from swarmtui.objects.jobs import job_status_of
 from swarmtui.objects.operations import Remove
 from swarmtui.objects.records import Node
+from swarmtui.objects.slots.account import account_for_slots
+from swarmtui.objects.slots.crash_loops import list_exits
 from swarmtui.objects.specs import (
     Dependency,
     GlobalJobMode,
@@ -34,7 +35,7 @@ def test_each_slot_runs_once_and_no_more_at_a_time_than_allowed(max_concurrent, 
         "job job: run 1 started",
         "job job: run 1 finished: 5/5 completed",
     ]
-    assert list_exits(jobs.job, jobs.tasks("job")) == []  # otherwise it would count as a crash loop
+    assert list_exits(account_for_slots(jobs.job, jobs.tasks("job"))) == []  # otherwise it would count as a crash loop
 
 
 def test_a_job_with_more_slots_than_fit_one_transaction_completes():

@@ -213,13 +213,20 @@ def test_restarts_follow_the_condition_attempts_and_window(
     assert started is None or len(cluster.placed) == started
 
 
-def test_the_clusters_delay_does_not_count_towards_the_window(cluster: MiniCluster) -> None:
-    """With a delay of five seconds, two attempts would never fall within a window of three."""
-    cluster.edit_cluster(restart_delay_s=5.0)
-    cluster.programs["web"] = Program(ends=0.2, code=1)
-    cluster.service(replicas=1, restart=RestartPolicy(max_attempts=2, window_ns=3 * SECOND_NS))
-    cluster.run(60.0)
-    assert len(cluster.placed) == 3
+@pytest.mark.parametrize(
+    ("delay_s", "ends_s", "attempts", "window_s"),
+    [(5, 0.2, 2, 3), (3, 2.0, 1, 4), (None, 19.0, 10, 60)],
+)
+def test_failures_that_are_further_apart_than_the_window_allows_never_use_up_the_attempts(
+    cluster: MiniCluster, delay_s: int | None, ends_s: float, attempts: int, window_s: int
+) -> None:
+    cluster.edit_cluster(restart_delay_max_s=30.0)
+    cluster.programs["web"] = Program(ends=ends_s, code=1)
+    delay_ns = delay_s and delay_s * SECOND_NS
+    policy = RestartPolicy(delay_ns=delay_ns, max_attempts=attempts, window_ns=window_s * SECOND_NS)
+    cluster.service(replicas=1, restart=policy)
+    cluster.run(300.0)
+    assert len(cluster.placed) >= 15
 
 
 def test_finished_slots_stay_occupied_until_an_update(cluster: MiniCluster) -> None:

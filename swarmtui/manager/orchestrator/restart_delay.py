@@ -1,0 +1,55 @@
+"""Decides how long a task's replacement waits. `objects.slots.restart_rule` decides whether there is one.
+
+    the task                  delay
+    ended by itself           the service's, or else the cluster's; none on a drained node
+    was lost with its node    none, except with the docker profile
+    was stopped or moved      none
+
+Deliberate differences from swarmkit:
+
+- If the service sets no delay, the delay doubles with each consecutive failure, up to `restart_delay_max_s`.
+- The delay after a failure is at least `FAILURE_DELAY_MIN_S`.
+"""
+
+from __future__ import annotations
+
+from swarmtui.manager.tasks import consecutive_failures
+from swarmtui.objects.node_states import is_drained
+from swarmtui.objects.quantities import SECOND_NS
+from swarmtui.objects.records import Cluster, Node, Service, Task
+from swarmtui.objects.slots.restart_rule import Cause
+
+FAILURE_DELAY_MIN_S = 0.1
+"""The minimum restart delay after a failure, so that a crash loop cannot become a fork bomb."""
+
+DOUBLINGS_MAX = 10  # the delay reaches its maximum well before this many doublings
+
+
+def delay_s(cause: Cause, task: Task, node: Node | None, service: Service, cluster: Cluster) -> float:
+    """Return the seconds to wait before starting the task's replacement."""
+    match cause:
+        case Cause.ENDED if not is_drained(node):
+            return _delay_after_failure_s(consecutive_failures(task), service, cluster)
+        case Cause.LOST if cluster.restart_delay_after_death_s > 0:
+            own_s = _service_delay_s(service)
+            return cluster.restart_delay_after_death_s if own_s is None else own_s
+    return 0.0
+
+
+def _delay_after_failure_s(failures: int, service: Service, cluster: Cluster) -> float:
+    own_s = _service_delay_s(service)
+    if own_s is not None:
+        return max(FAILURE_DELAY_MIN_S, own_s)
+    first_s = max(FAILURE_DELAY_MIN_S, cluster.restart_delay_s)
+    return max(first_s, min(first_s * 2 ** min(failures - 1, DOUBLINGS_MAX), cluster.restart_delay_max_s))
+
+
+def backoff_s(failures: int, service: Service, cluster: Cluster) -> float:
+    """Return by how much the delay has grown after this many consecutive failures."""
+    first_delay_s = _delay_after_failure_s(1, service, cluster)
+    return _delay_after_failure_s(max(1, failures), service, cluster) - first_delay_s
+
+
+def _service_delay_s(service: Service) -> float | None:
+    own_ns = service.spec.task_template.restart_policy.delay_ns
+    return None if own_ns is None else own_ns / SECOND_NS

@@ -1,0 +1,104 @@
+"""Detects crash loops: repeated failure in one slot.
+
+A crashing service is running most of the time, so task counts do not reveal it. A loop starts when three of a slot's
+tasks exit within WINDOW_S, counting only the time that they were healthy. It ends after QUIET_S without an exit, or
+when no other task will come. Programs that keep exiting with 0, and tasks that never start, also form loops, with
+different messages.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+
+from msgspec import Struct
+
+from swarmtui.objects.records import Service
+from swarmtui.objects.slots.account import SlotAccount
+from swarmtui.objects.slots.exits import STREAK_ENDS_AFTER_S, TaskExit
+from swarmtui.objects.slots.lifecycle import is_running
+
+WINDOW_S = STREAK_ENDS_AFTER_S
+QUIET_S = 60.0  # a crash loop ends after this long without an exit; must exceed any restart delay
+EXITS_MIN = 3
+RECOVERED_AFTER_S = 10.0  # the shortest run that ends a crash loop
+
+
+class CrashLoop(Struct, frozen=True):
+    """A crash loop: its number of restarts, its start time and its latest exit."""
+
+    restarts: int
+    since: float
+    last: TaskExit
+
+    def text(self, now: float) -> str:
+        """Describe the loop, as in `crashing: 9 restarts in 40 s: KeyError: 'database'`."""
+        span = _format_span(now - self.since)
+        if not self.last.ran:
+            return f"not starting: {self.restarts} attempts in {span}: {self.last.why}"
+        label = "crashing" if self.last.failed else "exiting repeatedly"
+        text = f"{label}: {self.restarts} restarts in {span}"
+        return f"{text}: {self.last.why}" if self.last.why else text
+
+
+def _format_span(span_s: float) -> str:
+    seconds = max(1, round(span_s))
+    if seconds < 120:
+        return f"{seconds} s"
+    if seconds < 2 * 3600:
+        return f"{seconds // 60} min"
+    return f"{seconds // 3600} h"
+
+
+def find_crash_loop(slots: Iterable[SlotAccount], now: float) -> CrashLoop | None:
+    """Return the crash loops of these slots as one, or None if they have none or have recovered."""
+    loops = []
+    for slot in slots:
+        loop = recent_crash_loop(slot, now)
+        if loop is not None and not _has_recovered(slot, now):
+            loops.append(loop)
+    if not loops:
+        return None
+    last = max((loop.last for loop in loops), key=lambda task_exit: (task_exit.failed, task_exit.at))
+    return CrashLoop(sum(loop.restarts for loop in loops), min(loop.since for loop in loops), last)
+
+
+def recent_crash_loop(slot: SlotAccount, now: float) -> CrashLoop | None:
+    """Return the slot's crash loop, even if its task has been running well since."""
+    streak = slot.streak
+    if streak is None or streak.count < EXITS_MIN or slot.final is not None or not slot.is_wanted:
+        return None
+    crashes = _latest_crashes(slot)
+    if not crashes or sum(crash.healthy_s for crash in crashes[1 - EXITS_MIN :]) > WINDOW_S:
+        return None
+    age_s = now - crashes[-1].at  # negative if the clock was set back
+    if not -WINDOW_S <= age_s <= QUIET_S:
+        return None
+    return CrashLoop(streak.count, streak.since, crashes[-1])
+
+
+def _latest_crashes(slot: SlotAccount) -> list[TaskExit]:
+    return [task_exit for task_exit in slot.exits if not task_exit.by_user][-EXITS_MIN:]
+
+
+def _has_recovered(slot: SlotAccount, now: float) -> bool:
+    """Whether the slot's task has run clearly longer than those that crashed did."""
+    if not slot.is_updated or not all(map(is_running, slot.runnable)):
+        return False
+    crashes = _latest_crashes(slot)
+    longest_s = max(crash.healthy_s for crash in crashes)
+    proof_s = min(WINDOW_S, max(RECOVERED_AFTER_S, 2 * longest_s))
+    running_since = max(crashes[-1].at, *(task.status.timestamp for task in slot.runnable))
+    return now - running_since >= proof_s
+
+
+def list_exits(slots: Iterable[SlotAccount]) -> list[TaskExit]:
+    """Return the unrequested exits of the service's current version, oldest first."""
+    exits = [task_exit for slot in slots for task_exit in slot.exits]
+    return sorted(exits, key=lambda task_exit: task_exit.at)
+
+
+def failure_hint(service: Service, slots: Sequence[SlotAccount]) -> str:
+    """Return a hint with the command that shows the last failure. A program that never ran has no logs."""
+    exits = list_exits(slots)
+    command = "service ps --no-trunc" if exits and not exits[-1].ran else "logs"
+    return f"see: swarmtui {command} {service.name}"
