@@ -9,6 +9,14 @@ SESSIONS = "tests/virtual/test_sessions.py::"
 
 MUTATIONS = (
     Mutation(
+        name="worker-accepts-any-answer-to-a-probe",
+        rule="a worker uses only a manager through which the leader has answered",
+        file="swarmtui/node/agent_session.py",
+        old="if answer.is_unknown_to_leader or older_wording.is_unknown_to_leader(answer.reason):",
+        new="if True:",
+        tests=(f"{SESSIONS}test_a_worker_does_not_register_through_a_manager_that_answers_first_but_has_no_leader",),
+    ),
+    Mutation(
         name="worker-probes-one-manager",
         rule="a worker that reaches the leader through any manager stays up",
         file="swarmtui/node/agent_session.py",

@@ -9,8 +9,6 @@ from swarmtui.wire.codec import decode_message
 from swarmtui.wire.frames import FrameReader
 from tests.virtual.world import World, simulated
 
-pytestmark = pytest.mark.slow
-
 PROJECT = """
 [cluster]
 managers = 5
@@ -37,12 +35,39 @@ def manager_of_worker(world: World) -> str:
     return next(name for name, node in world.nodes.items() if node.node.entry.id == via)
 
 
+def messages_in(data: bytes) -> list[object]:
+    frames = FrameReader()
+    frames.feed(data)
+    return [decode_message(body) for _, body in iter(frames.next_frame, None)]
+
+
 async def assert_worker_keeps_its_task(world: World) -> None:
     await trio.sleep(10)
     assert await world.must("node ls --filter name=n6 --format {{.Status}}") == "Ready\n"
     assert [task.process.is_alive for task in world.tasks if task.node == "n6"] == [True]
 
 
+@simulated
+async def test_a_worker_does_not_register_through_a_manager_that_answers_first_but_has_no_leader(world):
+    await start(world)
+    await world.lead("n1")
+    for line in ("cut n1 n2", "cut n1 n3", "link n6 n4 delay=150ms", "link n6 n5 delay=150ms"):
+        await world.must(line)
+    await trio.sleep(3)
+    tried = set()
+
+    def note_registration(data):
+        if any(isinstance(message, Register) for message in messages_in(data)):
+            tried.add(manager_of_worker(world))
+
+    world.nodes["n6"].process.on_send = note_registration
+    for manager in sorted({"n1", manager_of_worker(world)}):
+        await world.must(f"cut n6 {manager}")
+    await assert_worker_keeps_its_task(world)
+    assert tried in ({"n4"}, {"n5"})
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize("sent", [[Register], [Register, Beat]], ids=["registration", "first heartbeat"])
 @simulated
 async def test_a_worker_stays_up_if_its_next_manager_is_paused_while_the_session_opens(world, sent):
@@ -50,10 +75,8 @@ async def test_a_worker_stays_up_if_its_next_manager_is_paused_while_the_session
     awaited = list(sent)
 
     def pause_manager(data):
-        frames = FrameReader()
-        frames.feed(data)
-        for _, body in iter(frames.next_frame, None):
-            if awaited and isinstance(decode_message(body), awaited[0]):
+        for message in messages_in(data):
+            if awaited and isinstance(message, awaited[0]):
                 awaited.pop(0)
                 if not awaited:
                     world.nodes[manager_of_worker(world)].process.pause()
@@ -65,6 +88,7 @@ async def test_a_worker_stays_up_if_its_next_manager_is_paused_while_the_session
     assert not awaited
 
 
+@pytest.mark.slow
 @simulated
 async def test_a_worker_changes_its_manager_within_the_shortest_node_timeout(world):
     await start(world, 'node_timeout = "2s"')
@@ -74,6 +98,7 @@ async def test_a_worker_changes_its_manager_within_the_shortest_node_timeout(wor
     await assert_worker_keeps_its_task(world)
 
 
+@pytest.mark.slow
 @simulated
 async def test_a_worker_finds_a_new_leader_over_slow_links(world):
     await start(world)
@@ -82,6 +107,7 @@ async def test_a_worker_finds_a_new_leader_over_slow_links(world):
     await assert_worker_keeps_its_task(world)
 
 
+@pytest.mark.slow
 @simulated
 async def test_a_leader_that_regains_its_quorum_marks_no_node_down(world):
     """The nodes' timeouts run out before the leader steps down."""
@@ -95,6 +121,7 @@ async def test_a_leader_that_regains_its_quorum_marks_no_node_down(world):
     assert world.running() == world.tasks
 
 
+@pytest.mark.slow
 @simulated
 async def test_a_worker_finds_a_leader_of_an_earlier_release(world, monkeypatch):
     """Up to 0.8.0, only the wording shows that the answer to a probe is the leader's."""
@@ -103,6 +130,7 @@ async def test_a_worker_finds_a_leader_of_an_earlier_release(world, monkeypatch)
     assert world.nodes["n6"].node.agent.connected
 
 
+@pytest.mark.slow
 @simulated
 async def test_a_dead_node_is_marked_down_although_the_quorum_comes_and_goes(world):
     await start(world, '[raft]\nelection_timeout = "10s"')
