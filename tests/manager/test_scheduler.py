@@ -9,7 +9,7 @@ from swarmtui.objects.operations import Advance, Create, Require
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Node, NodeDescription, NodeStatus, Task
 from swarmtui.objects.specs import NodeSpec, Placement, Resources, RestartPolicy
-from swarmtui.objects.states import Availability, NodeRole, TaskState
+from swarmtui.objects.states import Availability, NodeRole, RestartCondition, TaskState
 from tests.manager.minicluster import MiniCluster, Program
 
 NODE = Node(
@@ -299,3 +299,28 @@ def test_a_pending_task_of_a_drained_node_is_shut_down_and_comes_back_with_the_n
     cluster.activate("n1")
     cluster.run(5.0)
     assert len(cluster.running()) == 3
+
+
+def test_reservations_limit_the_spread_and_the_rest_waits_for_a_new_node(cluster: MiniCluster) -> None:
+    cluster.service("ballast", cpus=3, constraints=("node.hostname == n1",))
+    cluster.run(0.1)
+    cluster.service(replicas=11, cpus=1)
+    cluster.run(0.1)
+    assert cluster.spread() == {"n1": 1, "n2": 4, "n3": 4}
+    cluster.add_node("n4")
+    cluster.run(1.0)
+    assert len(cluster.on("n4")) == 2
+
+
+def test_a_task_that_has_ended_holds_no_reservation(cluster: MiniCluster) -> None:
+    """Neither the scheduler counts it, nor the enforcer, which looks at every node after an election."""
+    cluster.programs["once"] = Program(ends=0.2, code=0)
+    cluster.service("once", 3, cpus=3, restart=RestartPolicy(condition=RestartCondition.NONE))
+    cluster.run(0.1)
+    cluster.service(replicas=3, cpus=3)
+    cluster.run(1.0)
+    running = cluster.running()
+    assert len(running) == 3
+    cluster.lead()
+    cluster.run(5.0)
+    assert cluster.running() == running
