@@ -17,7 +17,7 @@ from swarmtui.objects.jobs import run_progress
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.slots.account import SlotAccount, account_for_slots, may_run_on
 from swarmtui.objects.slots.lifecycle import died_with_its_node, is_running
-from swarmtui.objects.specs import Placement, ReplicatedMode
+from swarmtui.objects.specs import GlobalJobMode, Placement, ReplicatedMode
 from swarmtui.objects.states import Availability
 from swarmtui.objects.updates import is_plain_restart, is_under_way
 from swarmtui.util.natural_order import natural_sort_key
@@ -99,7 +99,7 @@ def compute_convergence(
     nodes = list(nodes)
     accounts = account_for_slots(service, tasks, nodes, off)
     if service.is_job and not service.stopped:
-        return _job_convergence(service, tasks, accounts)
+        return _job_convergence(service, tasks, nodes, accounts)
     surplus = sum(len(slot.stopping) for slot in accounts)
     if service.stopped:
         running = sum(slot.serving is not None for slot in accounts)
@@ -187,7 +187,9 @@ def _is_lost_attempt(task: Task, job: Service) -> bool:
     return task.service_id == job.id and is_latest_run and was_lost_in_restart(task.status)
 
 
-def _job_convergence(service: Service, tasks: Sequence[Task], accounts: Sequence[SlotAccount]) -> Convergence:
+def _job_convergence(
+    service: Service, tasks: Sequence[Task], nodes: Sequence[Node], accounts: Sequence[SlotAccount]
+) -> Convergence:
     """Compute the convergence of a job, which counts as settled as soon as it has started."""
     run = run_progress(service, tasks)
     wanted = run.total if run.is_over else max(1, run.total)  # a global job has no slots at first
@@ -205,5 +207,6 @@ def _job_convergence(service: Service, tasks: Sequence[Task], accounts: Sequence
         failures=(run.error,) * run.failed,
         lost_in_restart=bool(run.failed) and any(_is_lost_attempt(task, service) for task in tasks),
         queued=wanted - accounted if accounted else 0,
+        why_no_node=explain_no_node(service, nodes) if isinstance(service.mode, GlobalJobMode) and not wanted else "",
         accounts=accounts,
     )

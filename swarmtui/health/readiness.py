@@ -17,10 +17,10 @@ from swarmtui.health.troubles import Kind, Trouble, explain_delay
 from swarmtui.health.verdict import Verdict
 from swarmtui.objects.health import HEALTHY_AFTER_S, enabled_health_check, fails_health_check, is_paused, is_unhealthy
 from swarmtui.objects.jobs import run_progress
-from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.records import Task
 from swarmtui.objects.slots.account import SlotAccount
 from swarmtui.objects.slots.crash_loops import find_crash_loop
+from swarmtui.objects.slots.lifecycle import is_runnable
 from swarmtui.objects.specs import replicas_of
 from swarmtui.objects.states import FailureAction, TaskState
 from swarmtui.objects.updates import active_update_config, current_update
@@ -53,15 +53,14 @@ def why_not_ready(verdict: Verdict, policy: Policy, now: float, *, must_complete
 
 def is_fatal(trouble: Trouble, verdict: Verdict, policy: Policy, *, has_new_exit: bool) -> bool:
     """Whether the trouble ends the wait at once. Exits from before the command do not, as it may have fixed them."""
-    service = verdict.service
     if policy.needs_health or (policy.trusts_updates and _is_left_to_update(verdict)):
         return False
     if trouble.kind in (Kind.CRASHING, Kind.NOT_STARTING, Kind.FAILED):
         return has_new_exit
-    if trouble.kind is Kind.UNHEALTHY and policy.trusts_updates:
-        staying = [task for task in verdict.tasks if task.desired_state is TaskState.RUNNING]
-        return any(matches_spec(task, service) and fails_health_check(task) for task in staying)
-    return trouble.kind in (Kind.PAUSED, Kind.UNHEALTHY)
+    if trouble.kind is Kind.UNHEALTHY:  # an unhealthy old task may be the very reason for the command
+        is_sick = fails_health_check if policy.trusts_updates else is_unhealthy
+        return any(is_runnable(task) and is_sick(task) for slot in verdict.slots for task in slot.attempts)
+    return trouble.kind is Kind.PAUSED
 
 
 def _is_left_to_update(verdict: Verdict) -> bool:

@@ -24,8 +24,9 @@ from msgspec import Struct
 from swarmtui.health.convergence import Convergence
 from swarmtui.objects.health import is_paused, is_unhealthy
 from swarmtui.objects.records import Service, Task
+from swarmtui.objects.slots.account import SlotAccount
 from swarmtui.objects.slots.crash_loops import failure_hint, find_crash_loop, list_exits
-from swarmtui.objects.states import RestartCondition, TaskState
+from swarmtui.objects.states import RestartCondition
 from swarmtui.objects.updates import current_update, is_automatic_rollback
 from swarmtui.wire.host_calls import HostReport, PublishedPort
 
@@ -74,7 +75,7 @@ def diagnose_service(service: Service, tasks: Sequence[Task], convergence: Conve
     if loop is not None and loop.last.failed:
         kind = Kind.CRASHING if loop.last.ran else Kind.NOT_STARTING
         return Trouble(name, kind, f"{name} is {loop.text(now)}", failure_hint(service, convergence.accounts))
-    if sick := next((task for task in tasks if task.desired_state <= TaskState.RUNNING and is_unhealthy(task)), None):
+    if sick := _find_unhealthy_task(convergence.accounts):
         return Trouble(name, Kind.UNHEALTHY, f"{name} is {sick.status.error}", f"see: swarmtui logs {name}")
     if convergence.stuck:
         return Trouble(name, Kind.STUCK, f"{name}: {'; '.join(convergence.stuck)}", f"see: swarmtui service ps {name}")
@@ -90,6 +91,15 @@ def diagnose_service(service: Service, tasks: Sequence[Task], convergence: Conve
             else f"{name}: {len(paused)} of {convergence.wanted} paused"
         )
         return Trouble(name, Kind.TASK_PAUSED, text, f"resume it with: swarmtui resume {name}")
+    return None
+
+
+def _find_unhealthy_task(slots: Iterable[SlotAccount]) -> Task | None:
+    """Return a task that is unhealthy and meant to run. An old task does not count once its successor runs."""
+    for slot in slots:
+        for task in slot.runnable:
+            if is_unhealthy(task) and (not slot.is_updated or task in slot.attempts):
+                return task
     return None
 
 

@@ -4,15 +4,25 @@ import random
 
 import pytest
 
-from tests.virtual.programs.cases import pairwise_cover, random_case
+from tests.virtual.programs.cases import Case, pairwise_cover, random_case
 from tests.virtual.programs.scenario import check
 
 SOAK_CASES = 300
+FINDINGS = {
+    Case(program="turns-unhealthy", restart="none", command="up", parallelism="2"): "up replaces unhealthy tasks",
+    Case(program="unplaceable", mode="global-job", command="up"): "up says why a global job has no tasks",
+}
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("case", list(pairwise_cover()), ids=lambda case: f"{case.program}-{case.seed}")
 def test_a_case_of_the_pairwise_cover(case):
+    check(case)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("case", FINDINGS, ids=FINDINGS.get)
+def test_a_case_that_once_failed(case):
     check(case)
 
 
