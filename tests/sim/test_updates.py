@@ -55,12 +55,16 @@ def test_every_kind_of_update_verdict_occurs_and_is_correct(seeds):
 @pytest.mark.parametrize(
     ("place", "planted", "rule"),
     [
-        ("slots.Slots._monitor_s", 0.5, "completed means"),
-        ("update_and_rollback._task_that_fails_update", lambda *_: None, "completed means|a verdict|no old task"),
-        ("update_outcomes.ended_by_itself", lambda task: task.status.state.is_terminal, "fails no good update"),
+        ("manager.orchestrator.slots.Slots._monitor_s", 0.5, "completed means"),
+        (
+            "manager.orchestrator.update_and_rollback._task_that_fails_update",
+            lambda *_: None,
+            "completed means|a verdict|no old task",
+        ),
+        ("objects.slots.outcomes.ended_by_itself", lambda task: task.status.state.is_terminal, "fails no good update"),
     ],
 )
 def test_a_planted_fault_is_noticed(monkeypatch, place, planted, rule):
-    monkeypatch.setattr(f"swarmtui.manager.orchestrator.{place}", planted)
+    monkeypatch.setattr(f"swarmtui.{place}", planted)
     with pytest.raises(SimulationFailure, match=rule):
         run(range(40))
