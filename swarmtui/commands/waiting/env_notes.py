@@ -28,7 +28,7 @@ _END_OF_BASE64 = re.compile(r"(?=.*[a-z])([A-Za-z0-9]{4})*[A-Za-z0-9]{2}([A-Za-z
 def outdated_env_notes(
     path: Path, services: Iterable[Service], tasks: Mapping[str, Iterable[Task]], withheld: Collection[str] = ()
 ) -> list[str]:
-    """Return a warning for each service that runs with values that differ from the env file at `path`.
+    """Return one warning for the services that run with values that differ from the env file at `path`, if any.
 
     Warnings name only the variables, because values may be secret. `tasks` is keyed by service ID. The `withheld`
     variables are never passed to tasks.
@@ -41,7 +41,8 @@ def outdated_env_notes(
     except OSError:
         return []
     named = read_env_file(text).variables.keys()
-    lines = []
+    outdated: set[str] = set()
+    variables: set[str] = set()
     for service in services:
         if NO_DOT_ENV_LABEL in service.spec.task_template.container_spec.labels:
             continue
@@ -51,10 +52,18 @@ def outdated_env_notes(
             if task.status.state is TaskState.RUNNING and task.status.timestamp < changed_at:
                 names |= _changed_variables(text, named, task.status.pid).difference(own, withheld)
         if names:
-            shown = [*sorted(names)[:NAMES_SHOWN_MAX], *(["…"] if len(names) > NAMES_SHOWN_MAX else [])]
-            problem = f"{service.name} is running with outdated values from {path.name} ({', '.join(shown)})"
-            lines.append(f"{problem}; update it with: swarmtui service update --force {service.name}")
-    return lines
+            outdated.add(service.name)
+            variables |= names
+    return [_describe(sorted(outdated), sorted(variables), path)] if outdated else []
+
+
+def _describe(services: list[str], variables: list[str], path: Path) -> str:
+    shown = variables[:NAMES_SHOWN_MAX]
+    if len(variables) > NAMES_SHOWN_MAX:
+        shown.append("…")
+    verb = "is" if len(services) == 1 else "are"
+    problem = f"{', '.join(services)} {verb} running with outdated values from {path.name} ({', '.join(shown)})"
+    return f"{problem}; apply the new ones with: swarmtui restart {' '.join(services)}"
 
 
 def _changed_variables(env_text: str, defined_names: Collection[str], pid: int) -> set[str]:

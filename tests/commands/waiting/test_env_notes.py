@@ -40,12 +40,21 @@ def test_a_changed_value_is_named_with_the_command_that_applies_it(tmp_path, pid
     assert notes(env_file, pid) == []
     env_file.write_text("DATABASE=old\nURL=http://${HOST}\n")
     assert notes(env_file, pid) == [
-        "web is running with outdated values from .env (URL); update it with: swarmtui service update --force web"
+        "web is running with outdated values from .env (URL); apply the new ones with: swarmtui restart web"
     ]
     env_file.write_text("DATABASE=new\nHOST=here\n")
     assert "(DATABASE)" in notes(env_file, pid)[0]
     assert notes(env_file, pid, started_at=time.time() + 60) == []  # started after the file changed
     assert notes(env_file, pid, env=("DATABASE=mine",)) == []  # the service's own value wins
+
+
+def test_one_command_applies_the_change_to_all_services(tmp_path, pid):
+    (tmp_path / ".env").write_text("DATABASE=new\n")
+    services = [Service(id=name, spec=ServiceSpec(name)) for name in ("worker", "stopped", "web")]
+    task = Task(id="t", service_id="web", service_name="web", status=TaskStatus(TaskState.RUNNING, pid=pid))
+    (note,) = outdated_env_notes(tmp_path / ".env", services, {"web": [task], "worker": [task], "stopped": []})
+    assert note.startswith("web, worker are running with outdated values from .env (DATABASE);")
+    assert note.endswith("swarmtui restart web worker")
 
 
 def test_rewriting_the_same_values_causes_no_warning(tmp_path, pid):
