@@ -5,28 +5,20 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 
 from swarmtui.objects.causes import was_lost_in_restart
-from swarmtui.objects.matching import predates_start
-from swarmtui.objects.records import Service, Task
-from swarmtui.objects.states import TaskState
+from swarmtui.objects.records import Node, Service, Task
+from swarmtui.objects.slots.account import account_for_slots
 
 
-def killed_for_good(service: Service, tasks: Iterable[Task]) -> list[Task]:
+def killed_for_good(service: Service, tasks: Iterable[Task], nodes: Iterable[Node]) -> list[Task]:
     """Return the service's tasks that were killed, alone or with their node, and whose slots stay empty."""
-    if service.stopped or service.is_job:
+    if service.is_job:
         return []
-    own = sorted((task for task in tasks if task.service_id == service.id), key=lambda task: task.spec_version)
-    filled = {task.name for task in own if task.desired_state <= TaskState.RUNNING}
-    newest = {task.name: task for task in own if task.name not in filled}
-    return [task for task in newest.values() if _was_killed(task) and not predates_start(task, service)]
+    last_tasks = (slot.final for slot in account_for_slots(service, tasks, nodes) if slot.is_wanted and slot.final)
+    return [task for task in last_tasks if task.status.ended_by_user or was_lost_in_restart(task.status)]
 
 
-def _was_killed(task: Task) -> bool:
-    is_killed = task.status.ended_by_user or was_lost_in_restart(task.status)
-    return is_killed and task.desired_state is TaskState.SHUTDOWN
-
-
-def services_left_down(services: Iterable[Service], tasks: Sequence[Task]) -> list[str]:
-    return sorted(service.name for service in services if killed_for_good(service, tasks))
+def services_left_down(services: Iterable[Service], tasks: Sequence[Task], nodes: Sequence[Node]) -> list[str]:
+    return sorted(service.name for service in services if killed_for_good(service, tasks, nodes))
 
 
 def start_advice(names: Sequence[str]) -> str:

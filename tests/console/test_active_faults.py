@@ -14,7 +14,8 @@ from swarmtui.console.panes.badge import health_badge
 from swarmtui.console.panes.status_line import StatusLine
 from swarmtui.console.view import View
 from swarmtui.host.faults import FaultKind, FaultTable
-from swarmtui.objects.states import TaskState
+from swarmtui.objects.specs import RestartPolicy
+from swarmtui.objects.states import RestartCondition, TaskState
 from tests.console.driver import lines_after
 from tests.console.scenes import project_header
 from tests.console.test_service_faults import CUT, SLOW, inject
@@ -72,7 +73,11 @@ def test_heal_names_a_killed_service_that_stays_down(observed) -> None:
     cluster = observed.cluster
     task = next(task for task in cluster.tasks.values() if task.name == "web.2")
     status = attrs.evolve(task.status, state=TaskState.FAILED, ended_by_user=True)
-    cluster.tasks[task.id] = attrs.evolve(task, status=status, desired_state=TaskState.SHUTDOWN)
+    spec = attrs.evolve(task.spec, restart_policy=RestartPolicy(condition=RestartCondition.NONE))
+    web = next(service for service in cluster.services if service.name == "web")
+    unrestarted = attrs.evolve(web, spec=attrs.evolve(web.spec, task_template=spec))
+    cluster.services = tuple(unrestarted if service is web else service for service in cluster.services)
+    cluster.tasks[task.id] = attrs.evolve(task, spec=spec, status=status, desired_state=TaskState.SHUTDOWN)
     cluster.emit_records()
     advice = NotApplicable("web was killed and stays down; start it with: swarmtui start web")
     assert invocation_for("heal", None, observed.picture()) == advice

@@ -301,7 +301,7 @@ async def _report_remaining_tasks(context: Context) -> None:
         tables = tables_from_records(records)
         if paused := paused_tasks(faults_of_poll(await context.cluster.host.report(), tables.tasks, tables.nodes)):
             context.out.show(Note(resume_advice(paused)))
-        if killed := services_left_down(tables.services, tables.tasks):
+        if killed := services_left_down(tables.services, tables.tasks, tables.nodes):
             context.out.show(Note(start_advice(killed)))
 
 

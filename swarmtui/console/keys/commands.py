@@ -115,7 +115,7 @@ def _describe_remaining_faults(picture: Picture) -> str:
         sentences.append(resume_advice(paused))
     services = [record for record in picture.facts.records if isinstance(record, Service)]
     tasks = [record for record in picture.facts.records if isinstance(record, Task)]
-    if killed := services_left_down(services, tasks):
+    if killed := services_left_down(services, tasks, list(picture.facts.nodes.values())):
         sentences.append(start_advice(killed))
     return "; ".join(sentences)
 
