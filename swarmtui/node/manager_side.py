@@ -284,6 +284,7 @@ class ManagerSide:
 
     def _on_members_changed(self) -> None:
         self.members.changed()
+        self.compaction.on_members_changed()
         self._membership_callbacks.members_changed()
 
     def on_gap(self) -> None:

@@ -21,7 +21,7 @@ import struct
 from collections.abc import Sequence
 from zlib import crc32
 
-import attrs
+from msgspec import Struct
 
 FRAME_FORMAT = 1
 ALIGNMENT = 32
@@ -35,8 +35,7 @@ _END = b"\xe5"
 _ZEROS = bytes(SECTOR)
 
 
-@attrs.frozen
-class Frame:
+class Frame(Struct, frozen=True):
     """A valid frame. `chain` is its header checksum, which is the next frame's `previous`."""
 
     offset: int
@@ -45,24 +44,21 @@ class Frame:
     chain: int
 
 
-@attrs.frozen
-class End:
+class End(Struct, frozen=True):
     """The end of the log: only zeros or a partly written (torn) frame follow. `torn` describes such a frame."""
 
     offset: int
     torn: str | None = None
 
 
-@attrs.frozen
-class Bad:
+class Bad(Struct, frozen=True):
     """A corrupt or missing frame."""
 
     offset: int
     reason: str
 
 
-@attrs.frozen
-class Newer:
+class Newer(Struct, frozen=True):
     """A frame of a format that this version does not know."""
 
     offset: int

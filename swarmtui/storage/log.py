@@ -20,6 +20,8 @@ from swarmtui.storage.records import Image, Record, encode_record
 from swarmtui.storage.segments import (
     FILE_HEAD_BYTES,
     SEGMENT_BYTES,
+    SEGMENT_BYTES_MIN,
+    SEGMENT_FRAMES_MAX,
     TEMPORARY,
     ReadSegment,
     Segment,
@@ -241,7 +243,11 @@ class RaftStorage:
         return self.files.is_writable(self.path)
 
     def tail_free_fraction(self) -> float:
-        return 0 if self._tail is None else 1 - self._tail.offset / self._tail.size
+        """Return how much of the newest segment is left, in bytes or in frames, whichever runs out first."""
+        tail = self._tail
+        if tail is None:
+            return 0
+        return 1 - max(tail.offset / tail.size, tail.frames / SEGMENT_FRAMES_MAX)
 
     @property
     def size_bytes(self) -> int:
@@ -278,7 +284,7 @@ class RaftStorage:
         space = frame_size(sum(map(len, parts)))
         tail = self._tail
         assert tail is not None
-        if tail.offset + space > tail.size:
+        if tail.offset + space > tail.size or tail.frames >= SEGMENT_FRAMES_MAX:
             full = tail
             tail = self._open_segment(self._segments[-1].number + 1, full.chain, space)
             full.file.close()
@@ -322,7 +328,7 @@ class RaftStorage:
         path = self.path / segment_name(number)
         temporary = path.with_name(path.name + TEMPORARY)
         opening = encode_record(Record(opening=self._last, head=self._head, hard_state=self._hard_state))
-        size = max(self.segment_bytes, FILE_HEAD_BYTES + frame_size(sum(map(len, opening))) + space)
+        size = max(self._next_segment_bytes(space), FILE_HEAD_BYTES + frame_size(sum(map(len, opening))) + space)
         seed = segment_seed(self.node_id, number, previous)
         file = self.files.create(temporary, size)
         tail = Tail(file, FILE_HEAD_BYTES, size, 0, seed, seed)
@@ -338,6 +344,13 @@ class RaftStorage:
         self._segments.append(Segment(number, path, size, 0))
         self._tail = tail
         return tail
+
+    def _next_segment_bytes(self, space: int) -> int:
+        """Return twice what the newest segment and the next frame need, so that small writes get small files."""
+        if self._tail is None:
+            return self.segment_bytes
+        wanted = 2 * (self._tail.offset + space)
+        return min(self.segment_bytes, max(SEGMENT_BYTES_MIN, wanted))
 
     def _drop_all_but_last_segment(self) -> None:
         self._drop_segments(len(self._segments) - 1)

@@ -16,6 +16,7 @@ import struct
 from collections.abc import Iterator
 
 import attrs
+from msgspec import Struct
 
 from swarmtui.raft.effects import HardState
 from swarmtui.raft.entries import ENTRY_FORMAT, Entry, decode_entries, encode_entries
@@ -50,8 +51,7 @@ class NewerRecord(Exception):
         self.found = found
 
 
-@attrs.frozen(kw_only=True)
-class Record:
+class Record(Struct, frozen=True, kw_only=True):
     """One change to the log. A field that is None changes nothing."""
 
     opening: int | None = None

@@ -1,6 +1,6 @@
 """How long writes stop when the leader is killed: `python -m tests.bench.bench_failover [--managers 3,5] [--kills 10]`.
 
-Defaults: TLS and fdatasync on, no workers, no services. Nothing here is asserted. Two figures a kill, each with the
+Defaults: TLS and fdatasync on, no `--workers`, no services. Nothing is asserted. Two figures a kill, each with the
 milestones of the managers that are left (from their events; one machine, one clock):
 
 - *idle*: one client that is connected to the leader; the leader gets SIGKILL, and the client writes one key again and
@@ -38,6 +38,7 @@ from tests.bench.bench_cluster import command, report
 WRITERS = 100
 LOADED_BEFORE_S = 1.0
 LOADED_AFTER_S = 1.5
+QUIET_S = 1.0  # before an idle kill, so that the last restart and the polls have no effect
 EVENTS_QUIET_S = 0.2
 CAUGHT_UP_ENTRIES = 50  # a restarted node has caught up when it lacks fewer entries than this
 LIMIT_S = 30.0
@@ -87,11 +88,13 @@ async def leader_pid(cluster: swarmtui.Cluster) -> tuple[str, int]:
             status = await cluster.status()
             leader = next((node for node in status.nodes if node.name == status.leader), None)
             if leader is not None and leader.pid is not None:
+                managers = [node for node in status.nodes if node.role == "manager"]
                 settled = all(
                     node.term == leader.term and (node.applied or 0) >= (leader.applied or 0) - CAUGHT_UP_ENTRIES
-                    for node in status.nodes
+                    for node in managers
                 )
-                if settled and status.quorum.reachable == len(status.nodes):
+                is_ready = all(node.status == "ready" for node in status.nodes)
+                if settled and is_ready and status.quorum.reachable == len(managers):
                     return leader.name, leader.pid
             await trio.sleep(0.05)
 
@@ -100,6 +103,7 @@ async def idle_failover(directory: Path) -> tuple[str, Failover]:
     async with swarmtui.connect(directory) as cluster:
         name, pid = await leader_pid(cluster)
         fates: dict[str, int] = {}
+        await trio.sleep(QUIET_S)
         await acknowledged(cluster, "before", fates)
         killed_at, began = time.time(), time.perf_counter()
         os.kill(pid, signal.SIGKILL)
@@ -179,6 +183,7 @@ async def measure(directory: Path, managers: int, kills: int, shapes: list[str],
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--managers", default="3,5", help="sizes of clusters, with commas")
+    parser.add_argument("--workers", type=int, default=0)
     parser.add_argument("--kills", type=int, default=10, help="of each shape")
     parser.add_argument("--shapes", default="idle,loaded")
     parser.add_argument("--busy", type=int, default=0, metavar="N", help="processes that spin meanwhile")
@@ -189,7 +194,7 @@ def main() -> None:
         with tempfile.TemporaryDirectory(prefix="failover-") as name:
             directory = Path(name)
             (directory / "cluster.toml").write_text(
-                f'[cluster]\nname = "failover"\nmanagers = {managers}\nworkers = 0\n'
+                f'[cluster]\nname = "failover"\nmanagers = {managers}\nworkers = {given.workers}\n'
             )
             command(directory, "up", "-d")
             try:

@@ -97,7 +97,10 @@ async def test_a_snapshot_requested_during_another_is_taken_afterwards(nursery: 
     consensus: Any = SimpleNamespace(
         store=store,
         core=SimpleNamespace(
-            configuration_at=lambda index: None, log=SimpleNamespace(bytes_between=lambda *_: 0, base=0)
+            node_id="a",
+            members=SimpleNamespace(ids=("a",)),
+            configuration_at=lambda index: None,
+            log=SimpleNamespace(bytes_between=lambda *_: 0, base=0, commit=0),
         ),
         transactions_applied=0,
         proposals=SimpleNamespace(new_data_refusal=""),
@@ -120,28 +123,6 @@ async def test_a_snapshot_requested_during_another_is_taken_afterwards(nursery: 
     compaction.request_snapshot()
     await trio.testing.wait_all_tasks_blocked()
     assert taken == [(1, False), (2, True)]
-
-
-@pytest.mark.parametrize(("own", "due_mib"), [("a", 32.0), ("b", 37.4), ("c", 42.7)])
-def test_managers_stagger_their_snapshots(own: str, due_mib: float) -> None:
-    """Simultaneous snapshots on all managers would cut the write rate to a third."""
-    rung = list[float]()
-    written = 0.0
-    core = SimpleNamespace(
-        node_id=own,
-        members=SimpleNamespace(ids=("a", "b", "c")),
-        log=SimpleNamespace(bytes_between=lambda *_: written * 1024 * 1024, base=0),
-    )
-    consensus: Any = SimpleNamespace(core=core, transactions_applied=100_000)
-    settings: Any = SimpleNamespace(snapshot_every=1000, snapshot_every_set=False)
-    never: Any = None
-    files: Any = SimpleNamespace(newest=lambda: None)
-    compaction = Compaction(consensus, files, never, never, settings)
-    compaction._wakeup = SimpleNamespace(set=lambda: rung.append(written))  # type: ignore[assignment]
-    while not rung:
-        written = round(written + 0.1, 1)
-        compaction.on_applied(1)
-    assert rung == [due_mib]
 
 
 @pytest.mark.parametrize(

@@ -5,14 +5,15 @@ from __future__ import annotations
 import errno
 import os
 from collections.abc import Sequence
+from contextlib import closing
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 import attrs
 import pytest
 
-from swarmtui.raft.effects import HardState
-from swarmtui.raft.entries import EntryKind
+from swarmtui.raft.effects import HardState, Write
+from swarmtui.raft.entries import Entry, EntryKind
 from swarmtui.storage import frames as frames_module
 from swarmtui.storage import log as log_module
 from swarmtui.storage import segments as segments_module
@@ -27,6 +28,7 @@ from swarmtui.storage.errors import (
 )
 from swarmtui.storage.files import REAL
 from swarmtui.storage.log import RaftStorage
+from tests.storage.conftest import CONFIGURATION
 from tests.storage.faults import fail_once
 
 if TYPE_CHECKING:
@@ -516,3 +518,27 @@ def test_an_empty_log_without_an_introduction_is_damage(tmp_path: Path) -> None:
     RaftStorage.create(tmp_path / "new", "n9", None)
     with pytest.raises(DamagedLog):
         RaftStorage.open(tmp_path / "new", "n9")
+
+
+def test_a_start_reads_little_more_than_the_entries_that_are_not_compacted(tmp_path: Path, monkeypatch) -> None:
+    """One large segment would hold many thousands of small writes, and a start parses all of its frames."""
+    monkeypatch.setattr(log_module, "SEGMENT_FRAMES_MAX", 10)
+    RaftStorage.create(tmp_path, "n1", CONFIGURATION)
+    with closing(RaftStorage.open(tmp_path, "n1")) as storage:
+        for index in range(2, 50):
+            storage.write(Write(index, None, None, (Entry(index, 1, EntryKind.TRANSACTIONS, b"x"),)))
+        storage.compact(45)
+    image, segments, _ = segments_module.read_log(REAL, tmp_path, "n1")
+    assert image.last == 49
+    assert 35 < image.base <= 45
+    assert {segment.size for segment in segments} == {segments_module.SEGMENT_BYTES_MIN}
+
+
+def test_segments_grow_to_their_full_size_under_large_writes(tmp_path: Path) -> None:
+    RaftStorage.create(tmp_path, "n1", CONFIGURATION, segment_bytes=segments_module.SEGMENT_BYTES_MIN)
+    with closing(RaftStorage.open(tmp_path, "n1")) as storage:
+        for index in range(2, 14):
+            storage.write(Write(index, None, None, (Entry(index, 1, EntryKind.TRANSACTIONS, b"x" * 1_000_000),)))
+    sizes = [path.stat().st_size for path in sorted(tmp_path.glob("*.log"))]
+    assert len(sizes) == 4
+    assert sizes[-1] == segments_module.SEGMENT_BYTES

@@ -30,8 +30,8 @@ class UpProgress:
         """Name the services that were not applied, whose old tasks must not look like a success."""
         self._rejected = services
 
-    def show_cluster_starting(self, why: str) -> None:
-        self._cluster = replace(self._cluster, mark=SlotMark.MOVING, state="starting", detail=why)
+    def show_cluster_starting(self, why: str, state: str = "starting") -> None:
+        self._cluster = replace(self._cluster, mark=SlotMark.MOVING, state=state, detail=why)
         self._show()
 
     def update(self, nodes: ProgressLine, services: Iterable[ProgressLine]) -> None:

@@ -6,6 +6,7 @@
     killed, paused, cut off or crashed     heal
     stopped                                start them
     refusing to start for a fixable cause  each manager's own message
+    still reading their logs               wait, because a restart would begin again
     running but not responding             restart them
 """
 
@@ -19,6 +20,7 @@ from msgspec import Struct
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import SomeFailed, TryLater
 from swarmtui.commands.framework.output import Failure
+from swarmtui.commands.query.log_replay import managers_reading_logs
 from swarmtui.datadir.manifest_file import UnreadableCluster
 from swarmtui.host.provision.survey import Condition, Survey
 from swarmtui.util.errors import ExpectedError
@@ -51,10 +53,13 @@ async def quorum_advice(cluster: Cluster, status: ClusterStatus | None = None) -
         return f"restore the quorum with: swarmtui start {' '.join(off)}"
     if refused := [node for node in here if node.power is Power.REFUSED]:
         return "; ".join(f"{node.name} is refused: {node.text}" for node in refused)
-    silent = [node.name for node in here if await cluster.report(node.name) is None]
-    return (
-        f"{_names_with_verb(silent)} running but not responding: swarmtui restart {' '.join(silent)}" if silent else ""
-    )
+    silent = [node for node in here if await cluster.report(node.name) is None]
+    if not silent:
+        return ""
+    if reading := await managers_reading_logs(cluster, silent):
+        return f"{_names_with_verb(reading)} still reading the log; wait with: swarmtui up -d"
+    names = [node.name for node in silent]
+    return f"{_names_with_verb(names)} running but not responding: swarmtui restart {' '.join(names)}"
 
 
 async def recovery_advice(cluster: Cluster) -> str:

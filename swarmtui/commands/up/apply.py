@@ -52,13 +52,13 @@ async def apply_and_wait(
     """
     project, limit_s = deployment.project, deployment.options.timeout_s
     progress = UpProgress(context.out, deployment.manifest.name)
-    startup = StartupWait(context, progress)
     applied, refused = False, 0
     with trio.move_on_after(limit_s) as timeout:
 
         def extend_deadline(progress_at: float) -> None:
             timeout.deadline = max(timeout.deadline, progress_at + limit_s)
 
+        startup = StartupWait(context, progress, extend_deadline)
         await startup.retry_until_reachable(startup.start_stopped_nodes)
         await startup.retry_until_reachable(startup.wait_for_leader)
         if not deployment.was_running:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from functools import partial
@@ -14,6 +15,7 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.concurrently import gather
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.progress.starting import UpProgress
+from swarmtui.commands.query.log_replay import entries_to_replay, managers_reading_logs
 from swarmtui.commands.query.quorum_advice import recovery_advice
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.waiting.polling import POLL_S, Poller
@@ -25,15 +27,22 @@ T = TypeVar("T")
 FIRST_POLL_S = 0.01  # a single manager is the leader as soon as it listens
 REGISTRATION_LIMIT_S = 20.0
 NODE_START_S = 5.0  # a node that is younger than this may simply still be starting
+LONG_READ_S = 2.0  # a manager with a short log has opened its port by then
 OFF = (Power.KILLED, Power.STOPPED, Power.EXITED)
 _LOST = (Power.REFUSED, Power.EXITED)  # a node in these states has failed to start, although `up` tried
 
 
 class StartupWait:
-    """The waits of `up` before the project is applied. They have no timeout, so the caller must set a deadline."""
+    """The waits of `up` before the project is applied. They have no timeout, so the caller must set a deadline.
 
-    def __init__(self, context: Context, progress: UpProgress) -> None:
-        self._context, self._progress = context, progress
+    `on_progress` is called with the current time while managers work through a long log.
+    """
+
+    def __init__(self, context: Context, progress: UpProgress, on_progress: Callable[[float], None]) -> None:
+        self._context = context
+        self._progress = progress
+        self._on_progress = on_progress
+        self._entries_left = 0  # to replay, at the last poll
         self.reasons = ["no answer from any node"]  # why the wait is not over yet, for the timeout message
 
     async def retry_until_reachable(self, request: Callable[[], Awaitable[T]]) -> T:
@@ -56,12 +65,14 @@ class StartupWait:
                     await host.power(node.name, "start")
 
     async def wait_for_leader(self) -> None:
-        """Wait until there is a leader with a quorum. Raises CommandFailed if no quorum can form."""
+        """Wait until the logs are replayed and a leader has a quorum. Raises CommandFailed if no quorum can form."""
         async for _ in Poller(FIRST_POLL_S):
             status = None
             with suppress(ExpectedError):
                 status = await self._context.cluster.status()
             if status is not None:
+                if self._observe_replay(status) or await self._observe_reading(status):
+                    continue
                 quorum = status.quorum
                 if status.leader is not None and quorum.held:
                     return
@@ -71,6 +82,33 @@ class StartupWait:
                 await _fail_if_quorum_impossible(self._context, status)
             fail_if_cluster_stopped(self._context)
             self._progress.show_cluster_starting("waiting for a leader")
+
+    def _observe_replay(self, status: ClusterStatus) -> bool:
+        """Return whether a manager is replaying a long log, and if so, show and report its progress."""
+        entries_left = entries_to_replay(status)
+        if not entries_left:
+            return False
+        if entries_left != self._entries_left:
+            self._entries_left = entries_left
+            self._on_progress(trio.current_time())
+        self.reasons = [f"the replay of the log has {entries_left:,} entries left"]
+        self._progress.show_cluster_starting(f"{entries_left:,} entries left", state="replaying log")
+        return True
+
+    async def _observe_reading(self, status: ClusterStatus) -> bool:
+        """Return whether a manager is reading a long log, and if so, show that and report it as progress."""
+        silent = {node.name for node in status.nodes if node.state == "unknown"}
+        if not silent:
+            return False
+        cluster = self._context.cluster
+        nodes = (await cluster.host.report()).nodes
+        slow = [node for node in nodes if node.name in silent and time.time() - node.since > LONG_READ_S]
+        reading = await managers_reading_logs(cluster, slow)
+        if not reading:
+            return False
+        self._on_progress(trio.current_time())
+        self._progress.show_cluster_starting(", ".join(reading), state="reading log")
+        return True
 
     async def wait_for_registrations(self) -> None:
         """Wait until the nodes have registered and reported the state of their tasks to the leader.

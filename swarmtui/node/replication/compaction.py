@@ -1,9 +1,4 @@
-"""Decides when a snapshot is due and takes it in the background.
-
-If the user set `snapshot_every`, a snapshot is due after that many transactions. It is also due when the log has grown
-by more than both the last snapshot's size and a size limit. That limit is 64 MiB, and drops to 32 MiB (about etcd's
-100,000 entries) after `snapshot_every` transactions. Each manager adds a different margin to the size limit, so that
-the managers do not all slow down for a snapshot at the same time.
+"""Takes a snapshot in the background when one is due (`snapshot_schedule`) or requested.
 
 The store is frozen, which is cheap, and then encoded and written on a separate thread, so that neither the event loop
 nor the log's thread waits. Afterwards the core decides which entries to drop. The replaced files, rows and entries are
@@ -13,13 +8,16 @@ freed on the same thread, in slices, because freeing them at once would hold the
 from __future__ import annotations
 
 import ctypes
+import math
 import time
 from collections.abc import Iterator
 from typing import TypeVar
 
+import trio
 from outcome import Outcome
 
 from swarmtui.node.replication.consensus import Consensus
+from swarmtui.node.replication.snapshot_schedule import LogGrowth, snapshot_interval_s
 from swarmtui.node.reporting.events import Events
 from swarmtui.node.wakeup import Wakeup
 from swarmtui.objects.manifest import RaftSettings
@@ -34,11 +32,9 @@ from swarmtui.store.snapshot import Frozen
 T = TypeVar("T")
 
 THROTTLE_SLEEP_MAX_S = 0.01
-LOG_BYTES_MIN = 32 * 1024 * 1024
-LOG_BYTES_MAX = 64 * 1024 * 1024  # triggers a snapshot even if there were few transactions
 ENTRIES_PER_SLICE = 256  # freed in one slice
 TRIM_AFTER_BYTES = 32 * 1024 * 1024  # memory is returned to the system in steps of this size (5 ms each)
-STAGGER_SHARE = 0.5  # managers delay their snapshots by different amounts, up to this share of the threshold
+STAGGER_SHARE = 0.5  # managers delay their snapshots by different amounts, up to this share of each limit
 
 _malloc_trim = getattr(ctypes.CDLL(None), "malloc_trim", None)  # only in glibc
 
@@ -58,6 +54,10 @@ class Compaction:
         self._last_index = newest.index if newest else 0
         self._last_bytes = newest.size_bytes if newest else 0
         self._last_transactions = 0
+        self._last_time = -math.inf  # when this process began its last snapshot
+        self._recovered_index = 0  # the commit index that was read from the disk
+        self._margin = 1.0
+        self._wakes_at = math.inf  # when `run` wakes up by itself
         self._wakeup = Wakeup()
         self._requested = False
 
@@ -66,26 +66,32 @@ class Compaction:
         self._last_index, self._last_bytes = mark.index, mark.size_bytes
         self._last_transactions = self._consensus.transactions_applied
 
-    def on_applied(self, index: int) -> None:
-        if self._is_due(index):
-            self._wakeup.set()
-
-    def _is_due(self, index: int) -> bool:
-        enough = self._consensus.transactions_applied - self._last_transactions >= self._settings.snapshot_every
-        if enough and self._settings.snapshot_every_set:
-            return True
-        log = self._consensus.core.log
-        log_bytes = log.bytes_between(max(self._last_index, log.base), index)
-        due_bytes = max(LOG_BYTES_MIN if enough else LOG_BYTES_MAX, self._last_bytes)
-        if log_bytes < due_bytes:
-            return False  # the common case, which must be cheap because it runs for every entry
-        return log_bytes >= due_bytes * (1 + self._snapshot_delay_fraction())
-
-    def _snapshot_delay_fraction(self) -> float:
-        """Return the fraction by which this manager delays its snapshots, so that managers take turns."""
+    def on_members_changed(self) -> None:
+        """Choose this manager's margin by its rank among the members, so that the managers take turns."""
         core = self._consensus.core
         ids = sorted(core.members.ids)
-        return STAGGER_SHARE * ids.index(core.node_id) / len(ids) if core.node_id in ids else 0.0
+        if core.node_id in ids:
+            self._margin = 1 + STAGGER_SHARE * ids.index(core.node_id) / len(ids)
+
+    def on_applied(self, index: int) -> None:
+        if self._due_at(index) < self._wakes_at:
+            self._wakeup.set()
+
+    def _due_at(self, index: int) -> float:
+        """Return the time at which a snapshot is due, given that `index` is applied, or infinity."""
+        if index < self._recovered_index:
+            return math.inf  # one snapshot at the end of the replay covers all of it
+        log = self._consensus.core.log
+        after = max(self._last_index, log.base)
+        growth = LogGrowth(
+            entries=index - after,
+            transactions=self._consensus.transactions_applied - self._last_transactions,
+            size_bytes=log.bytes_between(after, index),
+        )
+        interval_s = snapshot_interval_s(self._settings, growth, self._last_bytes, self._margin)
+        if interval_s == math.inf:
+            return math.inf
+        return self._last_time + interval_s
 
     def request_snapshot(self) -> None:
         """Request a snapshot even if none is due."""
@@ -103,17 +109,23 @@ class Compaction:
 
     async def run(self) -> None:
         """Take snapshots when they are due or requested, until cancelled."""
+        self.on_members_changed()
+        self._recovered_index = self._consensus.core.log.commit
+        store = self._consensus.store
         while True:
-            await self._wakeup.wait()
-            store = self._consensus.store
-            requested, self._requested = self._requested, False  # a request made from now on triggers another snapshot
-            if (requested or self._is_due(store.index)) and store.index > self._last_index:
+            self._wakes_at = self._due_at(store.index)
+            with trio.move_on_at(self._wakes_at):
+                await self._wakeup.wait()
+            is_wanted = self._requested or self._due_at(store.index) <= trio.current_time()
+            self._requested = False  # a request made from now on triggers another snapshot
+            if is_wanted and store.index > self._last_index:
                 await self._take_snapshot()
 
     async def _take_snapshot(self) -> None:
         store, core = self._consensus.store, self._consensus.core
         index, term = store.index, store.term
         self._last_transactions = self._consensus.transactions_applied
+        self._last_time = trio.current_time()
         configuration = core.configuration_at(index)
         frozen = store.freeze()
         try:
