@@ -63,6 +63,7 @@ class LeaderSession:
         self._leaving = ""
         self._left = trio.Event()
         self._answered_at = 0.0  # when the leader last showed that it hears this node
+        self._silence_max_s = 0.0  # how long the leader may be silent; known once the node has registered
         self._current: tuple[AgentSession, str] | None = None
         self.on_value: Callable[[ValueGiven], None] = lambda response: None
         self.is_open = False
@@ -113,7 +114,7 @@ class LeaderSession:
     async def _run_session(self) -> tuple[bool, str]:
         """Run one session. Return whether registration succeeded, and why the session ended."""
         try:
-            async with await self._connect.open() as session:
+            async with await self._connect.open(self._is_session_urgent()) as session:
                 session_id = new_id()
                 registered = await self._register(session, session_id)
                 self._reports.start_session()
@@ -129,6 +130,10 @@ class LeaderSession:
                     self.is_open = False
         except SessionLost as error:
             return False, str(error)
+
+    def _is_session_urgent(self) -> bool:
+        """Whether the leader will have been silent for too long by the next attempt."""
+        return NODE_CLOCK.now() + RECONNECT_S_MAX >= self._answered_at + self._silence_max_s
 
     async def _register(self, session: AgentSession, session_id: str) -> Registered:
         with NODE_CLOCK.move_on_after(REGISTER_LIMIT_S):
@@ -189,7 +194,7 @@ class LeaderSession:
     async def _send_heartbeats(self, session: AgentSession, session_id: str, registered: Registered) -> str:
         pause_s = max(registered.heartbeat_s, HEARTBEAT_S_MIN)
         # Half of the time between an unanswered heartbeat and the node timeout is left for reconnecting.
-        silence_max_s = (pause_s + registered.node_timeout_s) / 2
+        self._silence_max_s = (pause_s + registered.node_timeout_s) / 2
         beat = Beat(session_id)
         while True:
             due = NODE_CLOCK.now() + pause_s * NODE_CLOCK.beat_share
@@ -197,18 +202,18 @@ class LeaderSession:
                 await session.send(beat)
             if limit.cancelled_caught:
                 return f"could not send a heartbeat for {registered.node_timeout_s:g} s"
-            await self._sleep_while_answered(due, silence_max_s)
+            await self._sleep_while_answered(due)
 
-    async def _sleep_while_answered(self, until: float, silence_max_s: float) -> None:
-        """Sleep until this time. Raises SessionLost as soon as the leader has been silent for `silence_max_s`."""
+    async def _sleep_while_answered(self, until: float) -> None:
+        """Sleep until this time. Raises SessionLost as soon as the leader has been silent for too long."""
         while True:
-            wake_at = min(until, self._answered_at + silence_max_s)
+            wake_at = min(until, self._answered_at + self._silence_max_s)
             with NODE_CLOCK.move_on_at(wake_at):
                 await trio.sleep_forever()
             now = NODE_CLOCK.now()
             if now > wake_at + GAP_S:
                 self.on_gap()
-            if self._answered_at + silence_max_s <= wake_at:
+            if self._answered_at + self._silence_max_s <= wake_at:
                 raise SessionLost(f"the leader has been silent for {now - self._answered_at:.1f} s")
             if wake_at == until:
                 return

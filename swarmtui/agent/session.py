@@ -33,6 +33,9 @@ class AgentSession(Protocol):
 
 
 class SessionConnector(Protocol):
-    async def open(self) -> AgentSession:
-        """Connect to the leader through a manager that reaches it. Raises SessionLost."""
+    async def open(self, is_urgent: bool) -> AgentSession:
+        """Connect to the leader through a manager that reaches it. Raises SessionLost.
+
+        `is_urgent` means that the node may soon be marked Down, which justifies a more costly search.
+        """
         ...

@@ -1,12 +1,15 @@
 """Connects the agent to the leader, through the local manager or a remote one.
 
 Every manager relays sessions, but an open connection does not show that a manager works: it may be paused, or cut off
-from this node or from the leader. A worker therefore sends a probe through all managers at once, and uses the one that
-first returns the leader's answer. Many silent managers then cost no more time than one.
+from this node or from the leader. A worker therefore sends a probe through a manager, and uses that manager if it
+returns the leader's answer. It probes one at a time, because all workers lose their sessions together when a leader
+dies, and their probes must not starve the election. Only if it is about to be marked Down does it probe all managers at
+once. Many silent managers then cost no more time than one.
 """
 
 from __future__ import annotations
 
+import math
 import random
 from collections import deque
 from collections.abc import Callable
@@ -20,7 +23,7 @@ from swarmtui.objects.dispatch import PROBE_SESSION, Beat, DispatchMessage, Sess
 
 INBOX_MAX = 1_000  # the session ends if more messages than this are unread
 PROBE_WAIT_S = 0.1  # after this the agent retries, because a leader may have been elected; a later answer still counts
-QUICK_ELECTION_S = 0.1  # for this long only one manager is probed at a time, so as not to slow down an election
+PROBE_ALL_INTERVAL_S = 1.0  # without a leader, every worker is soon about to be marked Down
 
 
 class NodeAgentSession:
@@ -76,29 +79,39 @@ class ManagerSearch:
 
     def __init__(self, send: Callable[[str, DispatchMessage], bool]) -> None:
         self._send = send
-        self._began = trio.current_time()
+        self._probed_all_at = -math.inf
         self._found = ""
-        self._awaited: set[str] = set()
+        self._silent: set[str] = set()  # the managers that have not answered their last probe
         self._refusal = "no manager is reachable"
         self._answered = trio.lowlevel.ParkingLot()
 
-    async def find(self, managers: list[str]) -> str:
-        """Probe these managers and return one. Raises SessionLost, and may then be called again."""
+    async def find(self, managers: list[str], is_urgent: bool) -> str:
+        """Probe among these managers and return one. Raises SessionLost, and may then be called again."""
         if self._found in managers:
             return self._found
         self._found = ""
-        if managers and trio.current_time() < self._began + QUICK_ELECTION_S:
-            managers = [random.choice(managers)]
-        self._awaited = {manager for manager in managers if self._send(manager, Beat(PROBE_SESSION))}
+        managers = self._managers_to_probe(managers, is_urgent)
+        probed = {manager for manager in managers if self._send(manager, Beat(PROBE_SESSION))}
+        self._silent |= probed
         with trio.move_on_after(PROBE_WAIT_S):
-            while self._awaited and not self._found:
+            while probed & self._silent and not self._found:
                 await self._answered.park()
         if not self._found:
             raise SessionLost(self._refusal)
         return self._found
 
+    def _managers_to_probe(self, managers: list[str], is_urgent: bool) -> list[str]:
+        if not managers:
+            return []
+        now = trio.current_time()
+        if is_urgent and now >= self._probed_all_at + PROBE_ALL_INTERVAL_S:
+            self._probed_all_at = now
+            return managers
+        responsive = [manager for manager in managers if manager not in self._silent]
+        return [random.choice(responsive or managers)]
+
     def on_answer(self, manager: str, answer: SessionEnded) -> None:
-        self._awaited.discard(manager)
+        self._silent.discard(manager)
         if answer.is_unknown_to_leader or older_wording.is_unknown_to_leader(answer.reason):
             self._found = self._found or manager
         else:
@@ -120,10 +133,10 @@ class AgentConnector:
         self._session_id = ""  # chosen by the agent
         self._session: NodeAgentSession | None = None
 
-    async def open(self) -> NodeAgentSession:
+    async def open(self, is_urgent: bool) -> NodeAgentSession:
         """Open a session through a manager. Raises SessionLost if none reaches the leader."""
         await trio.lowlevel.checkpoint()
-        via = await self._choose_manager()
+        via = await self._choose_manager(is_urgent)
         self._search = None
         session = NodeAgentSession(lambda message: self._send_via(via, message))
         self._via, self._session = via, session
@@ -139,13 +152,13 @@ class AgentConnector:
             return isinstance(message, SessionEnded)
         return via == self._via and message.session == self._session_id
 
-    async def _choose_manager(self) -> str:
+    async def _choose_manager(self, is_urgent: bool) -> str:
         managers = self._managers()
         if self._node_id in managers:
             return self._node_id
         if self._search is None:
             self._search = ManagerSearch(self._send)
-        return await self._search.find(managers)
+        return await self._search.find(managers, is_urgent)
 
     def deliver(self, via: str, message: DispatchMessage) -> None:
         """Pass a message from the manager `via` to the agent, if the current session goes through that manager."""

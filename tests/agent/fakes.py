@@ -207,7 +207,7 @@ class FakeConnector:
     def __attrs_post_init__(self) -> None:
         self._send, self.opened = trio.open_memory_channel(100)
 
-    async def open(self) -> FakeSession:
+    async def open(self, is_urgent: bool) -> FakeSession:
         self.attempts += 1
         if self.refuse:
             raise SessionLost(self.refuse)

@@ -40,7 +40,9 @@ def command(directory: Path, *words: str) -> float:
     began = time.perf_counter()
     environment = {**os.environ, "PYTHONPATH": str(Path(swarmtui.__file__).parents[1])}
     words = (sys.executable, "-m", "swarmtui", *words)
-    subprocess.run(words, cwd=directory, env=environment, check=True, capture_output=True)
+    result = subprocess.run(words, cwd=directory, env=environment, check=False, capture_output=True, text=True)
+    if result.returncode:
+        raise RuntimeError(f"{words} exited with {result.returncode}: {result.stderr}")
     return time.perf_counter() - began
 
 

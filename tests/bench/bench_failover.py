@@ -196,8 +196,8 @@ def main() -> None:
             (directory / "cluster.toml").write_text(
                 f'[cluster]\nname = "failover"\nmanagers = {managers}\nworkers = {given.workers}\n'
             )
-            command(directory, "up", "-d")
             try:
+                command(directory, "up", "-d", "--wait-timeout", "5m")
                 with busy_processes(given.busy):
                     trio.run(measure, directory, managers, given.kills, given.shapes.split(","), given.verbose)
             finally:
