@@ -61,7 +61,9 @@ class Leader:
     # ---- time ----
 
     def deadline(self) -> float | None:
-        due = min(self.heartbeat_at, self.contact_check_at)
+        due = self.contact_check_at
+        if self.progress:  # a leader without peers need not wake up for heartbeats
+            due = min(due, self.heartbeat_at)
         if self.notice_at is not None:
             due = min(due, self.notice_at)
         if self.transfer.target:

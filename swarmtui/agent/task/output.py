@@ -58,6 +58,7 @@ async def read_output(
             missing = "" if was_running or reader.exists else "the task has no output, or its output was deleted"
             yield OutputLines(task_id, (), missing, caught_up=True)
         sent_failure = False
+        finished_version = None  # the `_file_version` that was last read to its end
         while True:
             was_running = is_running()  # Check before reading, so that the task's last lines are not missed.
             if not sent_failure and (reason := failure()):
@@ -65,15 +66,28 @@ async def read_output(
                 yield OutputLines(task_id, (), f"some output could not be stored: {reason}", is_loss=True)
             if not follow:
                 return
+            version = _file_version(directory / OUTPUT_NAME)
+            if was_running and version == finished_version:  # a thread for each poll would cost more than the rest
+                await trio.sleep(FOLLOW_PAUSE_S)
+                continue
             lines, missing = await run_in_thread(reader.read_chunk)
             if lines or missing:
                 yield OutputLines(task_id, tuple(lines), missing)
             elif not was_running:
                 return
             else:
-                await trio.sleep(FOLLOW_PAUSE_S)
+                finished_version = version
     finally:
         reader.close()
+
+
+def _file_version(path: Path) -> tuple[int, ...]:
+    """Return a value that changes when the file is written or replaced."""
+    try:
+        status = path.stat()
+    except OSError:
+        return ()
+    return status.st_ino, status.st_size, status.st_mtime_ns
 
 
 class OutputReader:

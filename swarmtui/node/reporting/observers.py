@@ -38,6 +38,11 @@ def _batch_interval_s(changes: list[Change]) -> float:
     return min(max(RECORDS_INTERVAL_S, tasks * TASK_INTERVAL_S), RECORDS_INTERVAL_MAX_S)
 
 
+def _differs(before: Mark | None, after: Mark) -> bool:
+    """Whether more than the time has changed. A leader's status is the same after most heartbeats."""
+    return before is None or attrs.evolve(before, time=after.time) != after
+
+
 class Observers:
     """Serves the streams of Observe and WatchRecords. On a worker, `status` returns None and there is no `store`."""
 
@@ -116,12 +121,14 @@ class Observers:
         seq = self._events.seq if call.after_seq == 0 else max(0, call.after_seq)
         mark: Mark | None = None
         mark_due = trio.current_time() if call.marks else float("inf")
+        repeat_due = mark_due  # when a mark is sent even if nothing has changed
         try:
             while True:
                 batch = self.events_after(seq, report_gap=call.after_seq >= 0)
                 for event in batch:
                     if mark is not None and event.time > mark.time and (then := self.mark_saved_for(event)) is not None:
                         yield then
+                        repeat_due = trio.current_time()  # the next mark must replace this older state
                     yield event
                     seq = event.seq
                 if not call.follow and not batch:
@@ -129,9 +136,12 @@ class Observers:
                 if not call.follow or len(batch) >= READER_EVENTS_MAX:
                     wakeup.set()  # more events may be buffered
                 if trio.current_time() >= mark_due:
-                    mark = self.mark(mark)
-                    yield mark
-                    mark_due = trio.current_time() + IDLE_MARK_INTERVAL_S
+                    current = self.mark(mark)
+                    if trio.current_time() >= repeat_due or _differs(mark, current):
+                        mark = current
+                        yield mark
+                        repeat_due = trio.current_time() + IDLE_MARK_INTERVAL_S
+                    mark_due = repeat_due
                     status_changed.clear()
                     await trio.sleep(MARK_INTERVAL_S)
                 with trio.move_on_at(mark_due):
