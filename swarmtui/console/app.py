@@ -11,7 +11,7 @@ from collections.abc import Callable
 from typing import Any, ClassVar
 
 from rich.console import RenderableType
-from textual import on
+from textual import events, on
 from textual.actions import ActionParseResult
 from textual.binding import Binding, BindingType
 from textual.message import Message
@@ -129,7 +129,7 @@ class ConsoleApp(ShareableApp):
             self, self.main_screen, state, self.screen_diff, self.view, self.paint, self.echo_command, self.key_hint
         )
         self._key_context = context
-        self._painter = Painter(context, self.choose_default_output)
+        self._painter = Painter(context, self.choose_default_output, paints_every_tick=self.IS_LESSON)
         self._input_line = InputLine(context, self.theme_switcher)
         self.dispatcher = self.make_dispatcher(context)
         self._history_keys = HistoryKeys(context, self._input_line.open_with_prompt)
@@ -174,7 +174,7 @@ class ConsoleApp(ShareableApp):
         self.call_after_refresh(self.state.backend.start, self.state.observe)
         self.set_timer(FIRST_FRAME_S, self._on_first_frame)
         if self._paint_interval_s is not None:
-            self.set_interval(self._paint_interval_s, self._painter.paint_unless_flooded)
+            self.set_interval(self._paint_interval_s, self._painter.on_timer)
 
     def on_ready(self) -> None:
         if self._key_problems:
@@ -203,7 +203,12 @@ class ConsoleApp(ShareableApp):
     # ----------------------------------------------------------------------------------------------------- painting
 
     def paint(self) -> None:
-        self._painter.tick()
+        self._painter.paint()
+
+    async def on_event(self, event: events.Event) -> None:
+        if isinstance(event, events.InputEvent | events.Paste):
+            self._painter.on_input()
+        await super().on_event(event)
 
     def choose_default_output(self) -> None:
         """Show the output of the row selected among the services. Elsewhere, keep what is shown, or show all."""

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import ClassVar
 
 from textual import events
@@ -28,6 +28,7 @@ from swarmtui.console.panes.command_menu import CommandMenu
 from swarmtui.console.panes.event_stream import EventStream
 from swarmtui.console.panes.framed_pane import FramedPane
 from swarmtui.console.panes.key_bar import KeyBar
+from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.panes.list_pane import ListPane
 from swarmtui.console.panes.log_grid import LogGrid
 from swarmtui.console.panes.node_cards import has_fresh_election
@@ -157,6 +158,12 @@ class ClusterScreen(Screen[None]):
         self.key_bar.has_rows = self._has_rows
         self.key_bar.show(view)
         self._update_time_bar(view)
+
+    def show_only(self, panes: Iterable[LineWidget], view: View) -> None:
+        """Show a view that differs from the last one only in what these panes draw."""
+        self._view = view
+        for pane in panes:
+            pane.show(view)
 
     def _output_key_hints(self) -> list[Span]:
         keys = (("pgup", "scroll"), (shown_key(KEY_BY_ID["output.clear"], self.key_bar.custom_keys), "clear"))

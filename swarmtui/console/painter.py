@@ -1,4 +1,8 @@
-"""Repaints the main screen on each tick of the timer, and less often under a flood of observations."""
+"""Repaints the main screen on the ticks of a timer: only what may have changed, and less often under a flood.
+
+While the cluster is steady, most ticks bring no news. The screen then changes only with each full second, because ages
+are shown in seconds. The exceptions are the election timers and the logs, whose panes are redrawn on their own.
+"""
 
 from __future__ import annotations
 
@@ -7,56 +11,147 @@ from collections.abc import Callable
 from swarmtui.client.recording_file import RecordingError
 from swarmtui.console.actions.context import KeyContext
 from swarmtui.console.history.recorder import log_tail_requests
+from swarmtui.console.model.picture import Connection, Picture
+from swarmtui.console.panes.line_widget import LineWidget
 
 MODAL_TICKS = 10  # ticks between repaints while a dialog is open
-OUTPUT_UPDATE_TICKS = 5  # ticks between checks for new tasks whose output should be followed
 FLOOD = 50  # above this many observations per tick, repaint only once every FLOOD_TICKS ticks
 FLOOD_TICKS = 5
 LOG_END_TICKS = 3
+ACTIVE_TICKS = 10  # for how long each tick repaints after a key, a click or a moving timer
+TIMER_VISIBLE_S = 0.15  # an election timer that is reset sooner, as by the default heartbeat, would only flicker
+
+
+def is_steady(picture: Picture) -> bool:
+    """Whether the picture has none of the durations that are counted in fractions of a second."""
+    if picture.connection is Connection.DOWN:
+        return True
+    return picture.quorum.held and (picture.banner is None or picture.banner.settled)
 
 
 class Painter:
-    def __init__(self, context: KeyContext, choose_default_output: Callable[[], None]) -> None:
-        self._context, self._app, self._screen, self._state = context, context.app, context.screen, context.state
+    """Paints the main screen. If `paints_every_tick`, no tick is skipped for lack of news."""
+
+    def __init__(
+        self, context: KeyContext, choose_default_output: Callable[[], None], *, paints_every_tick: bool
+    ) -> None:
+        self._context = context
+        self._app = context.app
+        self._screen = context.screen
+        self._state = context.state
         self._choose_default_output = choose_default_output
-        self._ticks = self._flooded_ticks = 0
+        self._paints_every_tick = paints_every_tick
+        self._ticks = 0
+        self._flooded_ticks = 0
+        self._input_tick = 0  # of the last key or click
+        self._timer_tick = 0  # when an election timer was last seen to move
+        self._log_ends_tick = 0  # when the ends of the logs were last requested
+        self._steady_at: object = None  # the `_time_key` of the last full repaint, if the cluster was steady
 
-    def _fetch_log_tails(self) -> None:
-        for node, first, last in log_tail_requests(self._state.model, self._state.now()):
-            self._state.backend.fetch_log(node, first, last)
+    def on_input(self) -> None:
+        self._input_tick = self._ticks
 
-    def paint_unless_flooded(self) -> None:
-        if len(self._state.buffer) > FLOOD:
-            self._flooded_ticks += 1
-        else:  # This tick paints. After throttling, the count stays at the limit, so a new flood is throttled at once.
-            self._flooded_ticks = FLOOD_TICKS if self._flooded_ticks > FLOOD_TICKS else 0
-        if self._flooded_ticks > FLOOD_TICKS and self._flooded_ticks % FLOOD_TICKS:  # a short burst is not throttled
-            self._state.drain_buffer()
-        else:
+    def on_timer(self) -> None:
+        """Apply the buffered observations, and repaint what they or the time may have changed."""
+        if not self._is_screen_ready:
+            return
+        is_throttled = self._count_flood()
+        self._state.drain_buffer()
+        if is_throttled:
+            return
+        if self._is_full_repaint_due():
             self._context.paint()
+            return
+        self._ticks += 1
+        if not self._app.screen.is_modal:
+            self._paint_raft_panes()
 
-    def tick(self) -> None:
-        """Run one tick: apply the buffered observations, update the screen and request missing log entries."""
-        if not self._screen.is_mounted or not self._app.screen_stack:
-            return  # the timer may fire before mounting and during shutdown
+    def paint(self) -> None:
+        """Apply the buffered observations, update the whole screen and request missing log entries."""
+        if not self._is_screen_ready:
+            return
         self._state.drain_buffer()
         self._state.travel.tick()
         self._state.election_player.tick()
         self._ticks += 1
+        self._steady_at = None
         try:
             self._state.recorder.flush()
         except RecordingError as error:
             self._app.notify(str(error), severity="error", title="Recording stopped")
-        if self._ticks % LOG_END_TICKS == 0:
-            # Send this after the log pane's request, because only the latest request to each node is kept.
-            self._app.call_later(self._fetch_log_tails)
+        self._request_log_ends()
         self._choose_default_output()
-        if self._ticks % OUTPUT_UPDATE_TICKS == 0 and self._state.output_follower.target is not None:
-            held = self._state.held_view
-            self._state.output_follower.update(held.picture if held else self._state.live_picture())
         if self._app.screen.is_modal and self._ticks % MODAL_TICKS:
             return  # skip the repaint, because dimming the screen below a dialog is expensive
-        self._screen.show(self._context.view())
+        time_key = self._time_key()
+        view = self._context.view()
+        self._state.news.clear()
+        self._state.output_follower.update(view.picture)
+        self._screen.show(view)
+        self._request_shown_entries()
+        if view.held_at is None and is_steady(view.picture):
+            self._steady_at = time_key
+
+    @property
+    def _is_screen_ready(self) -> bool:
+        """The timer may fire before mounting and during shutdown."""
+        return self._screen.is_mounted and bool(self._app.screen_stack)
+
+    def _count_flood(self) -> bool:
+        """Count this tick if it brings a flood, and return whether to skip it. A short burst is not throttled."""
+        if len(self._state.buffer) > FLOOD:
+            self._flooded_ticks += 1
+        else:  # After throttling, the count stays at the limit, so a new flood is throttled at once.
+            self._flooded_ticks = FLOOD_TICKS if self._flooded_ticks > FLOOD_TICKS else 0
+        return self._flooded_ticks > FLOOD_TICKS and self._flooded_ticks % FLOOD_TICKS != 0
+
+    def _is_full_repaint_due(self) -> bool:
+        state = self._state
+        if self._paints_every_tick or state.news.of_anything_else or state.pending_commands:
+            return True
+        return self._ticks < self._input_tick + ACTIVE_TICKS or self._time_key() != self._steady_at
+
+    def _time_key(self) -> object:
+        """Return what time alone changes in a steady cluster: the second, and which nodes count as silent."""
+        now = self._state.now()
+        return int(now), [node.condition(now) for node in self._state.model.nodes.values()]
+
+    def _paint_raft_panes(self) -> None:
+        news = self._state.news
+        log_grid = self._screen.log_grid
+        panes: list[LineWidget] = []
+        if self._screen.nodes.shows_timers and self._are_timers_moving():
+            panes.append(self._screen.nodes)
+        # The pane cannot show a new entry before it has been fetched, so it waits for the answer.
+        if log_grid.display and (news.of_log_entries or (news.of_log_positions and not log_grid.missing_ranges())):
+            panes.append(log_grid)
+        if panes:
+            self._screen.show_only(panes, self._context.view())
+        if news.of_log_entries or news.of_log_positions:
+            self._request_shown_entries()
+            self._request_log_ends()
+        news.clear()
+
+    def _are_timers_moving(self) -> bool:
+        """Whether an election timer has recently run for long enough to be seen moving."""
+        now = self._state.now()
+        for node in self._state.model.nodes.values():
+            timer = node.election_timer(now) if node.condition(now).is_responding else None
+            if timer is not None and timer[1] - timer[0] >= TIMER_VISIBLE_S:
+                self._timer_tick = self._ticks
+        return self._ticks < self._timer_tick + ACTIVE_TICKS
+
+    def _request_shown_entries(self) -> None:
         if self._screen.log_grid.display:
             for node, first, last in self._screen.log_grid.missing_ranges():
                 self._state.backend.fetch_log(node, first, last)
+
+    def _request_log_ends(self) -> None:
+        if self._ticks >= self._log_ends_tick + LOG_END_TICKS:
+            self._log_ends_tick = self._ticks
+            # Send this after the log pane's request, because only the latest request to each node is kept.
+            self._app.call_later(self._fetch_log_tails)
+
+    def _fetch_log_tails(self) -> None:
+        for node, first, last in log_tail_requests(self._state.model, self._state.now()):
+            self._state.backend.fetch_log(node, first, last)

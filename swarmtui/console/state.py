@@ -14,6 +14,7 @@ from swarmtui.console.history.recorder import Recorder
 from swarmtui.console.history.travel import Travel
 from swarmtui.console.keys.commands import Invocation
 from swarmtui.console.model.fold import Model
+from swarmtui.console.model.news import News
 from swarmtui.console.model.observations import LogSeen, Observation
 from swarmtui.console.model.picture import Picture
 from swarmtui.console.output_follower import OutputFollower
@@ -45,6 +46,7 @@ class ConsoleState:
         self.utc = utc
         self.model = Model(manifest)
         self.buffer = Buffer()
+        self.news = News()
         self.output_follower = OutputFollower(backend, self.model.output)
         self.travel = Travel(self.model, self.now, utc=utc)
         self.election_player = ElectionPlayer(self.now)
@@ -57,8 +59,8 @@ class ConsoleState:
         return self.travel.held
 
     def drain_buffer(self) -> None:
-        """Pass the buffered observations to the model, the timeline and the recorder."""
-        self.buffer.drain(self.model, self.travel.timeline.add, self.recorder.add)
+        """Pass the buffered observations to the model, the timeline, the recorder and the news."""
+        self.buffer.drain(self.model, self.travel.timeline.add, self.recorder.add, self.news.add)
 
     def observe(self, observation: Observation) -> None:
         """Buffer an observation until the next tick. This is the backend's sink."""

@@ -23,9 +23,12 @@ import sys
 import tempfile
 import termios
 import time
+from collections.abc import Mapping
 from pathlib import Path
 
 import psutil
+
+from tests.bench.comparison import print_medians
 
 ROOT = Path(__file__).parents[2]
 COLUMNS, ROWS = 160, 48
@@ -78,14 +81,15 @@ def child(rate: float, seconds: float, report: Path) -> None:
 
 
 class Terminal:
-    """A pty that runs the console."""
+    """A pty that runs Python with these arguments and the checkout's code."""
 
-    def __init__(self, checkout: Path, arguments: list[str]) -> None:
+    def __init__(self, checkout: Path, arguments: list[str], directory: Path, variables: Mapping[str, str]) -> None:
         self.began = time.monotonic()
         main, side = pty.openpty()
         fcntl.ioctl(side, termios.TIOCSWINSZ, struct.pack("HHHH", ROWS, COLUMNS, 0, 0))
         environment = {
             **os.environ,
+            **variables,
             "TERM": "xterm-256color",
             "COLORTERM": "truecolor",
             "LANG": "C.UTF-8",
@@ -93,15 +97,20 @@ class Terminal:
         }
         environment.pop("PYTHONDONTWRITEBYTECODE", None)  # or the first frame includes compiling
         self.process = subprocess.Popen(
-            [sys.executable, checkout / Path(__file__).relative_to(ROOT), "--child", *arguments],
+            [sys.executable, *arguments],
             stdin=side,
             stdout=side,
             stderr=side,
             env=environment,
-            cwd=checkout,
+            cwd=directory,
         )
         os.close(side)
         self.main = main
+
+    def close(self) -> None:
+        self.process.kill()
+        self.process.wait()
+        os.close(self.main)
 
     def until(self, text: bytes, limit_s: float) -> float:
         """Wait for `text` in the output, and return the seconds it took."""
@@ -127,7 +136,8 @@ class Terminal:
 def measure(checkout: Path, rate: float, seconds: float) -> dict[str, float]:
     with tempfile.TemporaryDirectory() as folder:
         report = Path(folder) / "report.json"
-        terminal = Terminal(checkout, [str(rate), str(seconds), str(report)])
+        script = checkout / Path(__file__).relative_to(ROOT)
+        terminal = Terminal(checkout, [str(script), "--child", str(rate), str(seconds), str(report)], checkout, {})
         terminal.until(b"HEALTHY", 30)
         first_frame = time.monotonic() - terminal.began
         answers = []
@@ -165,11 +175,7 @@ def main() -> None:
     arguments = parser.parse_args()
     checkouts = [ROOT, *([arguments.beside.resolve()] if arguments.beside else [])]
     rounds = [[measure(one, arguments.rate, arguments.seconds) for one in checkouts] for _ in range(ROUNDS)]
-    print(f"{'':50}{'this':>9}" + (f"{'baseline':>9}{'ratio':>9}" if arguments.beside else ""))
-    for name in rounds[0][0]:
-        medians = [statistics.median(run[name] for run in runs) for runs in zip(*rounds, strict=True)]
-        ratio = f"{medians[0] / medians[1]:9.2f}" if arguments.beside else ""
-        print(f"{name:50}" + "".join(f"{median:9.1f}" for median in medians) + ratio)
+    print_medians(rounds)
 
 
 if __name__ == "__main__":

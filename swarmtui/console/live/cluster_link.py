@@ -2,10 +2,10 @@
 
     each node   its status report, then a stream of marks (brief status updates) and events
     records     a stream from the most up-to-date manager, switching if it falls behind or goes silent
-    the host    its events, and its report of processes and faults after each event and twice a second
+    the host    its events, and its report of processes and faults: after each event, and twice a second during a fault
     the log     the ranges that the screen needs, one request per node at a time
     output      a stream for each followed task
-    usage       CPU and memory of the running tasks, every two seconds
+    usage       CPU and memory of the running tasks, every two seconds while they change
 
 Failures are reported as observations and retried until `stop` is called.
 """
@@ -16,7 +16,6 @@ import time
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import trio
 
@@ -24,13 +23,12 @@ from swarmtui.client.cluster import Cluster, connect_to
 from swarmtui.client.discovery import find_cluster, read_manifest
 from swarmtui.client.errors import ClientError, NoCluster, NotReached
 from swarmtui.client.journals import FetchedJournal, fetch_journals
-from swarmtui.client.silent_tasks import closed_slot_ports
 from swarmtui.commands.machine.machine import ThisMachine
-from swarmtui.commands.verbs.stats import usage_of_tasks
 from swarmtui.console.backend import Sink
 from swarmtui.console.live.log_requests import LogRequests
 from swarmtui.console.live.output_streams import OutputStreams
 from swarmtui.console.live.trio_host import TrioHost, TrioStopped
+from swarmtui.console.live.usage import report_usage
 from swarmtui.console.model.observations import (
     EventSeen,
     HostSeen,
@@ -40,8 +38,6 @@ from swarmtui.console.model.observations import (
     NodesSeen,
     Observation,
     RecordsSeen,
-    TaskUsage,
-    UsageSeen,
 )
 from swarmtui.console.model.record_book import RecordBook
 from swarmtui.explain.event_fields import event_subtype
@@ -50,15 +46,10 @@ from swarmtui.interpreter.captured_run import console_command_names, run_capture
 from swarmtui.interpreter.completion_names import TIMEOUT_S, fetch_names
 from swarmtui.objects.events import Event
 from swarmtui.objects.manifest import NodeEntry
-from swarmtui.objects.records import Node, Task
-from swarmtui.objects.states import TaskState
 from swarmtui.util.exception_groups import primary_error
+from swarmtui.wire.host_calls import HostReport
 from swarmtui.wire.node_calls import GetStatus, Mark, NodeReport, Observe, RecordsChanged, WatchRecords
 from swarmtui.wire.rpc import CallFailed
-
-if TYPE_CHECKING:
-    from swarmtui.agent.processes.usage import Usage
-    from swarmtui.commands.framework.machine_api import Machine
 
 TABLES = ("cluster", "node", "service", "task")
 RETRY_S = 0.2
@@ -66,15 +57,12 @@ STARTING_RETRY_S = 0.1
 RETRY_MAX_S = 1.0
 REPORT_TIMEOUT_S = 2.0
 HOST_POLL_S = 0.5
-NODES_POLL_S = 0.25  # how often the manifest is checked for nodes that joined or left
-
+HOST_IDLE_POLL_S = 2.0  # while the report stays the same and has no faults, whose counters change without an event
 HOST_POLL_MAX_S = 3.0  # the longest backoff while the host does not respond
-SOURCE_CHECK_S = 0.25  # how often to check for a better source of records
+SOURCE_CHECK_S = 0.25  # the minimum time between two checks for a better source of records
 SOURCE_SILENT_S = 2.5
 
 Failure = (ClientError, CallFailed)
-FIRST_USAGE_PAUSE_S, USAGE_PAUSE_S, USAGE_PAUSE_MAX_S = 0.5, 2.0, 15.0
-USAGE_PAUSE_FACTOR = 30  # sleep this many times the duration of a measurement, to limit the CPU load
 
 
 class ClusterLink:
@@ -98,7 +86,11 @@ class ClusterLink:
         self._log_requests: LogRequests | None = None
         self._outputs: OutputStreams | None = None
         self._host_changed = trio.Event()
+        self._host_polled = trio.Event()
         self._mark_received = trio.Event()  # wakes `_follow_records` when a node's status arrives
+        self._source = ""  # the manager from which the records are streamed
+        self._source_scope = trio.CancelScope()
+        self._source_checked_at = 0.0
 
     # ---------------------------------------------------------------------------------------------- from the screen
 
@@ -177,7 +169,7 @@ class ClusterLink:
             nursery.start_soon(self._follow_records, cluster)
             nursery.start_soon(self._follow_host, cluster)
             nursery.start_soon(self._poll_host, cluster)
-            nursery.start_soon(_measure_usage, ThisMachine(), cluster, self._records, self._emit, self._role == "admin")
+            nursery.start_soon(report_usage, ThisMachine(), cluster, self._records, self._emit, self._role == "admin")
             if self._starting is not None:
                 await self._starting()
                 self._starting = None
@@ -186,7 +178,7 @@ class ClusterLink:
         self._cluster = cluster
 
     async def _follow_nodes(self, cluster: Cluster, nursery: trio.Nursery) -> None:
-        """Keep one observer task running for each node in the manifest."""
+        """Keep one observer task running for each node in the manifest. The host has an event for each change of it."""
         seen: tuple[NodeEntry, ...] = ()
         scopes: dict[str, trio.CancelScope] = {}
         while True:
@@ -200,7 +192,8 @@ class ClusterLink:
                         scope = scopes[node.id] = trio.CancelScope()
                         nursery.start_soon(self._observe_until_removed, scope, cluster, node.name)
                 seen = nodes
-            await trio.sleep(NODES_POLL_S)
+            self._host_polled = trio.Event()
+            await self._host_polled.wait()
 
     async def _observe_until_removed(self, scope: trio.CancelScope, cluster: Cluster, node: str) -> None:
         with scope:
@@ -226,8 +219,7 @@ class ClusterLink:
                     pause = RETRY_S
                 async for item in cluster.stream(node, Observe(seq, marks=True)):
                     if isinstance(item, Mark):
-                        self._marks[node] = (item, time.monotonic())
-                        self._mark_received.set()
+                        self._on_mark(node, item)
                         self._emit(MarkSeen(node, item))
                     elif isinstance(item, Event):
                         seq = item.seq
@@ -255,11 +247,10 @@ class ClusterLink:
                 self._mark_received = trio.Event()
                 await self._mark_received.wait()
                 continue
-            async with trio.open_nursery() as nursery:
-                nursery.start_soon(self._cancel_when_outdated, source, nursery.cancel_scope)
+            self._source = source
+            with trio.CancelScope() as self._source_scope:
                 await self._stream_records(cluster, source)
                 await trio.sleep(RETRY_S)
-                nursery.cancel_scope.cancel()
 
     async def _stream_records(self, cluster: Cluster, source: str) -> None:
         try:
@@ -270,14 +261,18 @@ class ClusterLink:
         except Failure:
             return  # the node's observer task reports the failure
 
-    async def _cancel_when_outdated(self, source: str, scope: trio.CancelScope) -> None:
-        while True:
-            await trio.sleep(SOURCE_CHECK_S)
-            marks = self._recent_node_statuses()
-            best = best_records_source(marks)
-            if best and best != source and should_switch_source(marks.get(source), marks[best]):
-                scope.cancel()
-                return
+    def _on_mark(self, node: str, mark: Mark) -> None:
+        """Record a node's status, and end the stream of records if another manager has become a better source."""
+        now = time.monotonic()
+        self._marks[node] = (mark, now)
+        self._mark_received.set()
+        if node == self._source or now < self._source_checked_at + SOURCE_CHECK_S:
+            return
+        self._source_checked_at = now
+        marks = self._recent_node_statuses()
+        best = best_records_source(marks)
+        if best and best != self._source and should_switch_source(marks.get(self._source), marks[best]):
+            self._source_scope.cancel()
 
     def _recent_node_statuses(self) -> dict[str, Mark]:
         now = time.monotonic()
@@ -297,15 +292,21 @@ class ClusterLink:
                         self._host_changed.set()
             except Failure:
                 seq = -1  # the host may have restarted, so request all of its events again
+            self._host_changed.set()  # the stream has ended, so the host may be gone
             await trio.sleep(pause)
             pause = min(HOST_POLL_MAX_S, pause * 1.5)
 
     async def _poll_host(self, cluster: Cluster) -> None:
         pause = HOST_POLL_S
+        report: HostReport | None = None
         while True:
+            self._host_changed = trio.Event()
+            before = report
             try:
-                self._emit(HostSeen(await cluster.host.report()))
-                pause = HOST_POLL_S
+                report = await cluster.host.report()
+                self._emit(HostSeen(report))
+                is_idle = report == before and not report.faults
+                pause = HOST_IDLE_POLL_S if is_idle else HOST_POLL_S
             except Failure as error:
                 if self._starting is not None:
                     await trio.sleep(STARTING_RETRY_S)
@@ -313,9 +314,9 @@ class ClusterLink:
                 gone = self._why_cluster_is_gone(cluster)
                 self._emit(HostSeen(None, gone or str(error), final=bool(gone)))
                 pause = min(HOST_POLL_MAX_S, pause * 1.5)
+            self._host_polled.set()
             with trio.move_on_after(pause):
                 await self._host_changed.wait()
-            self._host_changed = trio.Event()
 
     @staticmethod
     def _why_cluster_is_gone(cluster: Cluster) -> str:
@@ -348,26 +349,3 @@ def should_switch_source(current: Mark | None, best: Mark | None) -> bool:
         return current is None
     is_on_the_wrong_side = best.holds_quorum and best.term > current.term
     return best.applied > current.applied or is_on_the_wrong_side
-
-
-async def _measure_usage(machine: Machine, cluster: Cluster, records: RecordBook, sink: Sink, is_admin: bool) -> None:
-    """Report task usage until cancelled, as `stats` does. Containers are measured only if `is_admin`."""
-    before: Mapping[str, Usage] = {}
-    while True:
-        began = trio.current_time()
-        started = (
-            task for task in records.records_of(Task) if task.status.state in (TaskState.STARTING, TaskState.RUNNING)
-        )
-        tasks = [task for task in started if is_admin or not task.spec.is_container]
-        now = await usage_of_tasks(machine, cluster, tasks, {node.id: node.name for node in records.records_of(Node)})
-        if now or before:
-            closed = closed_slot_ports(tasks)
-            used = (
-                TaskUsage(id, one.cpu_percent(before.get(id, one)), one.memory_bytes, id in closed)
-                for id, one in now.items()
-            )
-            sink(UsageSeen(tuple(used)))
-        busy_s = trio.current_time() - began
-        pause_s = max(USAGE_PAUSE_S if before else FIRST_USAGE_PAUSE_S, busy_s * USAGE_PAUSE_FACTOR)
-        before = now
-        await trio.sleep(min(USAGE_PAUSE_MAX_S, pause_s))

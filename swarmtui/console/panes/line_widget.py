@@ -19,7 +19,7 @@ from swarmtui.console.view import View
 class LineWidget(Widget):
     """A widget whose content is `draw(view, width, height)`.
 
-    Every tick calls `show(view)`. Drawing is cheap, as it produces only text and style names, so `show` draws
+    Each repaint calls `show(view)`. Drawing is cheap, as it produces only text and style names, so `show` draws
     everything and asks Textual to repaint just the lines that changed.
     """
 
@@ -49,10 +49,11 @@ class LineWidget(Widget):
     def show(self, view: View) -> None:
         self.view = view
         self.ascii = view.ascii
-        width, height = self.size
-        if not self.display or not width or not height:
+        if not self.display:
             return
-        self.show_lines(self.draw(view, width, height)[:height])
+        width, height = self.size
+        if width and height:
+            self.show_lines(self.draw(view, width, height)[:height])
 
     def show_lines(self, lines: list[Line]) -> None:
         old, old_cursor, was_current = self._lines, self._cursor, self._was_current

@@ -52,6 +52,7 @@ class NodeStrip(FramedPane, can_focus=True):
         self._places: dict[str, Region] = {}
         self._cursor_line: int | None = None
         self._is_table = False
+        self._has_timers = False
         self._task_rows: list[tuple[int, int, Row]] = []  # each with its x and y
         self._with_tasks: set[str] = set()  # the nodes whose tasks are drawn
         self._task_notes = TaskNotes()
@@ -85,6 +86,11 @@ class NodeStrip(FramedPane, can_focus=True):
         super().show(view)
 
     @property
+    def shows_timers(self) -> bool:
+        """Whether cards with election timers are on the screen."""
+        return self._has_timers and self.display
+
+    @property
     def _highlighted_name(self) -> str:
         return self.chosen if self.is_current_pane and not self.chosen_task else ""
 
@@ -103,6 +109,7 @@ class NodeStrip(FramedPane, can_focus=True):
         self._task_rows, self._with_tasks = [], set()
         sides = nodes_with_cards(picture, width, self.screen_height)
         self._is_table = height > 1 and not sides
+        self._has_timers = height > 1 and any(node.timer for side in sides for node in side)
         if height == 1:
             nodes = self._order_nodes(picture, is_crowded=_line_hides_trouble(picture.nodes, width))
             return [self._draw_line("nodes", nodes, picture, width, 0, with_tasks=False)]
