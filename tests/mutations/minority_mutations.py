@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from tests.mutations.mutation import Mutation
 
-PROGRESS = "tests/virtual/faults/test_progress.py::"
 SESSIONS = "tests/virtual/test_sessions.py::"
 
 MUTATIONS = (
@@ -22,7 +21,15 @@ MUTATIONS = (
         file="swarmtui/node/agent_session.py",
         old="for manager in managers if self._send",
         new="for manager in managers[:1] if self._send",
-        tests=(PROGRESS + "test_a_worker_finds_the_only_manager_that_it_reaches[5-fast]",),
+        tests=(SESSIONS + "test_workers_probe_sparingly_until_they_are_about_to_be_marked_down",),
+    ),
+    Mutation(
+        name="worker-probes-all-managers-during-an-election",
+        rule="the workers' probes do not starve an election",
+        file="swarmtui/node/agent_session.py",
+        old="if is_urgent and now >=",
+        new="if now >=",
+        tests=(SESSIONS + "test_workers_probe_sparingly_until_they_are_about_to_be_marked_down",),
     ),
     Mutation(
         name="probe-does-not-restart-the-node-timeout",

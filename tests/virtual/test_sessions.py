@@ -1,10 +1,12 @@
 """A worker stays up when its manager or the quorum fails, and goes down when it fails itself."""
 
+from collections import Counter
+
 import pytest
 import trio
 
 from swarmtui.manager.dispatcher import dispatcher
-from swarmtui.objects.dispatch import Beat, Register, SessionEnded
+from swarmtui.objects.dispatch import PROBE_SESSION, Beat, Register, SessionEnded
 from swarmtui.wire.codec import decode_message
 from swarmtui.wire.frames import FrameReader
 from tests.virtual.world import World, simulated
@@ -139,3 +141,26 @@ async def test_a_dead_node_is_marked_down_although_the_quorum_comes_and_goes(wor
         await world.must("partition leader --for 1s")
         await trio.sleep(2.5)
     assert await world.must("node ls --filter name=n6 --format {{.Status}}") == "Down\n"
+
+
+@simulated
+async def test_workers_probe_sparingly_until_they_are_about_to_be_marked_down(world):
+    """Probes from every worker to every manager would starve the election on a busy machine."""
+    world.write("cluster.toml", "[cluster]\nmanagers = 7\nworkers = 1\n[raft]\nhurry = false\n")
+    await world.must("up -d")
+    probed_at = []
+
+    def note_probes(data):
+        probed_at.extend(trio.current_time() for message in messages_in(data) if message == Beat(PROBE_SESSION))
+
+    world.nodes["n8"].process.on_send = note_probes
+    await world.must("kill leader")
+    await world.until(lambda: world.leader and world.nodes["n8"].node.agent.connected, 1.5, "a new session")
+    assert 1 < len(probed_at) == len(set(probed_at))
+
+    followers = [name for name in list(world.nodes)[:7] if world.nodes[name].store and name != world.leader]
+    await world.must(f"kill -y {world.leader} {followers[0]} {followers[1]}")
+    probed_at.clear()
+    await trio.sleep(10)
+    probes_to_all = [moment for moment, count in Counter(probed_at).items() if count > 1]
+    assert 5 <= len(probes_to_all) <= 10
