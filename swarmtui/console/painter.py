@@ -63,6 +63,7 @@ class Painter:
             self._context.paint()
             return
         self._ticks += 1
+        self._flush_recording()
         if not self._app.screen.is_modal:
             self._paint_raft_panes()
 
@@ -75,10 +76,7 @@ class Painter:
         self._state.election_player.tick()
         self._ticks += 1
         self._steady_at = None
-        try:
-            self._state.recorder.flush()
-        except RecordingError as error:
-            self._app.notify(str(error), severity="error", title="Recording stopped")
+        self._flush_recording()
         self._request_log_ends()
         self._choose_default_output()
         if self._app.screen.is_modal and self._ticks % MODAL_TICKS:
@@ -96,6 +94,12 @@ class Painter:
     def _is_screen_ready(self) -> bool:
         """The timer may fire before mounting and during shutdown."""
         return self._screen.is_mounted and bool(self._app.screen_stack)
+
+    def _flush_recording(self) -> None:
+        try:
+            self._state.recorder.flush()
+        except RecordingError as error:
+            self._app.notify(str(error), severity="error", title="Recording stopped")
 
     def _count_flood(self) -> bool:
         """Count this tick if it brings a flood, and return whether to skip it. A short burst is not throttled."""

@@ -88,7 +88,8 @@ async def test_scaling_and_updates_are_told_with_their_outcome(world: World):
         await world.run("service update --args 0 web")
         await told(console, r"web update to \w+ → update paused: web.\d")
         await world.must("service rollback web")
-        await world.run("service update --update-failure-action rollback --args 0 web")
+        # This program runs for a moment. An update that is rolled back within one batch of records gets no row.
+        await world.run("service update --update-failure-action rollback --args 'sleep 0.3' web")
         await told(console, r"web update to \w+ → rolled back")
         assert story(console.picture).count("web update to") == 3
 
