@@ -110,9 +110,9 @@ def _spec_lines(service: Service, hides_values: bool) -> list[str]:
 
 def _task_fields(task: TaskRow, picture: Picture, utc: bool) -> list[tuple[str, str]]:
     glyph, word, _ = task_appearance(task)
-    since = (
-        f" for {format_age(picture.now - task.since)}, since {clock_text(task.since, utc=utc)}" if task.since else ""
-    )
+    since = ""
+    if task.since:
+        since = f" for {format_age(picture.now - task.since)}, since {clock_text(task.since, picture.now, utc=utc)}"
     return [
         ("state", f"{glyph} {word}{since}"),
         ("desired", task.desired.word.lower()),

@@ -13,6 +13,7 @@ from swarmtui.console.model.log_book import LogBook
 from swarmtui.console.model.output_book import OutputBook
 from swarmtui.console.model.picture import Picture
 from swarmtui.objects.events import Event
+from swarmtui.util.durations import clock_text
 from swarmtui.wire.node_calls import LogLines
 
 
@@ -26,6 +27,7 @@ class TimeView:
 
     begins: float
     ends: float
+    live_now: float  # the present, whatever moment is shown
     place: float
     landmarks: tuple[tuple[float, str], ...]
     is_past: bool
@@ -73,6 +75,10 @@ class View:
     echo: str = ""
     echo_ink: str = "echo"
     retelling: Retelling | None = None
+
+    def format_time(self, moment: float, *, milliseconds: bool = False) -> str:
+        """Format a time, with its day unless that is the day shown. The header has the day of a view of the past."""
+        return clock_text(moment, self.now, milliseconds=milliseconds, utc=self.utc)
 
 
 class HeldView:

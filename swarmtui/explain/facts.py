@@ -43,6 +43,7 @@ class Facts:
     pace: float = 1.0  # factor by which slow motion stretches every timer
     utc: bool = False
     halted: Collection[str] = ()  # the names of the nodes that are known to be dead or paused
+    shows_days: bool = True  # whether a time that is not today's has its day
 
     @cached_property
     def nodes(self) -> Mapping[str, Node]:
@@ -79,4 +80,5 @@ class Facts:
         return task.name_on(self.node_name(task.node_id))
 
     def format_time(self, moment: float) -> str:
-        return clock_text(moment, milliseconds=True, utc=self.utc)
+        today = self.now if self.shows_days else moment
+        return clock_text(moment, today, milliseconds=True, utc=self.utc)

@@ -1,4 +1,4 @@
-"""Formats durations for display."""
+"""Formats durations and times for display."""
 
 from __future__ import annotations
 
@@ -29,10 +29,20 @@ def format_age(seconds: float) -> str:
     return f"{whole // 86_400}d{whole % 86_400 // 3600:02}h"
 
 
-def clock_text(moment: float, *, milliseconds: bool = False, utc: bool = False) -> str:
-    """Format a timestamp as a time of day: `12:01:07` or `12:01:07.412`."""
-    parts = time.gmtime(moment) if utc else time.localtime(moment)
-    text = time.strftime("%H:%M:%S", parts)
+def clock_text(moment: float, now: float, *, milliseconds: bool = False, utc: bool = False) -> str:
+    """Format a timestamp as `12:01:07` or `12:01:07.412`, after its day unless that is the day of `now`.
+
+    An earlier or later day reads `Dec 28 12:01:07`, and one of another year `Dec 28 2025 12:01:07`.
+    """
+    split = time.gmtime if utc else time.localtime
+    then = split(moment)
+    today = split(now)
+    if then.tm_year != today.tm_year:
+        text = time.strftime("%b %d %Y %H:%M:%S", then)
+    elif then.tm_yday != today.tm_yday:
+        text = time.strftime("%b %d %H:%M:%S", then)
+    else:
+        text = time.strftime("%H:%M:%S", then)
     if not milliseconds:
         return text
     return f"{text}.{int(moment * 1000) % 1000:03}"

@@ -179,7 +179,7 @@ def test_a_restart_has_the_time_of_the_start_or_none(ui):
         cluster.change(cluster.tasks[ended.id], TaskState.FAILED, exit_code=1)
         cluster.apply_command("kill", app.state.live_picture().task(lost.id).node)
         await press(app, pilot, "v")
-        output, started = app.main_screen.output_view, clock_text(lost.status.timestamp, utc=app.state.utc)
+        output, started = app.main_screen.output_view, clock_text(lost.status.timestamp, cluster.now, utc=app.state.utc)
         rows = [output.row_fields(position) for position in range(output.count)]
         times = {label.partition("@")[0]: time.strip() for time, label, text in rows[::-1] if text == "restarted"}
         assert (times[lost.name], times[ended.name]) == (started, "")

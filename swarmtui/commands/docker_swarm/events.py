@@ -29,7 +29,9 @@ async def show(context: Context, arguments: Arguments) -> None:
 
     def show_event(event: Event) -> None:
         if is_wanted(event) and event.time in span:
-            context.out.show(Document({**attrs.asdict(event), "term": None, "index": None}, event_line(event)))
+            context.out.show(
+                Document({**attrs.asdict(event), "term": None, "index": None}, event_line(event, context.wall()))
+            )
 
     if span.since is not None or end < math.inf:
         context.out.show(Note("Docker keeps only recent events of services and nodes, and none of tasks"))

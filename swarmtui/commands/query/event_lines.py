@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from datetime import datetime
 
 from swarmtui.commands.framework.command import Arguments, option
 from swarmtui.commands.framework.docker_text import one_line
@@ -11,6 +10,7 @@ from swarmtui.commands.framework.errors import WrongUsage
 from swarmtui.commands.query.filters import Match, apply_filters, parse_filter
 from swarmtui.objects.events import EVENT_KINDS, Event
 from swarmtui.parsing.tables import typo_hint
+from swarmtui.util.durations import clock_text
 
 FILTERS: dict[str, Match[Event]] = {
     "kind": lambda event, value: event.kind == value,
@@ -32,7 +32,7 @@ def event_filter(arguments: Arguments) -> Callable[[Event], bool]:
     return lambda event: bool(apply_filters((event,), wanted, FILTERS))
 
 
-def event_line(event: Event) -> str:
+def event_line(event: Event, now: float) -> str:
     """Format an event as `12:01:07.412 n1  election  won term 7 …`."""
-    moment = datetime.fromtimestamp(event.time).strftime("%H:%M:%S.%f")[:-3]
+    moment = clock_text(event.time, now, milliseconds=True)
     return f"{moment} {event.node:<5} {event.kind:<8} {one_line(event.text)}"

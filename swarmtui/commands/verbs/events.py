@@ -19,7 +19,7 @@ async def run_events(context: Context, arguments: Arguments) -> None:
     oldest = 0.0 if span.since is None and has_end else span.since
     async for event in context.cluster.events(since=oldest, until=span.until, follow=follow):
         if is_wanted(event):
-            context.out.show(Document(attrs.asdict(event), event_line(event)))
+            context.out.show(Document(attrs.asdict(event), event_line(event, context.wall())))
 
 
 async def run_docker_events(context: Context, arguments: Arguments) -> None:

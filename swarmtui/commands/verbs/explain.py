@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
+from functools import partial
 
 import attrs
 import trio
@@ -33,40 +34,46 @@ WIDTH = 74  # characters; fits the console's output page at 80 columns
 RESPONSE_TIMEOUT_S = 2.0
 DIGITS_MAX = 18
 
+Explainer = Callable[[Facts], Explanation]
+
 
 async def run_explain(context: Context, arguments: Arguments) -> None:
-    explanation = await _explain(context, arguments.get_texts("what"))
+    facts, view = await _gather_facts(context)
+    explain = await _choose_explainer(context, arguments.get_texts("what"), facts, view)
+    value = _as_json(explain(attrs.evolve(facts, shows_days=False)))  # scripts rely on the released form of the times
+    context.out.show(Document(value, "\n".join(explain(facts).lines(WIDTH))))
+
+
+def _as_json(explanation: Explanation) -> dict[str, object]:
     headings = [heading.lower().replace(" ", "_") for heading in explanation.headings]
-    value = {
+    return {
         "title": explanation.title,
         "answer": explanation.paragraphs,
         "rows": [dict(zip(headings, row, strict=True)) for row in explanation.rows],
         "rules": [attrs.asdict(rule) for rule in dict.fromkeys(explanation.rules)],
     }
-    context.out.show(Document(value, "\n".join(explanation.lines(WIDTH))))
 
 
-async def _explain(context: Context, words: Sequence[str]) -> Explanation:
-    facts, view = await _gather_facts(context)
+async def _choose_explainer(context: Context, words: Sequence[str], facts: Facts, view: View) -> Explainer:
     match words:
         case ():
-            return explain_cluster(facts)
+            return explain_cluster
         case ("term", number):
-            return explain_term(_parse_number(number, "term"), facts)
+            return partial(explain_term, _parse_number(number, "term"))
         case ("entry", number):
-            return await _explain_log_entry(context, _parse_number(number, "entry"), facts)
+            return await _entry_explainer(context, _parse_number(number, "entry"), facts)
         case ("event", _, *_):
-            return explain_event(_find_event(words[1:], facts.events), facts)
+            return partial(explain_event, _find_event(words[1:], facts))
         case (word,) if word.isdecimal():
-            return await _explain_log_entry(context, _parse_number(word, "entry"), facts)
+            return await _entry_explainer(context, _parse_number(word, "entry"), facts)
         case (word,) if word not in ("term", "entry", "event") or any(one.name == word for one in view.services):
             match resolve(word, view):
                 case NodeTarget(name=name):
-                    return explain_node(name, facts)
+                    return partial(explain_node, name)
                 case ServiceTarget(service):
-                    return explain_service(service, facts)
+                    return partial(explain_service, service)
                 case TaskTarget(task):
-                    return explain_task(task, facts)
+                    return partial(explain_task, task)
     raise WrongUsage("expected one subject, for example: explain web, web.2, n3, 41, term 7, event n4 refused")
 
 
@@ -76,9 +83,9 @@ def _parse_number(word: str, label: str) -> int:
     return int(word)
 
 
-def _find_event(words: Sequence[str], events: Sequence[Event]) -> Event:
-    for event in reversed(events):
-        line = event_line(event).lower()
+def _find_event(words: Sequence[str], facts: Facts) -> Event:
+    for event in reversed(facts.events):
+        line = event_line(event, facts.now).lower()
         if all(word.lower() in line for word in words):
             return event
     raise CommandFailed(f"no retained event matches {' '.join(words)!r}; see swarmtui events --no-follow")
@@ -133,7 +140,7 @@ async def _gather_facts(context: Context) -> tuple[Facts, View]:
     return facts, view
 
 
-async def _explain_log_entry(context: Context, index: int, facts: Facts) -> Explanation:
+async def _entry_explainer(context: Context, index: int, facts: Facts) -> Explainer:
     copies: dict[str, Copy] = {}
 
     async def fetch_entry(name: str) -> None:
@@ -153,7 +160,7 @@ async def _explain_log_entry(context: Context, index: int, facts: Facts) -> Expl
         for name, standing in facts.standings.items():
             if standing.role:
                 nursery.start_soon(fetch_entry, name)
-    return explain_entry(index, copies, facts)
+    return partial(explain_entry, index, copies)
 
 
 COMMANDS: tuple[Command, ...] = (

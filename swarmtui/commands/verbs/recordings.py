@@ -62,7 +62,7 @@ async def run_replay(context: Context, arguments: Arguments) -> None:
         raise WrongUsage("--events cannot be used with --at, --save or --size")
     reader = RecordingReader(file)
     for event in sorted((event for _, event in reader.items({"Event": Event})), key=attrgetter("time")):
-        context.out.show(Document(attrs.asdict(event), event_line(event)))
+        context.out.show(Document(attrs.asdict(event), event_line(event, context.wall())))
     if reader.damage:
         context.out.show(Note(reader.damage))
 

@@ -155,7 +155,7 @@ class CommandDispatcher:
             picture,
             verb=prediction.command.name[-1],
             undo=prediction.command.undo,
-            held_at="" if held is None else clock_text(held.picture.now, utc=self._state.utc),
+            held_at="" if held is None else clock_text(held.picture.now, picture.now, utc=self._state.utc),
             roles=prediction.roles,
             typed=typed,
             is_open=is_open,

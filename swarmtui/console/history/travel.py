@@ -107,7 +107,9 @@ class Travel:
 
     def _time_range_text(self) -> str:
         view = self.time_view()
-        return f"between {clock_text(view.begins, utc=self._utc)} and {clock_text(view.ends, utc=self._utc)}"
+        begins = clock_text(view.begins, view.live_now, utc=self._utc)
+        ends = clock_text(view.ends, view.live_now, utc=self._utc)
+        return f"between {begins} and {ends}"
 
     def add_marker(self, title: str, moment: float) -> Event:
         event = Event(self.timeline.wall_time(moment), "you", 0, MARKER, title[:MARKER_LETTERS_MAX] or "here")
@@ -122,6 +124,7 @@ class Travel:
         return TimeView(
             begins=timeline.wall_time(begins),
             ends=timeline.wall_time(ends),
+            live_now=self._now(),
             place=(held.moment - begins) / length,
             landmarks=tuple(((mark.moment - begins) / length, mark.event.kind) for mark in marks),
             is_past=held.is_past,

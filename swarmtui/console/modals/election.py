@@ -21,7 +21,6 @@ from swarmtui.console.panes.election_rows import election_rows, fold_pre_votes, 
 from swarmtui.console.panes.sequence_diagram import Row, sequence_diagram, text_width
 from swarmtui.console.view import View
 from swarmtui.objects.events import Event
-from swarmtui.util.durations import clock_text
 
 WIDTH_MIN, WIDTH_MAX = 60, 140
 TIME_WIDTH = 9
@@ -44,7 +43,7 @@ class ElectionPage(TextPage):
     ]
 
     def __init__(self, elections: Mapping[int, Sequence[Event]], term: int, view: View) -> None:
-        began = clock_text(elections[term][0].time, milliseconds=True, utc=view.utc)
+        began = view.format_time(elections[term][0].time, milliseconds=True)
         super().__init__(f"Election for term {term}, from {began}", [], ascii_only=view.ascii)
         self._elections, self._term, self._view = elections, term, view
         terms = list(elections)

@@ -36,9 +36,11 @@ class EventStream(StreamPane):
         self.events: list[Event] = []
         self._repeats: dict[int, int] = {}
         self._utc = False
+        self._now = 0.0
 
     def load(self, view: View) -> int:
         self._utc = view.utc
+        self._now = view.now
         if self.following and not self.filter:  # load only the visible rows, for speed
             self.events, self._repeats = merge_repeats(view.events, max(1, self.size.height))
         else:
@@ -51,7 +53,7 @@ class EventStream(StreamPane):
 
     def row_fields(self, position: int) -> tuple[str, ...]:
         event = self.events[position]
-        return clock_text(event.time, milliseconds=True, utc=self._utc), *event_columns(event)
+        return clock_text(event.time, self._now, milliseconds=True, utc=self._utc), *event_columns(event)
 
     def searched_fields(self, position: int) -> tuple[str, ...]:
         return event_columns(self.events[position])
@@ -66,7 +68,7 @@ class EventStream(StreamPane):
     def row(self, position: int, width: int) -> Line:
         event = self.events[position]
         pen = Pen(width).write(*self.cursor_marker(position))
-        pen.write(clock_text(event.time, milliseconds=True, utc=self._utc), "quiet").skip()
+        pen.write(clock_text(event.time, self._now, milliseconds=True, utc=self._utc), "quiet").skip()
         if self.view is not None and self.view.picture.can.shows_raft:
             pen.write_padded("–" if event.node in ("", event.kind) else event.node, 5, "strong").skip()
         pen.write_padded(event.kind, 8, KIND_INKS.get(event.kind, "")).skip()

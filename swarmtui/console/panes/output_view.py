@@ -38,6 +38,7 @@ TARGET_SHOWN_MAX = 24
 PREFIX_WIDTH = len("  ·")  # cells before the text, in addition to the label
 TIME_FROM_WIDTH = 72
 TEXT_WIDTH_MIN = 10
+TIME_WIDTH = len("12:01:07")
 RULE = "── "
 LINES_CACHED = 256  # more lines than fit on a screen
 
@@ -62,6 +63,8 @@ class OutputView(StreamPane):
         self._is_full = False  # whether older lines may have been dropped
         self._missing: list[str] = []
         self._utc = False
+        self._now = 0.0
+        self._time_width = TIME_WIDTH
 
     def load(self, view: View) -> int:
         book = view.output
@@ -71,6 +74,9 @@ class OutputView(StreamPane):
         found = row_filter(self.filter).select(book.rows, _columns)
         self._line_count, self._is_full = len(found), len(book.rows) == OUTPUT_LINES_MAX
         newest = found[max(0, len(found) - self.size.height) :] if self.following and not self.filter else found
+        self._now = view.now
+        oldest = min((row.time for row in newest if row.has_time), default=view.now)
+        self._time_width = len(view.format_time(oldest))  # all rows make room for a day if one needs it
         room = self._text_width
         self.rows = [
             (row, number, piece)
@@ -88,7 +94,7 @@ class OutputView(StreamPane):
         return self._time_text(row), row.label, row.text
 
     def _time_text(self, row: OutputRow) -> str:
-        return clock_text(row.time, utc=self._utc) if row.has_time else " " * len("12:01:07")
+        return clock_text(row.time, self._now, utc=self._utc) if row.has_time else " " * TIME_WIDTH
 
     def searched_fields(self, position: int) -> tuple[str, ...]:
         return _columns(self.rows[position][0])
@@ -118,7 +124,7 @@ class OutputView(StreamPane):
 
     @property
     def _prefix_width(self) -> int:
-        return PREFIX_WIDTH + len("12:01:07 ") * self._shows_time + self._labels
+        return PREFIX_WIDTH + (self._time_width + 1) * self._shows_time + self._labels
 
     @property
     def title(self) -> str:
@@ -161,7 +167,7 @@ class OutputView(StreamPane):
             pen.write(*self.cursor_marker(position))
         if number and position != self.top:
             return pen.move_to(self._prefix_width).write_spans(spans).line()
-        pen.move_to(1).write(f"{self._time_text(row)} " * self._shows_time, "quiet")
+        pen.move_to(1).write(f"{self._time_text(row):>{self._time_width}} " * self._shows_time, "quiet")
         pen.write(fit_name(row.label, self._labels), service_ink(row.ink))
         return pen.write("· " if row.error else "  ", "faint").write_spans(spans).line()
 

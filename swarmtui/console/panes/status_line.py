@@ -133,12 +133,13 @@ def connection_span(view: View) -> Span | None:
     if view.held_at is not None:
         behind = f" · {view.behind:,} behind" if view.behind else ""
         behind = behind if view.answers else " · nodes unreachable"
-        return f" ‖ HELD {clock_text(view.held_at, utc=view.utc)}{behind} ", "held-fill"
+        today = view.now if view.time is None else view.time.live_now
+        return f" ‖ HELD {clock_text(view.held_at, today, utc=view.utc)}{behind} ", "held-fill"
     if picture.connection is Connection.LIVE:
         if any(fault.stops_timers for fault in picture.faults):
             return " TIMERS STOPPED ", "held-fill"
         return (f" SLOW {picture.facts.pace:g}x ", "held-fill") if picture.facts.pace > 1 else None
-    since = "" if picture.connection_since is None else f"since {clock_text(picture.connection_since, utc=view.utc)} "
+    since = "" if picture.connection_since is None else f"since {view.format_time(picture.connection_since)} "
     if picture.connection is Connection.DOWN:
         return f" {since}", "quiet"
     ink = "quiet" if picture.connection is Connection.CONNECTING else "bad-fill"

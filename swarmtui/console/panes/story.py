@@ -16,7 +16,7 @@ from swarmtui.console.view import View
 from swarmtui.health.faults import ActiveFault
 from swarmtui.health.troubles import Kind
 from swarmtui.objects.states import TaskState
-from swarmtui.util.durations import clock_text, format_age
+from swarmtui.util.durations import format_age
 
 FRAMED_ROWS_MIN = 4
 NOTICE_ROWS_MAX = 2
@@ -136,7 +136,7 @@ def _wrap_hint(hint: Line, width: int) -> list[Line]:
 def _connection_notice(view: View) -> tuple[str, str, list[str]]:
     """Return the glyph, style and phrases that explain why the screen is not live."""
     picture = view.picture
-    since = "" if picture.connection_since is None else clock_text(picture.connection_since, utc=view.utc)
+    since = "" if picture.connection_since is None else view.format_time(picture.connection_since)
     if picture.swarm is not None:
         if not picture.swarm.failure:
             return "?", "quiet", ["reading the swarm"]
@@ -210,9 +210,7 @@ def _fault_row(fault: ActiveFault, view: View, width: int, unshown_warnings: int
         notes.append((f"; ends in {format_age(fault.until - view.now)}", "quiet"))
     if unshown_warnings:
         notes.append((f"; +{unshown_warnings} warning{'s' * (unshown_warnings > 1)} (enter)", "warn"))
-    pen = (
-        Pen(width).write(f" {clock_text(fault.since, utc=view.utc)}  ", "quiet").write(f"{fault_glyph(fault)} ", "warn")
-    )
+    pen = Pen(width).write(f" {view.format_time(fault.since)}  ", "quiet").write(f"{fault_glyph(fault)} ", "warn")
     return (
         pen.write(shorten(one_line(fault.text), max(16, pen.room - line_width(notes))), "strong")
         .write_spans(notes)
@@ -226,7 +224,7 @@ def _banner_rows(banner: Banner, view: View, width: int, room: int, *, is_over: 
     cause = one_line(banner.cause)
     steps = [(one_line(step), ink if is_over or not at else "") for at, step in enumerate(banner.steps)]
     steps += [(one_line(reason), "quiet") for reason in banner.why if not is_over]
-    head = Pen(width).write(f" {clock_text(banner.since, utc=view.utc)}  ", "quiet")
+    head = Pen(width).write(f" {view.format_time(banner.since)}  ", "quiet")
     head.write(cause, "" if is_over else "strong")
     if banner.steps and (room == 1 or len(f" → {steps[0][0]}") < head.room):
         head.write(" → ", "quiet").write(*steps.pop(0))

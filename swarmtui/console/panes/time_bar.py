@@ -48,8 +48,8 @@ def keys_line(time: TimeView, width: int, *, is_swarm: bool) -> Line:
 
 
 def draw_timeline(time: TimeView, width: int, *, utc: bool) -> Line:
-    end = f" {clock_text(time.ends, utc=utc)}{'…' if time.has_more else ' '}"
-    pen = Pen(width).write(f" {clock_text(time.begins, utc=utc)} ", "quiet")
+    end = f" {clock_text(time.ends, time.live_now, utc=utc)}{'…' if time.has_more else ' '}"
+    pen = Pen(width).write(f" {clock_text(time.begins, time.live_now, utc=utc)} ", "quiet")
     length = max(1, pen.room - len(end))
 
     def column_at(fraction: float) -> int:
@@ -67,7 +67,7 @@ def draw_timeline(time: TimeView, width: int, *, utc: bool) -> Line:
 
 
 def history_label(view: View, time: TimeView) -> Span:
-    clock = clock_text(view.now, utc=view.utc)
+    clock = clock_text(view.now, time.live_now, utc=view.utc)
     if time.speed is None:
         return f" PAST {clock} ", "held-fill"
     return f" {'▸' if time.is_playing else '‖'} REPLAY {clock} {time.speed:g}x ", "held-fill"
@@ -80,5 +80,5 @@ def frame_title(view: View) -> str:
     event = None if view.time is None else view.time.event
     if event is None:
         return ""
-    text = f"{clock_text(event.time, milliseconds=True, utc=view.utc)} {one_line(event.node)}: {event_text(event)}"
+    text = f"{view.format_time(event.time, milliseconds=True)} {one_line(event.node)}: {event_text(event)}"
     return to_ascii(text) if view.ascii else text

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -225,6 +226,16 @@ async def test_control_characters_are_removed_from_an_event_line(run_command, cl
     (event,) = (await run_command("events --no-follow")).items
     assert event.text.endswith("web.1 failed: a b c")
     assert event.value["text"] == "web.1 failed: \x1b[31ma\rb\nc"
+
+
+@pytest.mark.parametrize("command", ["events --no-follow", "explain"])
+async def test_yesterdays_event_has_its_day_in_text_but_not_in_json(run_command, cluster, command):
+    moment = NOW - 24 * 3600
+    cluster.recent = [Event(moment, "host", 1, "fault", "web.1 killed", data={"action": "begin"})]
+    (document,) = (await run_command(command)).items
+    day = time.strftime("%b %d", time.localtime(moment))
+    assert day in " ".join(document.text.split())
+    assert day not in str(document.value)
 
 
 async def test_events_stops_at_until(run_command, cluster):
