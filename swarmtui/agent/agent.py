@@ -386,6 +386,9 @@ class Agent:
             detail = f": {status.error}" if status.error else where if status.state is TaskState.RUNNING else ""
             text = f"{self._display_name(task)} {status.message} on {self._node.name}{detail}"
             data = {"state": status.state.name.lower(), "pid": status.pid, "exit_code": status.exit_code}
+            if status.error and status.state.is_terminal:  # for consoles, which may have no leader to tell them
+                data |= {"error": status.error, "end_cause": status.cause, "detail": status.detail}
+                data["by_user"] = status.ended_by_user
             self._narrate("task", text, object=task.id, data=data)
 
     def _display_name(self, task: Task) -> str:

@@ -42,6 +42,7 @@ SERVICE_LEGEND = (
     "SERVICES AND TASKS",
     "  ● running   ◐ starting   ↻ restarting   ■ stopped   ✓ complete",
     "  ✗ failed, or crashing: exited three times in a row",
+    "  ↻ web.2 exit 1 ×12: it keeps failing, twelve times so far",
     "  ! unhealthy   ▽ stopping   ‖ paused   ✗ lost: died with its node",
     "  ? unknown: no report   still runs: on a node that the leader gave up",
     "  ▼ from n2, ←n2: has just arrived     ↑ to n5, →n5: has just left",

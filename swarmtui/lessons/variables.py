@@ -108,4 +108,9 @@ class Condition:
             return "a leader" if wanted == NONE else f"a leader other than {wanted}"
         if (self.variable, self.sign) == ("faults", "=="):
             return f"{wanted} active {'fault' if wanted == '1' else 'faults'} (found {found})"
+        subject, _, attribute = self.variable.rpartition(".")
+        if attribute in ("running", "tasks"):
+            place = "of" if attribute == "running" else "on"
+            noun = "task" if wanted == "1" else "tasks"
+            return f"{_SIGN_WORDS[self.sign]}{wanted} running {noun} {place} {subject} (found {found})"
         return f"{self.variable} to be {_SIGN_WORDS[self.sign]}{wanted} (it is {found})"

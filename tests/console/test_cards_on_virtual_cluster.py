@@ -41,7 +41,7 @@ def cards_on(screen: str) -> dict[str, str]:
     top = next(y for y, line in enumerate(lines) if CARD_TOP.search(line))
     return {
         card[1]: " ".join(
-            word for line in lines[top + 3 : -3] for word in line[card.start() + 1 : card.end() - 1].split()
+            word for line in lines[top + 3 : -2] for word in line[card.start() + 1 : card.end() - 1].split()
         )
         for card in CARD_TOP.finditer(lines[top])
     }
@@ -93,7 +93,7 @@ class Steps:
             for now, live in screens.items():
                 past = screen_of(timeline.state_at(timeline.to_moment(now))[0], now)
                 assert cards_on(past) == cards_on(live)
-                assert past.splitlines()[-1] == live.splitlines()[-1]
+                assert past.splitlines()[1:3] == live.splitlines()[1:3]  # the waiting tasks and the arrow
 
 
 @simulated
@@ -104,7 +104,7 @@ async def test_the_cards_follow_drains_kills_and_scaling(world: World):
     await world.must("service create --name agent --mode global -- sleep infinity")
     async with watching(world) as console:
         steps = Steps(console)
-        for verb, source, why in (("drain", "n4", "was drained"), ("kill", "n1", "went down")):
+        for verb, source in (("drain", "n4"), ("kill", "n1")):
             names = [name for node, name in really_running(world, "1") if node == source]
             screen = await steps.run(f"{verb} {source}")
             assert names
@@ -112,11 +112,11 @@ async def test_the_cards_follow_drains_kills_and_scaling(world: World):
                 (target,) = (node for node, other in really_running(world) if other == name)
                 assert re.search(rf"{name} (lost, )?to {target}", cards_on(screen)[source])
                 assert f"{name} from {source}" in cards_on(screen)[target]
-                assert f"{name} from {source} to {target}" in screen.splitlines()[-1]
-            assert f"because {source} {why}" in screen
+                assert name in screen.splitlines()[2]
+                assert re.search(rf"{target} [━─]+▼", screen)
         assert not re.search("from|▼", await steps.run("start n1", MOVE_SHOWN_S))
         await steps.run("activate n4")
-        assert "because it was rebalanced" in await steps.run("service rebalance web")
+        assert "▼" in await steps.run("service rebalance web")
         await steps.run("service scale web=2", MOVE_SHOWN_S)
         assert "from" not in await steps.run("service scale web=6")
         await steps.run("kill web.1")
@@ -149,7 +149,6 @@ async def test_an_update_its_rollback_and_its_pause_can_be_watched(world: World)
         screen = await steps.run("service update -d --env-add V=2 --update-parallelism 3 --update-delay 60s web")
         check_versions(screen)
         assert "web UPDATING 3/4" in screen
-        assert "3 of 4 tasks run the new version" in screen
         assert console.picture.service("web").text == "updating 3/4"
 
         screen = await steps.run("service rollback -d web")
@@ -160,7 +159,8 @@ async def test_an_update_its_rollback_and_its_pause_can_be_watched(world: World)
         assert not re.search("old|new", await steps.run("status"))
 
         screen = await steps.run("service update -d --env-add V=3 web")
-        assert re.search(r"web UPDATE PAUSED +at 0/4: web.\d: exit.* 7", screen)
+        assert re.search(r"web UPDATE PAUSED +at 0/4 · ", screen)
+        assert re.search(r"↻ web.\d +new, exit 7", screen)
         assert re.fullmatch(r"update paused at 0/4: web.\d: exit.* 7", console.picture.service("web").text)
 
         other = "another-service-whose-name-is-too-long-to-fit-into-the-header"
@@ -168,7 +168,7 @@ async def test_an_update_its_rollback_and_its_pause_can_be_watched(world: World)
         await world.must(f"service update -d --env-add V=2 {other}")
         await console.until("the second update", lambda picture: picture.service(other).update)
         screen = screen_of(console.model, time.time())
-        assert re.search(r"web UPDATE PAUSED +at 0/4: .* n1 leads .* 1 of 1 ", screen)
+        assert re.search(r"web UPDATE PAUSED +at 0/4 .*n1 leads .* 1 of 1 ", screen)
     steps.check_rewind_and_replay(4)
 
 

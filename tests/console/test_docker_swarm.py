@@ -84,11 +84,11 @@ def test_the_screen_has_dockers_facts_and_nothing_of_raft(console, fake_swarm, s
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("size", [(80, 24), (160, 48)])
-def test_the_table_and_the_cards_show_where_a_task_went(console, fake_swarm, size):
+@pytest.mark.parametrize(("size", "origin"), [((80, 24), "←n4"), ((160, 48), "from n4")])
+def test_the_table_and_the_cards_show_where_a_task_went(console, fake_swarm, size, origin):
     async def scene(screen):
         fake_swarm.kill_node("n4")
-        await screen.shows("shop_web.4 from n4 to n", "because n4 went down", "✗ shop_web.4")
+        await screen.shows(origin, "n4 is down", "✗ shop_web.4")
 
     console(scene, size=size)
 

@@ -10,11 +10,12 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from swarmtui.console.drawing.ink import to_ascii
-from swarmtui.console.drawing.move_arrows import Arrow, arrow_rows
+from swarmtui.console.drawing.move_arrows import Arrow, arrow_row
+from swarmtui.console.drawing.node_card import CARD_WIDTH_MIN, FOOTER_EDGES, Card, Standing, node_card
 from swarmtui.console.drawing.task_boxes import Rank, TaskBox, boxes_on_card, row_width
 from swarmtui.console.panes.node_tasks import why_moved, with_selection
 from swarmtui.console.panes.task_list import TaskList
-from swarmtui.console.panes.task_notes import TaskNotes
+from swarmtui.console.panes.task_notes import WaitingRows
 from swarmtui.console.view import View
 from swarmtui.objects.records import UpdateStatus
 from swarmtui.objects.states import TaskCause, TaskState, UpdateState
@@ -59,9 +60,22 @@ def test_every_task_is_drawn_or_counted_and_the_selected_one_is_marked(count, wi
     assert any(piece.task_id == str(count) and "▸" in piece.text for piece in pieces)
 
 
-def test_two_arrows_from_one_card_share_their_start() -> None:
-    arrows = Arrow(12, 0, ("db.1 from n2 to n1", "db.1"), ""), Arrow(12, 28, ("web.2",), "")
-    assert text_of(arrow_rows(arrows, 30)) == ["            ┏━━━━ web.2 ━━━━┓", "┏━━ db.1 ━━━┫               ┃"]
+def test_one_row_leads_to_every_destination() -> None:
+    arrow = Arrow((0, 12, 16, 28), ("db.1, web.2, web.3", "3 tasks"), "")
+    assert text_of([arrow_row(arrow, 30)]) == ["┏━ 3 tasks ━┳━━━┳━━━━━━━━━━━┓"]
+
+
+@given(st.integers(1, 10**12), st.integers(CARD_WIDTH_MIN, 26))
+def test_a_term_is_shown_whole_or_not_at_all(term, width) -> None:
+    footer = text_of(node_card(Card("n1", Standing.FOLLOWER, "follower", term), width))[-1]
+    assert re.findall(r"\d+…?", footer) == [str(term)] * (width >= len(f" t{term} ") + FOOTER_EDGES)
+
+
+@given(st.integers(1, 9999), st.integers(9, 16), st.sampled_from(["web", "ticker", "long" * 9]))
+def test_no_number_on_a_card_is_cut(slot, width, service) -> None:
+    box = TaskBox("t", f"{service}.{slot}", service, "↑", "↑", "", Rank.MOVED, ("to n12",), "→n12")
+    (row,) = boxes_on_card((box,), width, 1)
+    assert re.findall(r"\d+", row_text(row)) in ([str(slot)], [str(slot), "12"])
 
 
 def test_each_state_has_its_own_sign_also_in_ascii(observed) -> None:
@@ -104,7 +118,7 @@ def test_a_waiting_task_names_its_constraint_if_that_is_the_reason(observed, rea
     picture = observed.picture()
     task = next(task for task in picture.tasks if task.name == "web.1")
     task = attrs.evolve(task, state=TaskState.PENDING, error=f"no node fits: {reason}", constraints="disk==ssd")
-    (row,) = TaskNotes().rows(attrs.evolve(picture, tasks=(task,)), (), "", width, 1)
+    (row,) = WaitingRows().rows(attrs.evolve(picture, tasks=(task,)), "", width, 1)
     assert row_text(row) == f"waiting web.1 {told}"
 
 
@@ -166,7 +180,8 @@ def test_a_task_on_a_card_can_be_explained_killed_and_read(ui) -> None:
 def test_no_key_acts_on_the_node_when_its_selected_task_is_gone(ui) -> None:
     async def scene(app, cluster, pilot):
         await press(app, pilot, "right", "down")
-        cluster.change(cluster.tasks[app.main_screen.target.id], TaskState.FAILED)
+        task = attrs.evolve(cluster.tasks[app.main_screen.target.id], desired_state=TaskState.SHUTDOWN)
+        cluster.change(task, TaskState.SHUTDOWN)
         cluster.emit_records()
         await settle(app, pilot)
         await press(app, pilot, "K")

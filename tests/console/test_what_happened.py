@@ -165,4 +165,4 @@ async def test_a_replay_shows_the_timer_run_out_and_agrees_with_the_cards(world:
     linked = {node.name for node in pictures[win].nodes if build_card(node, pictures[win]).link_label}
     assert linked == winner.votes - {winner.name}
     before_win = timeline.state_at(win.moment - 1e-5)[0].picture(win.moment)
-    assert build_card(before_win.node(winner.name), before_win).note == ("votes due", "")
+    assert build_card(before_win.node(winner.name), before_win).note == ("votes sent", "")

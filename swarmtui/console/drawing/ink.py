@@ -72,8 +72,10 @@ def shorten(text: str, max_length: int) -> str:
 def fit_name(name: str, width: int) -> str:
     """Fit a service or task name into exactly `width` cells. A task name keeps its suffix (slot or node)."""
     service, dot, rest = name.rpartition(".")
-    if not dot or cell_len(name) <= width or cell_len(rest) + 4 > width:
+    if not dot or cell_len(name) <= width:
         return _truncate_middle(name, width)
+    if cell_len(rest) + 2 > width:  # a part of a number would read as another task's
+        return fit_to_width(f"{service}…", width) if rest[-1:].isdigit() else _truncate_middle(name, width)
     return _truncate_middle(service, width - cell_len(rest) - 1) + dot + rest
 
 
@@ -167,7 +169,7 @@ ASCII_GLYPHS = str.maketrans(
         "←": "<", "↑": "^", "↓": "v", "–": "-", "“": '"', "”": '"', "┌": "+", "┐": "+", "┘": "+", "▪": "#", "▫": ".",
         "⏎": "<", "◂": "<", "┤": "|", **dict.fromkeys("╭╮╰╯┴┖┸┚", "+"), **dict.fromkeys("┏┓┗┛┃", "#"),
         **dict.fromkeys("╔╗╚╝║", "*"), "═": "*", "╌": ".", "╎": ":", "◃": "<", "×": "x", "±": "~", "▁": "_", "▂": ".",
-        "▃": ":", "▄": ":", "▅": "|", "▆": "|", "▽": "_", "◎": "o", "▼": "v", "┣": "#", "┫": "#",
+        "▃": ":", "▄": ":", "▅": "|", "▆": "|", "▽": "_", "◎": "o", "▼": "v", "┳": "#",
     }
 )  # fmt: skip
 """The ASCII replacement for each glyph. Every replacement is one cell wide, like the glyph."""

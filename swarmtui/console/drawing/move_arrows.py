@@ -1,4 +1,4 @@
-"""Draws an arrow above the cards for each move, from the card that a task left to the one where it arrived."""
+"""Draws one line above the cards, from those that tasks have left to those where they arrived."""
 
 from __future__ import annotations
 
@@ -11,32 +11,30 @@ from swarmtui.console.drawing.ink import Line, Span, merge_spans
 
 
 class Arrow(NamedTuple):
-    """An arrow between two columns. `labels` are alternatives in ASCII, the longest first. The card draws its head."""
+    """A line that comes down in each of `columns`, of which there are at least two. The cards draw its heads.
 
-    start: int
-    end: int
+    `labels` are alternatives in ASCII, the longest first.
+    """
+
+    columns: tuple[int, ...]
     labels: tuple[str, ...]
     ink: str
 
 
 @lru_cache(1)
-def arrow_rows(arrows: tuple[Arrow, ...], width: int) -> tuple[Line, ...]:
-    """Return a row for each arrow. The longest is at the top, so that few lines cross."""
-    rows = []
-    descending: dict[int, str] = {}  # the ink of each column in which a higher arrow comes down
-    for arrow in sorted(arrows, key=lambda arrow: -abs(arrow.end - arrow.start)):
-        left, right = sorted((arrow.start, arrow.end))
-        cells: list[Span] = [(" ", "")] * width
-        cells[left:right] = [("━", arrow.ink)] * (right - left)
-        for column, ink in descending.items():
-            cells[column] = "┃", ink
-        cells[left] = "┣" if left in descending else "┏", arrow.ink
-        cells[right] = "┫" if right in descending else "┓", arrow.ink
-        descending |= {left: arrow.ink, right: arrow.ink}
-        start, label = _place_label(arrow.labels, sorted(column for column in descending if left <= column <= right))
-        cells[start : start + len(label)] = [(letter, f"{arrow.ink}-fill") for letter in label]
-        rows.append(merge_spans(cells))
-    return tuple(rows)
+def arrow_row(arrow: Arrow, width: int) -> Line:
+    columns = sorted(arrow.columns)
+    left = columns[0]
+    right = columns[-1]
+    cells: list[Span] = [(" ", "")] * width
+    cells[left:right] = [("━", arrow.ink)] * (right - left)
+    for column in columns:
+        cells[column] = "┳", arrow.ink
+    cells[left] = "┏", arrow.ink
+    cells[right] = "┓", arrow.ink
+    start, label = _place_label(arrow.labels, columns)
+    cells[start : start + len(label)] = [(letter, f"{arrow.ink}-fill") for letter in label]
+    return merge_spans(cells)
 
 
 def _place_label(labels: Sequence[str], columns: Sequence[int]) -> tuple[int, str]:

@@ -21,6 +21,9 @@ ROOMY_TEXT_WIDTH = 20
 GAUGE_CELLS_MAX = 10
 CARDS_CACHED = 32
 TITLE_EDGES = 6  # the corners, the spaces around the name, and the mark of the selection
+ZONE_EDGES = 3  # the corners and the stroke before the name
+HEAD_EDGES = 5  # those, and a stroke on each side of the arrow's head
+FOOTER_EDGES = 5  # the corners, and the strokes that remain beside the term
 ARROW_HEAD_INSET, ARROW_TAIL_INSET = 3, 5  # cells from the right edge to where a move arrives and leaves
 
 
@@ -51,6 +54,7 @@ class Card:
     timer: float | None = None
     votes: tuple[bool, ...] = ()
     note: Span | None = None
+    zone: str = ""  # shown beside the name if it fits
     tasks: tuple[Span, ...] = ()  # words that are wrapped, if there is no `body`
     body: tuple[Line, ...] = ()
     arrow_ink: str = ""
@@ -73,13 +77,20 @@ def node_card(card: Card, width: int, task_rows: int = 0) -> Sequence[Line]:
         rows.append((edge, *row, edge))
     name = shorten(card.name, width - TITLE_EDGES)
     title = (f" ▸ {name} ", "title-focus") if card.is_selected else (f" {name} ", "strong" if ink == "frame" else ink)
-    term = f" term {card.term} " if len(str(card.term)) + 11 <= width else f" t{card.term} "
-    term_span = term, "quiet" if card.standing is Standing.DEAD else term_ink(card.term)
     height = CARD_ROWS + task_rows
     head = [("▼", card.arrow_ink)] if card.arrow_ink else []
-    return framed(
-        rows, width, height, [title], head, footer_detail=[term_span] if card.term else [], strokes=strokes, ink=ink
-    )
+    titles = [title]
+    zone = f"zone {card.zone} ", "quiet"
+    if card.zone and line_width([title, zone, *head]) + (HEAD_EDGES if head else ZONE_EDGES) <= width:
+        titles.append(zone)
+    return framed(rows, width, height, titles, head, footer_detail=_term_spans(card, width), strokes=strokes, ink=ink)
+
+
+def _term_spans(card: Card, width: int) -> list[Span]:
+    """Return the card's term in the longest form that fits whole, because a part of a number reads as another."""
+    ink = "quiet" if card.standing is Standing.DEAD else term_ink(card.term)
+    texts = (f" term {card.term} ", f" t{card.term} ") if card.term else ()
+    return [(text, ink) for text in texts if len(text) + FOOTER_EDGES <= width][:1]
 
 
 def text_width(card_width: int) -> int:

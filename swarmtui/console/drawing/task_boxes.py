@@ -23,6 +23,7 @@ class Rank(enum.IntEnum):
     """How much a task needs to be seen, the most first."""
 
     SELECTED = enum.auto()
+    FAILING = enum.auto()
     MOVED = enum.auto()
     CHANGED = enum.auto()
     STEADY = enum.auto()
@@ -151,7 +152,7 @@ def _box_texts(box: TaskBox, width: int, spare_rows: int) -> list[str]:
             return [_box_text(box, tag, width)]
     below = list(box.tags)
     beside = below.pop(0) if below and _fits(box, below[0], width) else ""
-    if 0 < len(below) <= spare_rows:
+    if 0 < len(below) <= spare_rows and all(cell_len(tag) <= width for tag in below):
         indented = (" " * min(2, width - cell_len(tag)) + tag for tag in below)
         return [_box_text(box, beside, width), *(fit_to_width(text, width) for text in indented)]
     return [_box_text(box, box.brief, width)]
@@ -162,12 +163,12 @@ def _fits(box: TaskBox, tag: str, width: int) -> bool:
 
 
 def _box_text(box: TaskBox, tag: str, width: int) -> str:
-    start = f"{box.glyph} " if _fits(box, tag, width) else box.glyph
-    end = tag
-    if tag[:1].isalpha():  # an arrow needs no space to stand apart from the name
-        end = f" {tag}"
-    room = max(min(NAME_WIDTH_MIN, cell_len(box.name)), width - cell_len(start + end))
-    return fit_to_width(start + fit_name(box.name, room) + end, width)
+    """Return the task's first row. The tag is left out rather than cut a name or a number."""
+    ending = f" {tag}" if tag[:1].isalpha() else tag  # an arrow or a count needs no space to stand apart
+    for start, end in ((f"{box.glyph} ", f" {tag}".rstrip()), (box.glyph, ending), (f"{box.glyph} ", "")):
+        if cell_len(start + box.name + end) <= width:
+            return start + fit_to_width(box.name, width - cell_len(start + end)) + end
+    return fit_to_width(box.glyph + fit_name(box.name, max(1, width - cell_len(box.glyph))), width)
 
 
 def _unnamed_rows(boxes: Sequence[TaskBox], width: int, height: int) -> list[Row]:

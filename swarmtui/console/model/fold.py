@@ -24,6 +24,7 @@ from swarmtui.console.model.output_book import OutputBook
 from swarmtui.console.model.picture import Banner, Picture
 from swarmtui.console.model.reasons import Reasons, collect_facts
 from swarmtui.console.model.record_book import RecordBook
+from swarmtui.console.model.reported_ends import ReportedEnds
 from swarmtui.console.model.service_book import ServiceBook
 from swarmtui.console.model.service_table import NodeContext, ServiceTable
 from swarmtui.console.model.situation import Situation
@@ -70,6 +71,7 @@ class Model:
         self.gone = ""
         self.down_by = 0  # the PID of the host that received `swarmtui down`
         self.records = RecordBook()
+        self.reported_ends = ReportedEnds()
         self.moves = MoveBook()
         self.usage: dict[str, observations.TaskUsage] = {}
         self._paths: dict[str, str] = {}
@@ -209,6 +211,8 @@ class Model:
 
     def _on_event(self, event: Event, now: float) -> None:
         self.reasons.add_event(event)
+        if self.reported_ends.apply_event(event):
+            self._is_table_current = False
         if is_truncation(event):
             self.log.record_truncation(event.node, event.data.get("entries", ()))
         if event.kind == "host" and event_subtype(event) == "shutdown" and self.host is not None:
@@ -237,6 +241,8 @@ class Model:
             self._set_nodes(
                 NodeEntry(id=one.id, name=one.name, role=one.role, address=one.status.address) for one in nodes
             )
+        if change.index >= self.records.index:
+            self.reported_ends.forget_recorded(record for record in change.records if isinstance(record, Task))
         self.moves.apply(change, self.records, self.names)
         for record in change.records:
             if isinstance(record, Task):
@@ -326,7 +332,9 @@ class Model:
         if self._table is None or not self._is_table_current or outages != self._table.context.outages:
             context = NodeContext(self.records.records_of(Node), dict(self.names), outages, self.swarm is not None)
             inks = self.service_inks.assign_colours(self._services())
-            self._table = ServiceTable(self.records, inks, self._paths, context, self._records_at, self._table)
+            self._table = ServiceTable(
+                self.records, self.reported_ends, inks, self._paths, context, self._records_at, self._table
+            )
             self._is_table_current = True
         return self._table
 

@@ -12,6 +12,7 @@ import attrs
 from msgspec.structs import replace
 
 from swarmtui.console.model.record_book import RecordBook
+from swarmtui.console.model.reported_ends import ReportedEnds
 from swarmtui.console.model.services import (
     Outages,
     ServiceRow,
@@ -20,6 +21,7 @@ from swarmtui.console.model.services import (
     service_row,
     task_rows,
 )
+from swarmtui.console.model.slot_failures import slot_failures
 from swarmtui.console.model.update_progress import task_generations, update_progress, without_outcome
 from swarmtui.health.faults import ActiveFault, list_faults
 from swarmtui.health.headline import Replicas
@@ -36,6 +38,7 @@ from swarmtui.objects.jobs import Run, describe_job, run_progress
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.slots.account import SlotAccount
 from swarmtui.objects.slots.crash_loops import find_crash_loop
+from swarmtui.objects.specs import GlobalMode
 from swarmtui.objects.updates import with_brief_message
 from swarmtui.wire.host_calls import FaultReport, HostReport
 
@@ -65,8 +68,9 @@ class _Entry:
     def task_rows(self) -> tuple[TaskRow, ...]:
         inks = {self.service.id: self.ink} if self.service else {}
         generations = task_generations(self.service, self.tasks, self.context.nodes) if self.service else {}
+        failures = slot_failures(self._verdict.slots) if self.service else {}
         return task_rows(
-            self.tasks, inks, self.context.names, self.context.outages, self.paths, self.waits, generations
+            self.tasks, inks, self.context.names, self.context.outages, self.paths, self.waits, generations, failures
         )
 
     @cached_property
@@ -90,9 +94,12 @@ class _Entry:
         outages = self.context.outages
         halted = {node.id for node in nodes if node.name in outages.died or node.name in outages.paused}
         running, wanted = count_replicas(service, own, down_nodes(nodes), halted)
+        if isinstance(service.mode, GlobalMode):  # Docker's count leaves out a task that awaits its replacement
+            wanted += sum(task.awaits_leader and task.failure is not None for task in self.task_rows)
         completed = 0 if service.is_job else completed_slot_count(service, own)
         replicas = Replicas(service.name, running, wanted, completed, service.is_job)
-        update = update_progress(service, (task.generation for task in self.task_rows if task.is_running), wanted)
+        working = (task for task in self.task_rows if task.is_running and not task.is_unproven)
+        update = update_progress(service, (task.generation for task in working), wanted)
         row = service_row(service, replicas, list(self.task_rows), self.ink, update)
         if self.context.is_swarm:
             row = attrs.evolve(row, address="")  # a swarm's ports are not on this machine
@@ -120,6 +127,7 @@ class ServiceTable:
     def __init__(
         self,
         records: RecordBook,
+        reported_ends: ReportedEnds,
         inks: Mapping[str, int],
         paths: Mapping[str, str],
         context: NodeContext,
@@ -131,7 +139,7 @@ class ServiceTable:
         known = make_lookup(services.values(), records.records_of(Task), context.nodes, changed_at)
         tasks: dict[str, list[Task]] = defaultdict(list)
         for task in records.records_of(Task):
-            tasks[task.service_name].append(task)
+            tasks[task.service_name].append(reported_ends.with_end(task))
         self._entries: dict[str, _Entry] = {}
         reusable = earlier._entries if earlier is not None and earlier.context == context else {}
         for name in sorted({*services, *tasks}):
@@ -145,10 +153,10 @@ class ServiceTable:
 
     @cached_property
     def tasks_by_node(self) -> Mapping[str, tuple[TaskRow, ...]]:
-        """The tasks of each node: those that may still be running, and those that died with the node."""
+        """The tasks of each node: those that may still be running, and those that have ended without a successor."""
         found = defaultdict(list)
         for task in self.tasks:
-            if not task.past or task.is_stopping or task.is_lost:
+            if not task.past or task.is_stopping or task.is_lost or task.awaits_leader or task.failure is not None:
                 found[task.node].append(task)
         return {node: tuple(tasks) for node, tasks in found.items()}
 

@@ -7,25 +7,30 @@ A task on a node known to be dead or paused does not count as running, even thou
 from __future__ import annotations
 
 import enum
+import math
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping
 
 import attrs
 
+from swarmtui.console.model.slot_failures import SlotFailure
 from swarmtui.console.model.update_progress import Generation, UpdateProgress
 from swarmtui.health.headline import Replicas
 from swarmtui.health.troubles import Trouble
 from swarmtui.objects.addresses import LOOPBACK, first_address, published_address, slot_port, slot_ports
 from swarmtui.objects.causes import brief_error
+from swarmtui.objects.constraints import NODE_LABELS
 from swarmtui.objects.dependencies import waits_for_volume
 from swarmtui.objects.health import is_paused, is_unhealthy
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.run_state import RunState
+from swarmtui.objects.specs import Placement
 from swarmtui.objects.stacks import prefix_of, stack_of
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.versions import version_label
 
 HISTORY_SHOWN_MAX = 3  # past attempts shown per slot
+ZONE_LABEL = "zone"
 
 
 class Override(enum.Enum):
@@ -77,11 +82,19 @@ class ServiceRow:
     stack: str = ""
     is_port_assigned: bool = False  # whether `ports` are only a Procfile's `PORT`, which the program may not use
     reads_input: bool = False
+    uses_zones: bool = False  # whether it is spread by the nodes' zones, or constrained to some
     update: UpdateProgress | None = None
 
     @property
     def short_name(self) -> str:
         return self.name.removeprefix(prefix_of(self.stack))
+
+    @property
+    def state_text(self) -> str:
+        """The text for a list of services. "What happened" has the cause of a failed update."""
+        if self.update is not None and self.text == self.update.text:
+            return self.update.summary
+        return self.text
 
     @property
     def replicas(self) -> Replicas:
@@ -131,6 +144,20 @@ class TaskRow:
     is_unhealthy: bool = False
     generation: Generation = Generation.NONE
     constraints: str = ""  # its placement constraints, while it has no node
+    failure: SlotFailure | None = None  # set if it is the latest attempt of a slot that is failing
+
+    @property
+    def awaits_leader(self) -> bool:
+        """Whether it has ended, and no leader has decided about a replacement yet."""
+        return self.state.is_terminal and self.desired <= TaskState.RUNNING
+
+    @property
+    def is_unproven(self) -> bool:
+        """Whether earlier attempts have failed, and only a report from its node can show that this one works."""
+        return self.failure is not None and self.failure.until == math.inf
+
+    def is_failing(self, now: float) -> bool:
+        return self.failure is not None and now < self.failure.until
 
     @property
     def address(self) -> str:
@@ -233,10 +260,11 @@ def task_rows(
     paths: Mapping[str, str],
     waits: Mapping[str, str] = {},
     generations: Mapping[str, Generation] = {},
+    failures: Mapping[str, SlotFailure] = {},
 ) -> tuple[TaskRow, ...]:
     """Return rows for all current tasks and each slot's last few attempts, sorted by service, slot and newest first.
 
-    `inks` is keyed by service ID, and `paths`, `waits` and `generations` by task ID.
+    `inks` is keyed by service ID, and `paths`, `waits`, `generations` and `failures` by task ID.
     """
     slots: dict[tuple[str, int, str], list[Task]] = defaultdict(list)
     for task in tasks:
@@ -291,6 +319,7 @@ def task_rows(
                     is_unhealthy=is_unhealthy(task),
                     generation=generations.get(task.id, Generation.NONE),
                     constraints="" if node else " and ".join(task.spec.placement.constraints),
+                    failure=failures.get(task.id),
                 )
             )
     return tuple(rows)
@@ -327,10 +356,15 @@ def service_row(
         stack=stack_of(spec.labels),
         is_port_assigned=bool(ports) and not spec.endpoint_spec.ports,
         reads_input=spec.task_template.container_spec.open_stdin or spec.task_template.container_spec.tty,
+        uses_zones=_uses_zones(spec.task_template.placement),
         version=version_label(spec.task_template),
         version_before=version_label(service.previous_spec.task_template) if service.previous_spec else "",
         address=first_address(spec.endpoint_spec.ports) if spec.endpoint_spec.ports else published_address(spec, None),
     )
+
+
+def _uses_zones(placement: Placement) -> bool:
+    return any(NODE_LABELS + ZONE_LABEL in text for text in (*placement.constraints, *placement.preferences))
 
 
 def _state_and_text(
@@ -362,6 +396,8 @@ def _state_and_text(
 
 def _why_below_desired(tasks: list[TaskRow], wanted_tasks: list[TaskRow]) -> tuple[ServiceState, str]:
     """Explain why fewer tasks run than are desired, choosing the most serious reason."""
+    if exited := [task for task in tasks if task.awaits_leader and task.failure is not None]:
+        return ServiceState.STARTING, f"{exited[0].name} exited, waits for a leader"
     if any(task.is_lost for task in wanted_tasks):
         slots = {task.name for task in wanted_tasks}
         lost = [task for task in tasks if task.is_lost and not (task.past and task.name in slots)]  # not yet replaced

@@ -17,16 +17,14 @@ WORKER_CARD_WIDTH_MIN = 13
 TASK_ROWS_MIN = 2
 ARRIVAL_ROWS = 3  # room for the tasks of another node, and for a tag that needs its own row
 TASK_ROWS_SHARE = 5  # the tasks take at most a fifth of the screen's height
-SCREEN_ROWS_PER_ARROW = 15
-ARROWS_MAX = 3
+TWO_ROWS_ABOVE_HEIGHT = 40  # from this screen height, waiting tasks do not displace the arrow
 
 
 class StripRows(NamedTuple):
-    """The rows for arrows `above` the cards, for `tasks` on them, and for a note `below` them."""
+    """The rows for waiting tasks and the arrow `above` the cards, and for `tasks` on them."""
 
     above: int
     tasks: int
-    below: int
 
 
 def nodes_with_cards(picture: Picture, width: int, screen_height: int) -> list[list[NodeRow]]:
@@ -45,16 +43,16 @@ def nodes_with_cards(picture: Picture, width: int, screen_height: int) -> list[l
 
 def wanted_rows(picture: Picture, screen_height: int) -> StripRows:
     if picture.has_records and not picture.services:
-        return StripRows(1, 1, 0)
+        return StripRows(1, 1)
     replicas = [service.wanted for service in picture.services if not service.mode.startswith("global")]
     per_node = len(picture.services) - len(replicas) + math.ceil(sum(replicas) / len(picture.nodes))
     tasks = min(max(TASK_ROWS_MIN, per_node) + ARRIVAL_ROWS, screen_height // TASK_ROWS_SHARE)
-    return StripRows(min(ARROWS_MAX, screen_height // SCREEN_ROWS_PER_ARROW), tasks, 1)
+    return StripRows(2 if screen_height >= TWO_ROWS_ABOVE_HEIGHT else 1, tasks)
 
 
 def divide_rows(spare: int, wanted: StripRows) -> StripRows:
     """Give out the rows that empty cards leave, each to the part that needs it most."""
-    order = ["tasks", "tasks", "above", "tasks", "below", "tasks", "above", "tasks", "above", *["tasks"] * wanted.tasks]
+    order = ["tasks", "tasks", "above", "tasks", "tasks", "tasks", "above", *["tasks"] * wanted.tasks]
     given = dict.fromkeys(StripRows._fields, 0)
     for part in order:
         if sum(given.values()) < spare and given[part] < getattr(wanted, part):

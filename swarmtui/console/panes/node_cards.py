@@ -8,6 +8,7 @@ from swarmtui.console.drawing.ink import Line, Span, one_line
 from swarmtui.console.drawing.node_card import Card, Standing
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.console.model.picture import NodeRow, Picture
+from swarmtui.console.model.services import ZONE_LABEL
 from swarmtui.health.quorum import QuorumHealth
 from swarmtui.objects.states import Availability, NodeState
 from swarmtui.util.durations import format_age
@@ -39,10 +40,7 @@ def build_card(
     else:
         standing = Standing.DEAD if condition.is_dead else Standing.UNKNOWN
     source = _followed_node(node, picture)
-    since = picture.leadership.since or 0.0
-    is_recent = source is not None and (
-        source.condition is NodeCondition.CANDIDATE or picture.now - since < VOTES_SHOWN_S
-    )
+    is_recent = source is not None and (source.condition is NodeCondition.CANDIDATE or _is_leader_new(picture))
     return Card(
         name=one_line(node.name),
         standing=standing,
@@ -51,6 +49,7 @@ def build_card(
         timer=node.timer[0] / node.timer[1] if node.timer and node.is_manager else None,
         votes=tuple(name in node.votes for name in node.electorate or picture.voters) if node.votes else (),
         note=_status_note(node, picture),
+        zone=_zone(node, picture),
         body=body,
         arrow_ink=arrow_ink,
         follows="" if source is None else one_line(source.name),
@@ -89,10 +88,21 @@ def _status_note(node: NodeRow, picture: Picture) -> Span | None:
         return "cut off", "bad"
     votes = node.votes.intersection(node.electorate or picture.voters)
     if node.condition is NodeCondition.CANDIDATE and len(votes) >= picture.quorum.needed:
-        return "votes due", ""  # they are cast, but it would lead if they had arrived
-    if node.condition is NodeCondition.LEADER and len(votes) < picture.quorum.needed:
-        return f"hears {len(node.reached)}/{len(picture.voters)}", "quiet"
-    return ("has no vote", "quiet") if node.condition is NodeCondition.WORKER else None
+        return "votes sent", ""  # they are cast, but it would lead if they had arrived
+    if node.condition is NodeCondition.LEADER and (len(votes) < picture.quorum.needed or not _is_leader_new(picture)):
+        return "", ""  # its votes are not known, or are no news
+    return None
+
+
+def _is_leader_new(picture: Picture) -> bool:
+    return picture.now - (picture.leadership.since or 0.0) < VOTES_SHOWN_S
+
+
+def _zone(node: NodeRow, picture: Picture) -> str:
+    """Return the node's zone if it explains where tasks are."""
+    if node.record is None or not any(service.uses_zones for service in picture.services):
+        return ""
+    return one_line(node.record.spec.labels.get(ZONE_LABEL, ""))
 
 
 def _swarm_note(node: NodeRow) -> Span:

@@ -10,7 +10,7 @@ from textual.message import Message
 
 from swarmtui.console.drawing.cluster import cluster_rows, place_cards
 from swarmtui.console.drawing.ink import Line, Pen, Span, line_width, one_line
-from swarmtui.console.drawing.move_arrows import arrow_rows
+from swarmtui.console.drawing.move_arrows import arrow_row
 from swarmtui.console.drawing.node_card import CARD_ROWS, Card, text_width
 from swarmtui.console.drawing.task_boxes import Piece, Row, boxes_on_card, boxes_on_line, line_of, task_at
 from swarmtui.console.keys.commands import Target
@@ -23,7 +23,7 @@ from swarmtui.console.panes.framed_pane import FramedPane
 from swarmtui.console.panes.node_cards import availability_spans, build_card, side_caption
 from swarmtui.console.panes.node_table import node_table
 from swarmtui.console.panes.node_tasks import NodeTasks
-from swarmtui.console.panes.task_notes import TaskNotes, legend_row, move_arrows, waiting_tasks
+from swarmtui.console.panes.task_notes import WaitingRows, move_arrow, waiting_tasks
 from swarmtui.console.view import View
 
 NO_NODE = ""  # stands for the node of the tasks that wait for one
@@ -55,7 +55,7 @@ class NodeStrip(FramedPane, can_focus=True):
         self._has_timers = False
         self._task_rows: list[tuple[int, int, Row]] = []  # each with its x and y
         self._with_tasks: set[str] = set()  # the nodes whose tasks are drawn
-        self._task_notes = TaskNotes()
+        self._waiting_rows = WaitingRows()
         self._built: tuple[object, NodeTasks] | None = None
 
     def heights(self, picture: Picture, width: int) -> tuple[range, int]:
@@ -67,7 +67,7 @@ class NodeStrip(FramedPane, can_focus=True):
             return range(min(rows, TABLE_EDGES + TABLE_ROWS_MIN), rows + 1), 0
         least = CARD_ROWS + 1 + (sum(map(len, sides)) < len(picture.nodes))
         wanted = wanted_rows(picture, self.screen_height)
-        usual = min(TASK_ROWS_MIN, wanted.tasks) + (self.screen_height >= TALL)
+        usual = min(TASK_ROWS_MIN, wanted.tasks) + 1  # with the row for the arrow
         return range(least, least + usual + 1), sum(wanted) - usual
 
     def show(self, view: View) -> None:
@@ -132,7 +132,7 @@ class NodeStrip(FramedPane, can_focus=True):
     def _notes(self, picture: Picture, width: int, height: int) -> list[Row]:
         if height:
             self._with_tasks.add(NO_NODE)
-        return self._task_notes.rows(picture, self._tasks(picture).arrivals, self._highlighted_task, width, height)
+        return self._waiting_rows.rows(picture, self._highlighted_task, width, height)
 
     def _draw_note(self, note: Row, width: int, x: int, y: int) -> Line:
         return Pen(width).write_spans(self._place_row(note, x, y)).line()
@@ -148,20 +148,20 @@ class NodeStrip(FramedPane, can_focus=True):
         for name, x in zip(names, columns, strict=True):
             self._places[name] = Region(x, rows.above, card_width, CARD_ROWS + rows.tasks)
 
-        notes = self._notes(picture, width, rows.above + rows.below)
-        lines = [self._draw_note(note, width, 0, y) for y, note in enumerate(notes[rows.below :])]
-        arrows = move_arrows(self._tasks(picture).arrivals, self._places, rows.above - len(lines))
-        lines += [()] * (rows.above - len(lines) - len(arrows))
-        lines += arrow_rows(tuple(arrows.values()), width)
+        notes = self._notes(picture, width, rows.above)
+        lines = [self._draw_note(note, width, 0, y) for y, note in enumerate(notes)]
+        lines += [()] * (rows.above - len(notes))
+        arrow, targets = move_arrow(self._tasks(picture).arrivals, self._places)
+        heads = {}
+        if arrow is not None and len(notes) < rows.above:
+            lines[-1] = arrow_row(arrow, width)
+            heads = dict.fromkeys(targets, arrow.ink)
 
-        heads = {target: arrow.ink for (_, target), arrow in arrows.items()}
         cards = [[self._card(node, picture, heads.get(node.name, "")) for node in side] for side in sides]
         captions = [side_caption(side, picture, card_width * len(side)) for side in sides if picture.can.shows_raft]
         lines += cluster_rows(cards, width, rows.tasks, captions)
         if workers:
             lines.append(self._draw_line("workers", workers, picture, width, len(lines), with_tasks=True))
-        if rows.below and picture.has_records:
-            lines.append(self._draw_note(notes[0] if notes else legend_row(width), width, 0, len(lines)))
         return lines
 
     def _card(self, node: NodeRow, picture: Picture, arrow_ink: str) -> Card:

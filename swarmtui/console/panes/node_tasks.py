@@ -21,6 +21,7 @@ UNHEALTHY = Look("!", "unhealthy", "bad")
 STOPPING = Look("▽", "stopping", "quiet")
 LOST = Look("✗", "lost", "down")
 FAILED = Look("✗", "failed", "bad")
+CRASHING = Look("↻", "restarting", "bad")
 ENDED = Look("○", "ended", "quiet")
 STILL_RUNS = Look("●", "still runs", "warn")
 OVERRIDE_LOOKS = {
@@ -40,10 +41,10 @@ class Arrival(NamedTuple):
 
 
 def recent_arrivals(picture: Picture) -> list[Arrival]:
-    """Return the recent moves whose new task still has its slot, oldest first."""
+    """Return the recent moves whose new task still has its slot, oldest first. A failing slot's retry is no move."""
     if not picture.moves:
         return []
-    current = {task.id: task for task in picture.tasks if not task.past}
+    current = {task.id: task for task in picture.tasks if not task.past and not task.is_failing(picture.now)}
     return [Arrival(move, current[move.new_id]) for move in picture.moves if move.new_id in current]
 
 
@@ -105,6 +106,9 @@ def _look_on_node(task: TaskRow, node: NodeRow, picture: Picture) -> Look:
         return STILL_RUNS
     if not task.is_lost and picture.can.is_local and node.condition in (NodeCondition.SILENT, NodeCondition.ASKING):
         return OVERRIDE_LOOKS[Override.UNKNOWN]
+    if task.override is Override.NONE and task.failure is not None and task.is_failing(picture.now):
+        is_stuck = task.awaits_leader and not picture.leadership.name
+        return FAILED if task.failure.is_final or is_stuck else CRASHING
     return task_look(task)
 
 
@@ -112,13 +116,17 @@ def _task_box(task: TaskRow, node: NodeRow, picture: Picture, moves: Mapping[str
     look = _look_on_node(task, node, picture)
     tags = _tags(task, look, picture)
     glyph = OLD_GLYPH if look is RUNNING and task.generation is Generation.OLD else look.glyph
-    state = "" if look in (RUNNING, STILL_RUNS) else look.word
+    state = "" if look in (RUNNING, STILL_RUNS, CRASHING, FAILED) else look.word
     brief = tags[-1] if tags else ""
+    if look is CRASHING and task.failure is not None and task.failure.count > 1:
+        brief = f"×{task.failure.count}"
     if look is RUNNING and task.restarts and task.id not in moves and picture.now - task.since < MOVE_SHOWN_S:
         tags += ("restarted",)
     rank = Rank.GLOBAL if task.is_global else Rank.STEADY
     if state or len(tags) > bool(task.generation):
         rank = Rank.CHANGED
+    if look in (CRASHING, FAILED):
+        rank = Rank.FAILING
     box = TaskBox(
         id=task.id,
         name=one_line(task.service if task.is_global else task.name),  # the rest of a global task's name is the node's
@@ -139,6 +147,8 @@ def _tags(task: TaskRow, look: Look, picture: Picture) -> tuple[str, ...]:
     tags = []
     if task.generation:
         tags.append(task.generation.value)
+    if look in (CRASHING, FAILED) and task.failure is not None:
+        tags.append(task.failure.text)
     if look is STILL_RUNS:
         tags.append(look.word)
     mark = picture.traffic_marks.get(task.id)
@@ -150,7 +160,7 @@ def _tags(task: TaskRow, look: Look, picture: Picture) -> tuple[str, ...]:
 def _box_ink(task: TaskRow, look: Look, *, has_arrived: bool) -> str:
     """Return a solid colour for what is new, a tint for what runs, and no background for anything else."""
     ink = service_ink(task.ink)
-    if look is UNHEALTHY:
+    if look in (UNHEALTHY, CRASHING, FAILED):
         return "bad-fill"
     if look is RUNNING and (task.generation is Generation.NEW or (has_arrived and not task.generation)):
         return f"{ink}-fill"

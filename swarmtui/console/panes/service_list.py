@@ -201,7 +201,7 @@ class ServiceList(ListPane):
         write_columns(pen, self._columns, values)
         if marks := picture.traffic_summary(picture.tasks_by_service[service.name]):
             pen.write(marks, "warn").write(" · " if service.text else "", "quiet")
-        return pen.write_padded(self.scrolled_text(one_line(service.text)), pen.room, ink).line()
+        return pen.write_padded(self.scrolled_text(one_line(service.state_text)), pen.room, ink).line()
 
     def _write_names(self, pen: Pen, stack: Span, service: Span) -> Pen:
         if longest := self._longest["stack"]:
@@ -212,7 +212,7 @@ class ServiceList(ListPane):
 
 def _columns(service: ServiceRow) -> tuple[str, ...]:
     names = (service.name, service.stack, service.short_name)
-    return *names, service.mode, service.ports, service.address, service.version, one_line(service.text)
+    return *names, service.mode, service.ports, service.address, service.version, one_line(service.state_text)
 
 
 def _sort_values(service: ServiceRow, picture: Picture) -> SortValues:

@@ -19,7 +19,6 @@ from swarmtui.util.durations import clock_text, format_age
 
 WRITES_WORK: Clause = [[("writes work", "")]]
 UPDATES_MAX = 2
-UPDATE_TEXT_MIN = 24
 NAME_SHARE = 6  # the cluster's name takes at most a sixth of the line
 CONTEXT_SHARE = 4  # a Docker context's name may take a quarter, as it tells production from staging
 
@@ -46,25 +45,21 @@ class StatusLine(LineWidget):
 
 
 def _with_updates(clauses: list[Clause], picture: Picture, room: int) -> list[Clause]:
-    """Add what the badge leaves out about each update: its progress, and the cause of a pause or a rollback."""
-    if any(service.update and service.update.cause for service in picture.services):
-        clauses = [clause for clause in clauses if clause != WRITES_WORK]  # it says the least, and the cause needs room
-    # An update can stay paused for days, so its error is cut before the leader and the count of managers are.
-    room -= len("  ") + sum(len(" · ") + line_width(clause[0]) for clause in clauses[:2])
+    """Add the progress of each update that the badge leaves out. "What happened" has the cause of a failure."""
+    # An update can stay paused for days, so it gives way to the leader and the count of managers.
+    room -= len("  ") + sum(len(" · ") + line_width(clause[0]) for clause in clauses[:3])
     before: list[Clause] = []
     after: list[Clause] = []
     updates = [(service, service.update) for service in picture.services if service.update]
     for service, update in sorted(updates, key=lambda pair: pair[0].name != picture.headline.subject)[:UPDATES_MAX]:
-        summary = f"{service.name} {update.summary}"
         if service is updating_service(picture):
-            summary = ""
-        elif update.state.is_paused and picture.headline.subject == service.name:
-            summary = f"at {update.count}"
-        if text := one_line(": ".join(filter(None, (summary, update.cause)))):
-            text = shorten(text, max(UPDATE_TEXT_MIN, len(summary) + len("…"), room))
-            place = after if before and len(text) > room else before
-            place.append(_clause(text, summary or text, ink="warn"))
-            room -= len(" · ") + len(text)
+            continue
+        text = one_line(f"{service.name} {update.summary}")
+        if update.state.is_paused and picture.headline.subject == service.name:
+            text = f"at {update.count}"
+        place = after if before and len(text) > room else before
+        place.append(_clause(text, ink="warn"))
+        room -= len(" · ") + len(text)
     return [*before, *clauses, *after]
 
 

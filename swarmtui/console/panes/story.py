@@ -10,6 +10,7 @@ from swarmtui.console.drawing.ink import Line, Pen, Span, line_width, one_line, 
 from swarmtui.console.model.faults import fault_glyph
 from swarmtui.console.model.picture import Banner, Connection, Picture
 from swarmtui.console.model.services import ServiceRow
+from swarmtui.console.model.task_places import first_few
 from swarmtui.console.panes.framed_pane import FramedPane
 from swarmtui.console.panes.retelling_rows import retelling_rows
 from swarmtui.console.view import View
@@ -83,7 +84,7 @@ class Story(FramedPane):
             banner = None
         is_news = banner is None or any(fault.since > banner.since for fault in faults)
         least = 0 if is_news else 1  # rows reserved for the banner
-        trouble = self._trouble_rows(picture, width, room - least - bool(faults))
+        trouble = self._trouble_rows(picture, banner, width, room - least - bool(faults))
         standing = _fault_rows(faults, view, width, room - least - len(trouble))
         left = room - len(trouble) - len(standing)
         banner_rows = _banner_rows(banner, view, width, left) if banner is not None and left > 0 else []
@@ -98,8 +99,11 @@ class Story(FramedPane):
     def _is_shown(self, banner: Banner, view: View) -> bool:
         return banner.since > self._dismissed_since or (view.time is not None and view.time.is_past)
 
-    def _trouble_rows(self, picture: Picture, width: int, room: int) -> list[Line]:
+    def _trouble_rows(self, picture: Picture, banner: Banner | None, width: int, room: int) -> list[Line]:
+        if room > 0 and (exits := _describe_unrecorded_exits(picture)):
+            return _draw_paragraph("✗", [exits], "error", width, min(room, NOTICE_ROWS_MAX))
         troubled = [service for service in picture.services if service.is_failing and self.shows_trouble]
+        troubled = [service for service in troubled if not _is_told_by_banner(service, banner)]
         troubled.sort(key=lambda service: service.name != self.service)
         service = next((service for service in troubled if not self._is_told_by_strip(service, picture)), None)
         if room <= 0:
@@ -152,6 +156,25 @@ def _connection_notice(view: View) -> tuple[str, str, list[str]]:
             reason = picture.connection_reason or "the nodes use a different protocol version"
             return "✗", "bad", [reason, "upgrade the older swarmtui"]
     return "?", "quiet", ["connecting", picture.connection_reason or "no node has responded yet"]
+
+
+def _describe_unrecorded_exits(picture: Picture) -> str:
+    """Name the tasks that have failed while there is no leader to replace them, or return ""."""
+    if picture.leadership.name:
+        return ""
+    exited = [(task.name, task.failure.how) for task in picture.tasks if task.awaits_leader and task.failure]
+    if not exited:
+        return ""
+    names = first_few([f"{name} ({how})" for name, how in exited])
+    return one_line(f"{names} ended; only a leader can replace a task")
+
+
+def _is_told_by_banner(service: ServiceRow, banner: Banner | None) -> bool:
+    """Whether the service's trouble is a paused update, and the banner is that update's row."""
+    update = service.update
+    if update is None or banner is None or not update.state.is_paused or not update.cause:
+        return False
+    return any(update.cause in step for step in banner.steps)
 
 
 def _is_overtaken(banner: Banner, picture: Picture) -> bool:

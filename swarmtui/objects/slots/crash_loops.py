@@ -8,6 +8,7 @@ different messages.
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterable, Sequence
 
 from msgspec import Struct
@@ -54,7 +55,7 @@ def find_crash_loop(slots: Iterable[SlotAccount], now: float) -> CrashLoop | Non
     loops = []
     for slot in slots:
         loop = recent_crash_loop(slot, now)
-        if loop is not None and not _has_recovered(slot, now):
+        if loop is not None and now < _recovers_at(slot):
             loops.append(loop)
     if not loops:
         return None
@@ -80,15 +81,22 @@ def _latest_crashes(slot: SlotAccount) -> list[TaskExit]:
     return [task_exit for task_exit in slot.exits if not task_exit.by_user][-EXITS_MIN:]
 
 
-def _has_recovered(slot: SlotAccount, now: float) -> bool:
-    """Whether the slot's task has run clearly longer than those that crashed did."""
+def crash_loop_ends_at(slot: SlotAccount) -> float | None:
+    """Return when the slot's crash loop is over if nothing else happens, or None if its exits form no loop."""
+    crashes = _latest_crashes(slot)
+    if not crashes or recent_crash_loop(slot, crashes[-1].at) is None:
+        return None
+    return min(crashes[-1].at + QUIET_S, _recovers_at(slot))
+
+
+def _recovers_at(slot: SlotAccount) -> float:
+    """Return when the slot's task will have run clearly longer than those that crashed did."""
     if not slot.is_updated or not all(map(is_running, slot.runnable)):
-        return False
+        return math.inf
     crashes = _latest_crashes(slot)
     longest_s = max(crash.healthy_s for crash in crashes)
     proof_s = min(WINDOW_S, max(RECOVERED_AFTER_S, 2 * longest_s))
-    running_since = max(crashes[-1].at, *(task.status.timestamp for task in slot.runnable))
-    return now - running_since >= proof_s
+    return max(crashes[-1].at, *(task.status.timestamp for task in slot.runnable)) + proof_s
 
 
 def list_exits(slots: Iterable[SlotAccount]) -> list[TaskExit]:

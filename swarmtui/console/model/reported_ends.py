@@ -1,0 +1,62 @@
+"""Remembers the ends of tasks that their nodes have reported, until the records have them too.
+
+Only a leader can record that a task has ended. Without one, the records would show a dead process as running.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+import attrs
+
+from swarmtui.objects.events import Event
+from swarmtui.objects.records import Task, TaskStatus
+from swarmtui.objects.states import TaskCause, TaskState
+
+ENDS_MAX = 5000  # a node's earlier events can name tasks that are no longer on record
+
+
+class ReportedEnds:
+    def __init__(self) -> None:
+        self._ends: dict[str, TaskStatus] = {}  # by task ID, oldest first
+
+    def apply_event(self, event: Event) -> bool:
+        """Note the event if a node reports in it that one of its tasks has ended. Return whether it does."""
+        if event.kind != "task" or "exit_code" not in event.data:  # only a task's own node gives that
+            return False
+        state = TaskState.__members__.get(str(event.data.get("state")).upper())
+        if state is None or not state.is_terminal:
+            return False
+        self._ends[event.object] = _status_from(event, state)
+        if len(self._ends) > ENDS_MAX:
+            del self._ends[next(iter(self._ends))]
+        return True
+
+    def forget_recorded(self, tasks: Iterable[Task]) -> None:
+        for task in tasks:
+            if task.status.state.is_terminal:
+                self._ends.pop(task.id, None)
+
+    def with_end(self, task: Task) -> Task:
+        """Return the task as a leader would record it now."""
+        end = self._ends.get(task.id)
+        if end is None or task.status.state.is_terminal:
+            return task
+        healthy_s = end.timestamp - task.status.timestamp if task.status.state is TaskState.RUNNING else 0.0
+        return attrs.evolve(task, status=attrs.evolve(end, healthy_s=max(0.0, healthy_s)))
+
+
+def _status_from(event: Event, state: TaskState) -> TaskStatus:
+    """Older nodes and recordings give only the exit code."""
+    data = event.data
+    exit_code = data["exit_code"] if isinstance(data["exit_code"], int) else None
+    has_exited = state is TaskState.FAILED and bool(exit_code)
+    return TaskStatus(
+        state,
+        timestamp=event.time,
+        exit_code=exit_code,
+        error=str(data.get("error", f"exit {exit_code}" if has_exited else "")),
+        cause=str(data.get("end_cause", TaskCause.EXITED if has_exited else "")),
+        detail=str(data.get("detail", "")),
+        ended_by_user=bool(data.get("by_user")),
+    )

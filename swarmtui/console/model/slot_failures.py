@@ -1,0 +1,66 @@
+"""Says which task stands for a failing slot, so that the slot looks the same however briefly its attempts run."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterable
+
+from msgspec import Struct
+
+from swarmtui.objects.causes import cause_of
+from swarmtui.objects.records import Task
+from swarmtui.objects.slots.account import SlotAccount
+from swarmtui.objects.slots.crash_loops import crash_loop_ends_at
+from swarmtui.objects.slots.lifecycle import ended_by_itself, has_ended, is_runnable, is_running
+from swarmtui.objects.slots.outcomes import has_completed
+from swarmtui.objects.states import TaskCause
+
+
+class SlotFailure(Struct, frozen=True):
+    """`how` the slot's last attempt ended, and how many have failed in a row.
+
+    The slot counts as failing `until` this time, unless another exit follows. `is_final` means that no task will come.
+    """
+
+    how: str
+    count: int
+    until: float = math.inf
+    is_final: bool = False
+
+    @property
+    def text(self) -> str:
+        return f"{self.how} ×{self.count}" if self.count > 1 else self.how
+
+
+def slot_failures(slots: Iterable[SlotAccount]) -> dict[str, SlotFailure]:
+    """Return the failure of each slot that has one, by the ID of the slot's latest attempt."""
+    failures = {}
+    for slot in slots:
+        if slot.is_wanted and slot.attempts and (failure := _failure_of(slot)) is not None:
+            failures[slot.attempts[-1].id] = failure
+    return failures
+
+
+def _failure_of(slot: SlotAccount) -> SlotFailure | None:
+    latest = slot.attempts[-1]
+    count = slot.streak.count if slot.streak is not None else 0
+    if ended_by_itself(latest) and not has_completed(latest):
+        return SlotFailure(_describe_end(latest), count, is_final=slot.final is not None)
+    ended = [task for task in slot.attempts if ended_by_itself(task)]
+    if not count or not ended or has_ended(latest) or not is_runnable(latest):
+        return None
+    how = _describe_end(ended[-1])
+    is_unproven = bool(latest.monitor_s) and not latest.status.passed_monitor
+    if is_unproven or not is_running(latest):
+        return SlotFailure(how, count)
+    until = crash_loop_ends_at(slot)
+    return None if until is None else SlotFailure(how, count, until)
+
+
+def _describe_end(task: Task) -> str:
+    status = task.status
+    if cause_of(status) == TaskCause.CHECK_FAILED:
+        return "unhealthy"
+    if status.ended_by_user:
+        return "killed" if status.exit_code else "stopped"
+    return "no start" if status.exit_code is None else f"exit {status.exit_code}"
