@@ -15,13 +15,14 @@ from swarmtui.objects.codec import MalformedObject
 from swarmtui.objects.events import Event
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.timed_lines import decode_line
-from swarmtui.wire.host_calls import HostReport, JournalPiece, ReadJournal
+from swarmtui.wire.host_calls import ConnectionCounts, HostReport, JournalPiece, ReadJournal
 from swarmtui.wire.node_calls import LogLines, Mark, NodeReport, RecordsChanged
 from swarmtui.wire.rpc import CallFailed
 
 PIECE_TIMEOUT_S = 5.0
 JOURNAL_CLASSES = {
-    cls.__name__: cls for cls in (Event, Mark, NodeReport, LogLines, Manifest, HostReport, RecordsChanged)
+    cls.__name__: cls
+    for cls in (Event, Mark, NodeReport, LogLines, Manifest, HostReport, RecordsChanged, ConnectionCounts)
 }
 
 

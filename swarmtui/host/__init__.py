@@ -20,6 +20,7 @@ The host takes no part in consensus or failure detection. It restarts a node on 
    supervisor, node_run    one node's process (`processes`: signals to its whole process tree)
    node_registry, roles    adding and removing nodes, and changing their roles
    ports, port_targets     published ports, and the tasks that they lead to
+   connection_counter      what became of the connections to published ports
    port_holder             whether a port that is taken will soon be free
    unhealthy_callers       connections between tasks that need each other to become healthy
    bridge                  connections from containers to processes

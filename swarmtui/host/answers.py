@@ -63,6 +63,8 @@ class CallHandlers:
                 return self._host.events.read(call.after_seq, follow=call.follow)
             case host_calls.ReadJournal():
                 return stream_journal(self._journal_directory(call.node), events_only=call.events_only)
+            case host_calls.WatchConnections():
+                return self._host.ports.counter.follow()
             case host_calls.PowerNode():
                 return self._run_operation(lambda: power.set_power(call))
             case host_calls.UndoLater():

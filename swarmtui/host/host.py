@@ -127,7 +127,7 @@ class Host:
         self._presence_files = PresenceFiles(self.layout, self._emit)
         claim_output(directory)
         journal = Journal(journal_directory(directory), manifest.raft.disk_reserve_bytes)
-        self._journal = HostJournal(journal, events, lambda: (self.manifest, self.report()), lambda: self._feed.best)
+        self._journal = HostJournal(journal, events, self._journal_facts, lambda: self._feed.best)
         self._started_at = wall_time()
         self._is_started = False
         self._nursery: trio.Nursery | None = None
@@ -187,6 +187,7 @@ class Host:
             "forwarding from containers": self._bridge.run,
             "recording that the cluster is up": self._shutdown.clear_shutdown_flag,
             "tagging the services' images": self._pinned_images.run,
+            "counting connections": partial(self.ports.counter.run, self._journal.on_change),
             "writing the journal": self._journal.run,
             "deleting the output of deleted clusters": partial(run_in_thread, prune_orphans, wall_time()),
             "shutting down": self._shutdown.run,
@@ -226,6 +227,11 @@ class Host:
             started_at=self._started_at,
             is_shutting_down=self.is_shutting_down,
         )
+
+    def _journal_facts(self) -> tuple[object, ...]:
+        facts = (self.manifest, self.report())
+        counts = self.ports.counter.latest
+        return facts if counts is None else (*facts, counts)
 
     @property
     def is_shutting_down(self) -> bool:

@@ -25,7 +25,7 @@ TASKS_MAX = 2_000  # a longer task list would fill much of the journal, and writ
 
 
 class HostJournal:
-    """Appends new events, changed records and changed `facts` (the manifest and the host's report) to the journal."""
+    """Appends new events, changed records and changed `facts`, such as the host's report, to the journal."""
 
     def __init__(
         self, journal: Journal, events: EventRing, facts: Callable[[], tuple[object, ...]], view: Callable[[], View]

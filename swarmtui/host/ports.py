@@ -27,6 +27,7 @@ from collections.abc import Callable, Iterator
 import trio
 from msgspec import Struct, field
 
+from swarmtui.host.connection_counter import ConnectionCounter, Visit
 from swarmtui.host.events import EventRing
 from swarmtui.host.feed import View
 from swarmtui.host.network.guard import Guard
@@ -119,6 +120,7 @@ class PublishedPorts:
         self._listening: set[_TaskKey] = set()  # tasks that are not healthy yet, but known to accept connections
         self._started: set[str] = set()  # the IDs of the tasks that had a program at the last change
         self._unhealthy = UnhealthyCallers()
+        self.counter = ConnectionCounter(self._is_paused)
 
     # ---------------------------------------------------------------------------------------------------------- queries
 
@@ -218,6 +220,8 @@ class PublishedPorts:
                 wanted = self._wanted_ports()
                 for port in [port for port in self._published if port not in wanted]:
                     self._published.pop(port).scope.cancel()
+                    self.counter.set_closed(port, is_closed=True)
+                self.counter.keep_only({service.name for service in self._view().services.values()})
                 for port, (service, config) in wanted.items():
                     known = self._published.get(port)
                     if known is not None:
@@ -258,6 +262,7 @@ class PublishedPorts:
                         await self._proxy.changed.wait()
                     accepting.cancel_scope.cancel()
                 published.listening = False
+                self.counter.set_closed(published.port, is_closed=True)
                 while self._is_closed(published):
                     with trio.move_on_at(self._opens_for_members_at(published)):
                         await self._proxy.changed.wait()
@@ -325,6 +330,7 @@ class PublishedPorts:
                 text = f"{name}: port {port} is published"
                 self._events.emit("host", text, about=published.service.id, data={"port": port})
             published.listening, published.problem, published.bind_errno = True, "", 0
+            self.counter.set_closed(port, is_closed=False)
             return listener
 
     # ---------------------------------------------------------------------------------------------------- forwarding
@@ -352,6 +358,13 @@ class PublishedPorts:
             self._notify_closed()
 
     async def _forward(self, connection: Connection, published: _Published) -> None:
+        visit = self.counter.begin(published.port, published.service.name)
+        try:
+            await self._forward_to_any(connection, published, visit)
+        finally:
+            self.counter.end(visit, is_broken=connection.relay.is_broken)
+
+    async def _forward_to_any(self, connection: Connection, published: _Published, visit: Visit) -> None:
         """Forward to the next task that accepts the connection, or give up after TARGET_TIMEOUT_S."""
         deadline = trio.current_time() + TARGET_TIMEOUT_S
         if self._is_draining(published.service):  # the new task may have to wait for the old one's drain
@@ -374,7 +387,7 @@ class PublishedPorts:
             targets = [target for target in candidates if target.task.id in reachable_ids]
             first = next(published.turn)
             for offset in range(len(targets)):
-                if await self._forward_to(targets[(first + offset) % len(targets)], connection, published):
+                if await self._forward_to(targets[(first + offset) % len(targets)], connection, published, visit):
                     # During a network cut, keep the connection open: the client must not see that the node died.
                     await connection.relay.wait_open()
                     return
@@ -414,7 +427,7 @@ class PublishedPorts:
         tasks = (view.tasks[id] for id in self._unhealthy.task_ids if id in view.tasks)
         return next((task.id for task in tasks if get_place(task, view) == place), "")
 
-    async def _forward_to(self, target: Target, connection: Connection, published: _Published) -> bool:
+    async def _forward_to(self, target: Target, connection: Connection, published: _Published, visit: Visit) -> bool:
         """Relay until both sides finish or the task's node goes down. Return False if the task does not accept."""
         key, is_accepted = _task_key(target), False
         if key in self._drained or not self._usable(target.task.node_id):
@@ -426,6 +439,7 @@ class PublishedPorts:
                     async with backend:
                         if is_accepted := await self._is_listening(target, backend):
                             published.unresponsive_task, published.killed = "", None
+                            self.counter.reach(visit, target.task.id)
                             await self._proxy.forward(connection, target.task, backend)
             finally:
                 self._forwarded[key].remove(scope)
@@ -451,6 +465,10 @@ class PublishedPorts:
     def _is_running(self, task_id: str) -> bool:
         task = self._view().tasks.get(task_id)
         return task is not None and task.status.state is TaskState.RUNNING
+
+    def _is_paused(self, task_id: str) -> bool:
+        task = self._view().tasks.get(task_id)
+        return task is not None and bool(task.status.paused_at)
 
     def _notify_closed(self) -> None:
         self._connection_closed.set()

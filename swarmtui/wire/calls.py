@@ -65,6 +65,7 @@ Call = (
     | host_calls.GetHost
     | host_calls.GetFaults
     | host_calls.ReadJournal
+    | host_calls.WatchConnections
     | host_calls.PowerNode
     | host_calls.UndoLater
     | host_calls.MakeNode
@@ -98,6 +99,7 @@ Answer = (
     | host_calls.HostReport
     | host_calls.JournalPiece
     | host_calls.FaultReports
+    | host_calls.ConnectionCounts
 )
 
 _READ: tuple[type, ...] = (GetStatus, ListRecords, GetKey, GetKeys, Attest, LogRange, Observe, WatchRecords, TaskOutput)
@@ -116,6 +118,7 @@ ALLOWED: Mapping[PeerRole, tuple[type, ...]] = {
         host_calls.GetHost,
         host_calls.GetFaults,
         host_calls.ReadJournal,
+        host_calls.WatchConnections,
         host_calls.PowerNode,
         host_calls.UndoLater,
         host_calls.MakeNode,
@@ -131,7 +134,7 @@ ALLOWED: Mapping[PeerRole, tuple[type, ...]] = {
         host_calls.Undo,
         host_calls.ShutDown,
     ),
-    PeerRole.OBSERVER: (*_READ, host_calls.GetHost, host_calls.ReadJournal),
+    PeerRole.OBSERVER: (*_READ, host_calls.GetHost, host_calls.ReadJournal, host_calls.WatchConnections),
     PeerRole.HOST: (*_READ, SetLinkFaults, SignalTask, StopNode, Propose, ReadRole),
     PeerRole.MANAGER: (Propose, ListRecords, GetKey, GetKeys, Attest, host_calls.DrainTask),
     PeerRole.WORKER: (host_calls.DrainTask,),

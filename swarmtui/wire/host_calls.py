@@ -161,6 +161,38 @@ class HostReport:
     is_shutting_down: bool = False
 
 
+class WatchConnections(Struct, frozen=True):
+    """Request a stream of ConnectionCounts: the latest ones, and then each new one."""
+
+    WORD: ClassVar[str] = "counting connections"
+
+
+@attrs.frozen
+class PortCount:
+    """What became of the connections to one published port within a second.
+
+    Each connection is counted once, as `accepted` or as `failed`, in the second in which that was decided.
+    """
+
+    port: int
+    service: str
+    accepted: Mapping[str, int] = attrs.field(factory=dict)  # by the ID of the task
+    waited: int = 0  # how many of the accepted ones had to wait for a task
+    longest_wait_s: float = 0.0
+    waiting: int = 0  # how many still wait at the end of the second
+    failed: int = 0  # how many were closed or reset without reaching a task
+    broken: int = 0  # how many accepted ones, also of earlier seconds, were reset or lost with their node
+    closed_s: float = 0.0  # for how long the port was closed
+
+
+@attrs.frozen
+class ConnectionCounts:
+    """The counts of the second that ends at `time`, in seconds since the epoch. Idle ports are left out."""
+
+    time: float
+    ports: tuple[PortCount, ...]
+
+
 class GetFaults(Struct, frozen=True):
     """Request these faults, active or recently ended. With `scan`, first search for traffic that bypasses them."""
 

@@ -269,8 +269,10 @@ class HostClient:
             raise Unknown(f"the cluster has not stopped in time; see {Layout(self._directory).host_log}")
         return "the cluster is down"
 
-    async def observe(self, call: Observe | host_calls.ReadJournal) -> AsyncIterator[Answer]:
-        """Yield the host's events or a journal. Raises NoHost, NotReached or Broken."""
+    async def observe(
+        self, call: Observe | host_calls.ReadJournal | host_calls.WatchConnections
+    ) -> AsyncIterator[Answer]:
+        """Yield the host's events, a journal or counts of connections. Raises NoHost, NotReached or Broken."""
         self._versions.check(call)
         caller = await self._link.caller()
         async with caller.stream(call) as answers:

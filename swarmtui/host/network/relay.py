@@ -68,6 +68,7 @@ class Relay:
         self._is_affected = False
         self._directions: tuple[_Direction, ...] = ()
         self._is_waiting = False  # whether data, an end-of-file or a reset waits for the end of the current cut
+        self._is_ended_normally = False  # whether the backend has sent its end-of-file, or the client has left
         self._changed = trio.Event()  # set when the conditions change or a queue shrinks
 
     @property
@@ -81,6 +82,11 @@ class Relay:
     @property
     def has_backend(self) -> bool:
         return self._backend is not None
+
+    @property
+    def is_broken(self) -> bool:
+        """Whether `run` was cancelled, or the backend sent a reset, while the client could still expect data."""
+        return not self._is_ended_normally
 
     def holds_data(self) -> bool:
         """Whether a cut holds back data, or the opening of the connection."""
@@ -139,7 +145,9 @@ class Relay:
     async def _read(self, direction: _Direction, deliveries: trio.Nursery, reading: trio.CancelScope) -> None:
         try:
             while True:
+                failing = direction.source
                 data = await direction.source.receive_some(CHUNK_BYTES)
+                failing = direction.target
                 if self._is_affected or direction.queue:
                     if not direction.queue:
                         deliveries.start_soon(self._deliver, direction, reading)
@@ -147,9 +155,15 @@ class Relay:
                 else:
                     await _send(direction.target, data)
                 if not data:
+                    self._is_ended_normally |= direction.source is self._backend
                     return
         except BROKEN:
-            reading.cancel()
+            self._stop_reading(reading, failing)
+
+    def _stop_reading(self, reading: trio.CancelScope, failed: trio.SocketStream) -> None:
+        if failed is self.client and not reading.cancel_called:
+            self._is_ended_normally = True
+        reading.cancel()
 
     async def _enqueue(self, direction: _Direction, data: bytes) -> None:
         direction.queue.append(_Chunk(data, trio.current_time(), random.uniform(-1, 1)))
@@ -173,7 +187,7 @@ class Relay:
             try:
                 await _send(direction.target, chunk.data)
             except BROKEN:
-                reading.cancel()
+                self._stop_reading(reading, direction.target)
                 return
             direction.queue.popleft()
             direction.queued_bytes -= len(chunk.data) + CHUNK_OVERHEAD_BYTES
