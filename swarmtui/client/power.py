@@ -121,7 +121,11 @@ async def revive_exited_replicas(cluster: ServiceCalls, service: Service, only: 
 
 
 async def apply_power_action(
-    cluster: PowerCalls, names: Names, target: ServiceTarget | TaskTarget, action: PowerAction, for_s: float | None
+    cluster: PowerCalls,
+    names: Names,
+    target: ServiceTarget | TaskTarget,
+    action: PowerAction,
+    for_s: float | None = None,
 ) -> None:
     """Implement `cluster.host.power`, which waits for tasks to end but not for new ones. Raises ClientError."""
     step = with_time_limit(plan_power(names, target, action, time.time()), names, for_s)

@@ -17,7 +17,7 @@ from swarmtui.manager.reconciler import Decision, Moment, Narration, Reconciler,
 from swarmtui.manager.tasks import task_name
 from swarmtui.objects.constraints import meets_placement
 from swarmtui.objects.operations import Advance, Require
-from swarmtui.objects.records import Node, Service, Task, TaskStatus
+from swarmtui.objects.records import Cluster, Node, Service, Task, TaskStatus
 from swarmtui.objects.slots.lifecycle import creation_order
 from swarmtui.objects.states import Availability, TaskCause, TaskState
 from swarmtui.objects.updates import has_open_update
@@ -31,10 +31,12 @@ class Enforcer(Reconciler):
     """Rejects the tasks that no longer fit a node. Keys are node IDs."""
 
     name: ClassVar[str] = "enforcer"
-    tables: ClassVar[frozenset[str]] = frozenset({Node.TABLE})
+    tables: ClassVar[frozenset[str]] = frozenset({Node.TABLE, Cluster.TABLE})
 
     def on_change(self, change: Change, moment: Moment) -> None:
-        if isinstance(change.after, Node) and (
+        if isinstance(change.after, Cluster):  # nothing is evicted while the cluster shuts down
+            self.rescan(moment)
+        elif isinstance(change.after, Node) and (
             not isinstance(change.before, Node) or _placement_fields(change.before) != _placement_fields(change.after)
         ):
             self.mark_dirty([change.after.id])

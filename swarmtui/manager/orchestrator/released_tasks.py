@@ -67,7 +67,7 @@ class Releaser(Reconciler):
                     for task in self.store.tasks(node_id=node.id):
                         self.mark_dirty(sorted(self._waiting.get(slot_key(task), ())))
             case Cluster():
-                self.mark_dirty(self._timings)
+                self.mark_dirty(task_id for ids in self._waiting.values() for task_id in sorted(ids))
 
     def _on_task_change(self, task: Task, removed: bool) -> None:
         slot = slot_key(task)

@@ -172,3 +172,27 @@ def test_a_global_update_goes_on_past_a_node_that_never_had_room(cluster):
     deploy(cluster, "new", None, cpus=0.1)
     cluster.run(30.0)
     assert (status_of(cluster).state, versions(cluster)) == (UpdateState.COMPLETED, ["new"] * 2)
+
+
+def test_a_task_that_waits_for_its_restart_delay_at_down_starts_after_up(cluster):
+    cluster.programs["web"] = Program(ends=1.0, code=1)
+    cluster.service("web", 1)
+    cluster.run(1.5)
+    del cluster.programs["web"]
+    cluster.edit_cluster(shutting_down=True)
+    cluster.lead()
+    cluster.run(5.0)
+    cluster.edit_cluster(shutting_down=False)
+    cluster.run(5.0)
+    assert len(cluster.running()) == 1
+
+
+def test_a_task_whose_node_changed_during_down_is_evicted_after_up(cluster):
+    cluster.service("web", 1, constraints=("node.labels.zone == a",))
+    cluster.run(2.0)
+    cluster.edit_cluster(shutting_down=True)
+    cluster.edit_node("n1", labels={})
+    cluster.run(2.0)
+    cluster.edit_cluster(shutting_down=False)
+    cluster.run(2.0)
+    assert cluster.running() == []
