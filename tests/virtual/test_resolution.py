@@ -74,4 +74,5 @@ async def test_every_command_reads_the_same_project(
     if not options:
         place = Place(None, world.project, world.environment | shell)
         read_isolated_project(Context(out=Recorder(), place=place, machine=ThisMachine()), StartRequest())
-        assert read == [(services.split(), True), (sorted([*services.split(), "tool"]), True)]  # then for their ports
+        assert read[0] == (services.split(), True)
+        assert read[-1] == (sorted({*services.split(), "tool"}), True)  # it also needs the ports of other profiles
