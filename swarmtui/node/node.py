@@ -101,7 +101,7 @@ class Node:
         addresses = handover.managers or {node.id: node.address for node in manifest.managers}
         self._manager_addresses = ManagerAddresses(addresses)
         peer_events = PeerEvents(self._on_peer_connected, self._on_peer_disconnected, self._on_peer_refused)
-        self.peers = Peers(entry.id, self._dial, self._serve_peer, peer_events)
+        self.peers = Peers(entry.id, self._dial, self._serve_peer, peer_events, self._can_spare_a_peer)
         self.sessions = SessionRouter(
             entry.id, self.peers.send_agent_message, self._send_to_local_agent, self._probe, self._provide_value
         )
@@ -236,6 +236,10 @@ class Node:
         return await wire_dial.dial(
             address, self._credentials, node_id, faults=self._faults, on_refused=self._refusals.report
         )
+
+    def _can_spare_a_peer(self) -> bool:
+        """A worker needs only one manager. Quick redials by all workers would slow down an election."""
+        return self._manager_side is None and bool(self.peers.connected())
 
     async def _probe(self, node_id: str, address: str) -> bool:
         return await wire_dial.probe(address, node_id=node_id, faults=self._faults)

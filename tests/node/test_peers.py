@@ -20,7 +20,7 @@ class RefusalLog:
         self.refused_at.append(trio.current_time())
 
 
-async def run_dials(*answers: Exception) -> tuple[list[float], list[float]]:
+async def run_dials(*answers: Exception, can_spare: bool = False) -> tuple[list[float], list[float]]:
     """Fail each dial with the next error, repeating the last. Return the times of the dials and reported refusals."""
     refusals, dials = RefusalLog(), []
     waiting = list(answers)
@@ -34,7 +34,7 @@ async def run_dials(*answers: Exception) -> tuple[list[float], list[float]]:
     async def serve(_connection) -> None:
         raise AssertionError("nothing was connected")
 
-    peers = Peers("id1", dial, serve, refusals.events)
+    peers = Peers("id1", dial, serve, refusals.events, lambda: can_spare)
     peers.set_peers_to_dial({"id2": "127.0.0.1:1"})
     with trio.move_on_after(0.2):
         await peers.run()
@@ -57,6 +57,11 @@ async def test_a_peer_that_always_hangs_up_is_not_dialled_in_a_tight_loop(autoju
     dials, refusals = await run_dials(HungUp("a stranger's manners"))
     assert not refusals
     assert len(dials) < 12
+
+
+async def test_a_node_that_can_spare_a_dead_peer_leaves_the_machine_to_the_election(autojump_clock):
+    dials, _ = await run_dials(HungUp("reset"), Refused("nobody"), can_spare=True)
+    assert dials == [0]
 
 
 async def test_a_dial_timeout_is_not_reported_as_a_refusal(autojump_clock):

@@ -69,11 +69,20 @@ class _Peer:
 
 
 class Peers:
-    """The connections of one node to all others. `serve` runs the receive loop of a connection."""
+    """The connections of one node to all others. `serve` runs the receive loop of a connection.
+
+    While `can_spare_a_peer` returns true, a failed dial is repeated only at the longest interval.
+    """
 
     def __init__(
-        self, node_id: str, dial: Dial, serve: Callable[[Connection], Awaitable[None]], events: PeerEvents
+        self,
+        node_id: str,
+        dial: Dial,
+        serve: Callable[[Connection], Awaitable[None]],
+        events: PeerEvents,
+        can_spare_a_peer: Callable[[], bool] = lambda: False,
     ) -> None:
+        self._can_spare_a_peer = can_spare_a_peer
         self._node_id = node_id
         self._dial = dial
         self._serve = serve
@@ -208,6 +217,6 @@ class Peers:
                 if peer.since > trio.current_time() - REDIAL_FIRST_S:
                     await trio.sleep(REDIAL_FIRST_S)  # the connection ended at once; avoid a tight loop
                 continue
-            with trio.move_on_after(pause_s):
+            with trio.move_on_after(REDIAL_MAX_S if self._can_spare_a_peer() else pause_s):
                 await peer.redial.wait()
             pause_s = min(2 * pause_s, REDIAL_MAX_S)
