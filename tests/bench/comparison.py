@@ -1,9 +1,49 @@
-"""Prints a benchmark's figures beside those of a baseline."""
+"""Runs a benchmark on this checkout and on a baseline, and prints their figures side by side."""
 
 from __future__ import annotations
 
+import argparse
+import os
 import statistics
+import subprocess
+import sys
 from collections.abc import Mapping, Sequence
+from pathlib import Path
+
+ROOT = Path(__file__).parents[2]
+
+
+class Project:
+    """A directory in which one checkout runs a cluster. Without a project file, that is the demo."""
+
+    def __init__(self, checkout: Path, directory: Path) -> None:
+        self.checkout = checkout
+        self.directory = directory
+        self.variables = {"XDG_STATE_HOME": str(directory / "state"), "SWARMTUI_WARM": "0"}
+
+    @property
+    def cluster_directory(self) -> Path:
+        return next(self.directory.rglob(".swarmtui"))
+
+    def run(self, *words: str) -> str:
+        """Run a command that must succeed, and return its output."""
+        environment = {**os.environ, **self.variables, "PYTHONPATH": str(self.checkout)}
+        command = [sys.executable, "-m", "swarmtui", *words]
+        result = subprocess.run(
+            command, cwd=self.directory, env=environment, capture_output=True, text=True, check=False
+        )
+        if result.returncode:
+            raise RuntimeError(f"{words} exited with {result.returncode}: {result.stderr}")
+        return result.stdout
+
+
+def add_beside_option(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument("--beside", type=Path, metavar="CHECKOUT", help="the baseline, such as a release's checkout")
+
+
+def checkouts(arguments: argparse.Namespace) -> list[Path]:
+    """Return this checkout, and then the baseline if there is one."""
+    return [ROOT, arguments.beside.resolve()] if arguments.beside else [ROOT]
 
 
 def print_medians(rounds: Sequence[Sequence[Mapping[str, float]]]) -> None:

@@ -28,9 +28,8 @@ from pathlib import Path
 
 import psutil
 
-from tests.bench.comparison import print_medians
+from tests.bench.comparison import ROOT, add_beside_option, checkouts, print_medians
 
-ROOT = Path(__file__).parents[2]
 COLUMNS, ROWS = 160, 48
 HELP_TEXT = b"Keys and symbols"
 KEYS_PRESSED = 10
@@ -171,10 +170,9 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("rate", type=float, nargs="?", default=1000.0, help="events a second (1000)")
     parser.add_argument("seconds", type=float, nargs="?", default=10.0, help="for how long (10)")
-    parser.add_argument("--beside", type=Path, metavar="CHECKOUT", help="the baseline, such as a release's checkout")
+    add_beside_option(parser)
     arguments = parser.parse_args()
-    checkouts = [ROOT, *([arguments.beside.resolve()] if arguments.beside else [])]
-    rounds = [[measure(one, arguments.rate, arguments.seconds) for one in checkouts] for _ in range(ROUNDS)]
+    rounds = [[measure(one, arguments.rate, arguments.seconds) for one in checkouts(arguments)] for _ in range(ROUNDS)]
     print_medians(rounds)
 
 

@@ -2,7 +2,7 @@
 
 The real console runs in a 160x48 pty, once beside one sleeping process and once on the demo. The figures are CPU time
 and voluntary context switches (wakeups) of all threads. The checkouts run at the same time, so that other load affects
-them alike. Results are medians of three rounds.
+them alike. Results are medians of three rounds, or of seven responses.
 """
 
 from __future__ import annotations
@@ -10,8 +10,6 @@ from __future__ import annotations
 import argparse
 import json
 import os
-import subprocess
-import sys
 import tempfile
 import time
 from collections.abc import Iterator
@@ -20,46 +18,37 @@ from pathlib import Path
 
 import psutil
 
-from tests.bench.comparison import print_medians
-from tests.bench.console_cost import HELP_TEXT, ROOT, Terminal
+from tests.bench.comparison import Project, add_beside_option, checkouts, print_medians
+from tests.bench.console_cost import HELP_TEXT, Terminal
 
 PROJECTS = {"one sleeping process": "web: exec sleep infinity\n", "the demo": ""}
 SETTLE_S = 12.0  # until the notices about the start have gone
 ROUNDS = 3
+RESPONSES = 7
+PAUSE_S = 1.3  # longer than the console repaints every tick after a key
 TURN_S = 0.02
 
 
-class Project:
-    """A cluster and its console, run by one checkout."""
+class WatchedProject(Project):
+    """A cluster with its console."""
 
-    def __init__(self, checkout: Path, directory: Path) -> None:
-        self.checkout = checkout
-        self.directory = directory
-        self.variables = {"XDG_STATE_HOME": str(directory / "state"), "SWARMTUI_WARM": "0"}
-        self.terminal: Terminal
-
-    def run(self, *words: str) -> str:
-        environment = {**os.environ, **self.variables, "PYTHONPATH": str(self.checkout)}
-        command = [sys.executable, "-m", "swarmtui", *words]
-        return subprocess.check_output(
-            command, cwd=self.directory, env=environment, stderr=subprocess.DEVNULL, text=True
-        )
+    terminal: Terminal
 
     def processes(self) -> dict[str, psutil.Process]:
         status = json.loads(self.run("status", "--format", "json"))
         leader = next(node for node in status["nodes"] if node["name"] == status["leader"])
-        (host_file,) = self.directory.rglob("host.json")
+        host = json.loads((self.cluster_directory / "host.json").read_text())
         return {
             "console": psutil.Process(self.terminal.process.pid),
-            "host": psutil.Process(json.loads(host_file.read_text())["pid"]),
+            "host": psutil.Process(host["pid"]),
             "leader": psutil.Process(leader["pid"]),
         }
 
 
 @contextmanager
-def running_project(checkout: Path, procfile: str) -> Iterator[Project]:
+def running_project(checkout: Path, procfile: str) -> Iterator[WatchedProject]:
     with tempfile.TemporaryDirectory(prefix="idle-") as name, ExitStack() as stack:
-        project = Project(checkout, Path(name))
+        project = WatchedProject(checkout, Path(name))
         if procfile:
             (project.directory / "Procfile").write_text(procfile)
         stack.callback(project.run, "down")
@@ -77,14 +66,14 @@ def usage(process: psutil.Process) -> tuple[float, int]:
     return cpu_ns / 1e9, wakeups
 
 
-def watch(projects: list[Project], seconds: float) -> None:
+def watch(projects: list[WatchedProject], seconds: float) -> None:
     until = time.monotonic() + seconds
     while time.monotonic() < until:
         for project in projects:
             project.terminal.drain(TURN_S)
 
 
-def measure_idle(projects: list[Project], processes: list[dict], seconds: float) -> list[dict[str, float]]:
+def measure_idle(projects: list[WatchedProject], processes: list[dict], seconds: float) -> list[dict[str, float]]:
     before = [{name: usage(process) for name, process in watched.items()} for watched in processes]
     watch(projects, seconds)
     results = []
@@ -98,15 +87,15 @@ def measure_idle(projects: list[Project], processes: list[dict], seconds: float)
     return results
 
 
-def measure_responses(projects: list[Project], project: Project, number: int) -> dict[str, float]:
+def measure_responses(projects: list[WatchedProject], project: WatchedProject, number: int) -> dict[str, float]:
     """Time a key, and a new service from the end of its command. Both come after a pause."""
-    watch(projects, 2.0)
+    watch(projects, PAUSE_S)
     terminal = project.terminal
     os.write(terminal.main, b"?")
     key_s = terminal.until(HELP_TEXT, 10)
     os.write(terminal.main, b"\r")
-    watch(projects, 2.0)
-    name = "abcdefgh"[number] * 5
+    watch(projects, PAUSE_S)
+    name = chr(ord("a") + number) * 5  # differs from the last in every cell, as only changed cells are sent
     project.run("service", "create", "--detach", "--name", name, "--replicas", "0", "--", "true")
     event_s = terminal.until(name.encode(), 10)
     project.run("service", "rm", name)
@@ -116,16 +105,15 @@ def measure_responses(projects: list[Project], project: Project, number: int) ->
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--seconds", type=float, default=20.0, help="of each round (20)")
-    parser.add_argument("--beside", type=Path, metavar="CHECKOUT", help="the baseline, such as a release's checkout")
+    add_beside_option(parser)
     arguments = parser.parse_args()
-    checkouts = [ROOT, *([arguments.beside.resolve()] if arguments.beside else [])]
     for title, procfile in PROJECTS.items():
         with ExitStack() as stack:
-            projects = [stack.enter_context(running_project(checkout, procfile)) for checkout in checkouts]
+            projects = [stack.enter_context(running_project(checkout, procfile)) for checkout in checkouts(arguments)]
             processes = [project.processes() for project in projects]
             watch(projects, SETTLE_S)
             idle = [measure_idle(projects, processes, arguments.seconds) for _ in range(ROUNDS)]
-            responses = [[measure_responses(projects, project, n) for project in projects] for n in range(ROUNDS)]
+            responses = [[measure_responses(projects, project, n) for project in projects] for n in range(RESPONSES)]
         print(title)
         print_medians(idle)
         print_medians(responses)
