@@ -3,7 +3,8 @@
 They are ordinary programs that read their identity from environment variables. Only the ticker uses swarmtui's client.
 A dozen of them start at once, so they keep imports to a minimum.
 
-`web` answers requests and `visitor` sends them. `ticker` writes a key, `agent` runs on every node, and `flaky` crashes.
+`web` answers requests. `agent` sends them from every node of the demo, and `visitor` does so in the tour.
+`ticker` writes a key, and `flaky` crashes.
 """
 
 from __future__ import annotations

@@ -42,9 +42,9 @@ def web(tmp_path: Path) -> Iterator[tuple[subprocess.Popen[str], int, Path]]:
     stop(process)
 
 
-def start(name: str, **environment: str) -> subprocess.Popen[str]:
+def start(name: str, *arguments: str, **environment: str) -> subprocess.Popen[str]:
     env = {**os.environ, "PYTHONUNBUFFERED": "1", "PYTHONPATH": str(ROOT), **environment}
-    command = [sys.executable, "-P", "-m", f"swarmtui.demo.{name}"]
+    command = [sys.executable, "-P", "-m", f"swarmtui.demo.{name}", *arguments]
     return subprocess.Popen(command, env=env, stdout=subprocess.PIPE, text=True)
 
 
@@ -116,6 +116,21 @@ def test_agent_prints_the_load_average() -> None:
     assert process.stdout is not None
     assert process.stdout.readline().startswith("n4: load ")
     stop(process)
+
+
+@pytest.mark.slow
+def test_agent_visits_the_service_that_it_is_given_and_reports_a_failure() -> None:
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        listener.settimeout(10)
+        process = start("agent", "web", SWARMTUI_NODE="n4", SWARMTUI_WEB_ADDR=f"127.0.0.1:{listener.getsockname()[1]}")
+        try:
+            with listener.accept()[0] as connection:
+                assert connection.recv(100).startswith(b"GET / ")
+            assert process.stdout is not None
+            assert process.stdout.readline().startswith("n4: load ")
+            assert process.stdout.readline() == "n4: request to web failed: no response\n"
+        finally:
+            stop(process)
 
 
 def test_flaky_exits_with_an_error_message() -> None:
