@@ -18,6 +18,9 @@ LIST_EXTRA_ROWS = 2  # what a selected list gets before the cards grow
 SPACIOUS = 42  # minimum height for blank lines between the log's rows
 TABLE_EDGES = 3  # rows for the frame and the header
 LIST_ROWS_MIN = 8
+CHART_ROWS = 5  # with its frame
+BRIEF_CHART_ROWS = 2  # one for writes and one for connections
+CONNECTIONS_HEIGHT_MIN = 25  # from here on, the users' side is shown before all tasks are
 STORY_ROWS_MIN, STORY_ROWS = 2, 5
 WIDE_LOWER_ROWS_MIN = 2 * STORY_ROWS + 1  # what the wide layout needs below the log
 
@@ -51,6 +54,7 @@ class Needs:
     notice: int
     is_retold: bool = False  # whether an election is being played again
     task_rows: int = 0  # how many rows the cards can use for tasks, beyond the most of `nodes`
+    has_connections: bool = False  # whether the chart has a row for connections to published ports
 
 
 def arrange(needs: Needs) -> Regions:
@@ -82,6 +86,11 @@ def rows_for_tasks(needs: Needs, nodes: int, spare: int) -> int:
     return max(0, min(needs.task_rows, spare)) if nodes == needs.nodes[-1] else 0
 
 
+def _rows_kept_for_chart(needs: Needs) -> int:
+    """Return the rows that the chart gets even if the cards could use them."""
+    return BRIEF_CHART_ROWS if needs.has_connections and needs.height >= CONNECTIONS_HEIGHT_MIN else 0
+
+
 def _rows_below_log(needs: Needs) -> int:
     """Return the rows that the nodes and a log without blank rows leave."""
     return needs.height - needs.nodes[-1] - needs.managers - TABLE_EDGES
@@ -102,12 +111,14 @@ def _arrange_narrow_raft(needs: Needs, area: Region) -> Regions:
         nodes += rows_for_tasks(needs, nodes, spare - for_list)
         return stack_panes(area, [(NODES, nodes), (STORY, story), (needs.active, area.height)])[0]
     story = STORY_ROWS + 2 if needs.height + 2 >= TALL else STORY_ROWS - 1
-    nodes += rows_for_tasks(needs, nodes, spare - max(story, needs.notice))
+    nodes += rows_for_tasks(needs, nodes, spare - max(story, needs.notice) - _rows_kept_for_chart(needs))
     spare = area.height - nodes - pane
     shows_services = needs.services and spare >= STORY_ROWS and area.width >= STORY_WIDTH_MIN + BRIEF_SERVICES_WIDTH
     if shows_services:
         story = STORY_ROWS + 2
-    writes = 5 if spare >= 2 * STORY_ROWS + 1 else int(spare > max(story, needs.notice))
+    writes = CHART_ROWS if spare >= 2 * STORY_ROWS + 1 else int(spare > max(story, needs.notice))
+    if spare - _rows_kept_for_chart(needs) >= STORY_ROWS_MIN:
+        writes = max(writes, _rows_kept_for_chart(needs))
     if spare - writes >= 2 * STORY_ROWS + needs.managers:
         pane += needs.managers - 1
     regions = stack_panes(area, [(NODES, nodes), (RAFT, pane), (WRITES, writes), (STORY, area.height)])[0]
@@ -128,9 +139,11 @@ def _arrange_wide_raft(needs: Needs, area: Region) -> Regions:
     )
     if needs.active == TASKS and _rows_below_log(needs) - needs.task_rows < story + lower_rows:
         log = 0
+    is_list_selected = needs.active in (TASKS, OUTPUT, EVENTS)
+    kept = 0 if is_list_selected else _rows_kept_for_chart(needs)
     nodes = needs.nodes[-1]
     if not (needs.lists_entries and log):
-        nodes += rows_for_tasks(needs, nodes, area.height - nodes - log - story - lower_rows)
+        nodes += rows_for_tasks(needs, nodes, area.height - nodes - log - story - lower_rows - kept)
     story = max(story, min((needs.services or 0) + TABLE_EDGES, _rows_below_log(needs) // 2))
     blank_rows = needs.managers - 1
     is_spacious = area.height >= SPACIOUS and area.height - nodes - log - blank_rows >= story + lower_rows + STORY_ROWS
@@ -141,9 +154,9 @@ def _arrange_wide_raft(needs: Needs, area: Region) -> Regions:
     regions, area = stack_panes(area, [(NODES, nodes), (RAFT, log)])
     most = max(area.height // 2, min(story, area.height - lower_rows))
     story = min(most, max(story + STORY_ROWS * is_spacious, (needs.services or 0) + TABLE_EDGES))
-    writes = 0 if needs.active in (TASKS, OUTPUT, EVENTS) else 5
+    writes = 0 if is_list_selected else CHART_ROWS
     if area.height - story - writes < STORY_ROWS:
-        writes = int(bool(writes) and area.height - story > STORY_ROWS)
+        writes = kept or int(bool(writes) and area.height - story > STORY_ROWS)
     lower = TASKS if needs.active == TASKS else needs.lower
     regions |= stack_panes(area, [(WRITES, writes), (STORY, story), (lower, area.height)])[0]
     if needs.services is not None or needs.active == SERVICES:

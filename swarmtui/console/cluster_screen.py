@@ -265,6 +265,7 @@ class ClusterScreen(Screen[None]):
             is_full=self.is_full and not is_retold,
             nodes=node_heights,
             task_rows=task_rows,
+            has_connections=picture.has_connections,
             shows_nodes=len(picture.nodes) > 1 and self.status.shows_raft,
             is_at_nodes=self._wants_nodes,
             managers=len(picture.managers),

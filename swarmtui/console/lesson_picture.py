@@ -7,12 +7,14 @@ from msgspec.structs import replace
 from textual.geometry import Region
 
 from swarmtui.console.arrangement import (
+    BRIEF_CHART_ROWS,
     LIST_ROWS_MIN,
     NODES,
     STORY,
     STORY_ROWS,
     STORY_ROWS_MIN,
     TABLE_EDGES,
+    WRITES,
     Needs,
     Regions,
     arrange,
@@ -25,7 +27,10 @@ from swarmtui.console.model.picture import Leadership, Picture
 
 
 def arrange_lesson(needs: Needs, *, shows_story: bool) -> Regions:
-    """Place the cards and the lesson's pane, plus the log and the story if they fit. The write graph is never shown."""
+    """Place the cards and the lesson's pane, plus the log and the story if they fit.
+
+    The chart is shown only in a lesson whose service has users, and then comes before the story.
+    """
     if needs.is_full or needs.layout is not Layout.RAFT:
         return arrange(needs)
     log = needs.managers + TABLE_EDGES
@@ -33,17 +38,24 @@ def arrange_lesson(needs: Needs, *, shows_story: bool) -> Regions:
     pane = log if is_figure else LIST_ROWS_MIN
     nodes = min(needs.nodes[-1], needs.height - pane)
     nodes = nodes if nodes >= needs.nodes[0] else 1
-    spare = needs.height - nodes - pane
+    chart = 0
+    if needs.has_connections and needs.height - nodes - pane >= BRIEF_CHART_ROWS:
+        chart = BRIEF_CHART_ROWS
+    spare = needs.height - nodes - pane - chart
     story = min(spare, STORY_ROWS) if shows_story and spare >= (STORY_ROWS_MIN if is_figure else STORY_ROWS) else 0
     if needs.services:
         nodes += rows_for_tasks(needs, nodes, spare - story)
-        spare = needs.height - nodes - pane
+        spare = needs.height - nodes - pane - chart
     spaced_log = log + needs.managers - 1
     if is_figure and story:
-        heights = [(RAFT, spaced_log if spaced_log - log <= spare - story else log), (STORY, needs.height)]
+        heights = [
+            (RAFT, spaced_log if spaced_log - log <= spare - story else log),
+            (WRITES, chart),
+            (STORY, needs.height),
+        ]
     else:
         above = [(RAFT, spaced_log)] if needs.active != RAFT and spaced_log <= spare - story else []
-        heights = [*above, (STORY, story), (needs.active, needs.height)]
+        heights = [*above, (WRITES, chart), (STORY, story), (needs.active, needs.height)]
     return stack_panes(Region(0, 0, needs.width, needs.height), [(NODES, nodes), *heights])[0]
 
 

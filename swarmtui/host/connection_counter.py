@@ -17,7 +17,7 @@ import trio
 
 from swarmtui.wire.host_calls import ConnectionCounts, PortCount
 
-WAIT_MIN_S = 0.1  # a connection that reaches a task sooner has not waited
+WAIT_MIN_S = 0.25  # a shorter wait may come from a busy machine alone
 REPORTS_KEPT = 60  # for a console that opens later
 REPORT_AT_S = 0.8  # into each second of the clock, so that a console has the report when it draws that second
 INTERVAL_MIN_S = 0.05  # a timer may fire early, which must not give one second two reports

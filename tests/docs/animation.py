@@ -1,6 +1,6 @@
 """Record the README's animation on the real demo cluster, in real time: `python -m tests.docs.animation`.
 
-It takes about a minute, and needs port 8080.
+It takes about two minutes, and needs port 8080.
 """
 
 from __future__ import annotations
@@ -23,10 +23,10 @@ from tests.docs.screen_image import image_of
 
 FILE = IMAGES / "demo.gif"
 BYTES_MAX = 1_500_000
-SECONDS_MAX = 20
+SECONDS_MAX = 25
 SIZE = (100, 30)
 FRAME_S = 0.1
-CALM_S = 3  # until the start-up no longer slows the machine
+CALM_S = 20  # so that the chart has something to show
 COLOURS = 255  # one more is needed for the pixels that a frame leaves unchanged
 PALETTE_SAMPLES = 12
 
@@ -34,7 +34,7 @@ Frame = tuple[float, list[Strip]]
 
 
 async def play(console: Console) -> None:
-    """Kill the leader, wait for the election and for its task to move, and drain a follower."""
+    """Kill the leader, wait for the election and for its task to move, drain a follower, and lose the quorum."""
     await asyncio.sleep(1.5)
     leader = console.picture.leadership.name
     await console.pilot.press("K")
@@ -45,7 +45,23 @@ async def play(console: Console) -> None:
     await asyncio.sleep(0.7)
     await console.pilot.press("D")
     await until_moved(console, follower)
-    await asyncio.sleep(3.5)
+    await asyncio.sleep(2.5)
+    await lose_quorum(console, follower)
+    await asyncio.sleep(6)
+
+
+async def lose_quorum(console: Console, drained: str) -> None:
+    """Kill the drained follower and then one more, which the console asks to confirm."""
+    await console.pilot.press("K")
+    await console.until("the kill", lambda picture: picture.node(drained).condition.is_dead)
+    await asyncio.sleep(1)
+    follower = next(node.name for node in console.picture.managers if node.condition is NodeCondition.FOLLOWER)
+    console.app.main_screen.nodes.choose(follower)
+    await asyncio.sleep(0.7)
+    await console.pilot.press("K")
+    await asyncio.sleep(1.5)
+    await console.pilot.press("y")
+    await console.until("the loss of the quorum", lambda picture: picture.quorum.health.stops_writes)
 
 
 def is_plain_follower(node: NodeRow) -> bool:

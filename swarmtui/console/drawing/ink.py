@@ -170,6 +170,7 @@ ASCII_GLYPHS = str.maketrans(
         "⏎": "<", "◂": "<", "┤": "|", **dict.fromkeys("╭╮╰╯┴┖┸┚", "+"), **dict.fromkeys("┏┓┗┛┃", "#"),
         **dict.fromkeys("╔╗╚╝║", "*"), "═": "*", "╌": ".", "╎": ":", "◃": "<", "×": "x", "±": "~", "▁": "_", "▂": ".",
         "▃": ":", "▄": ":", "▅": "|", "▆": "|", "▽": "_", "◎": "o", "▼": "v", "┳": "#",
+        "░": "o", "▓": "n",
     }
 )  # fmt: skip
 """The ASCII replacement for each glyph. Every replacement is one cell wide, like the glyph."""

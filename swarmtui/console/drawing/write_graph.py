@@ -4,10 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from itertools import groupby
+from typing import TypeVar
 
 import attrs
 
 from swarmtui.console.drawing.ink import Line, Span, merge_spans, term_ink
+
+T = TypeVar("T")
 
 BARS = " ▁▂▃▄▅▆▇█"
 SCALE_MIN = 3  # a full bar stands for at least this many writes, so that one write does not fill the graph
@@ -24,7 +27,7 @@ class Second:
 
 
 def bar_rows(seconds: Sequence[Second], width: int, rows: int) -> list[Line]:
-    columns, steps = _stretch_to_width(seconds, width), len(BARS) - 1
+    columns, steps = stretch_to_width(seconds, width), len(BARS) - 1
     scale = max([SCALE_MIN, *(second.writes or 0 for second in columns if not second.is_outage)])
     lines = []
     for row in reversed(range(rows)):
@@ -42,7 +45,7 @@ def bar_rows(seconds: Sequence[Second], width: int, rows: int) -> list[Line]:
 
 
 def leader_row(seconds: Sequence[Second], width: int) -> Line:
-    columns = _stretch_to_width(seconds, width)
+    columns = stretch_to_width(seconds, width)
     cells: list[Span] = []
     for (leader, term), run in groupby(columns, _leader_and_term):
         length = len(list(run))
@@ -60,7 +63,7 @@ def seconds_shown(seconds: int, width: int) -> int:
     return width // -(-width // seconds) if width > 0 else 0
 
 
-def _stretch_to_width(seconds: Sequence[Second], width: int) -> list[Second]:
+def stretch_to_width(seconds: Sequence[T], width: int) -> list[T]:
     """Repeat each second for the same number of columns, so that the graph keeps its shape as it scrolls."""
     cells = -(-width // len(seconds))
     return [second for second in seconds for _ in range(cells)][-width:] if width > 0 else []

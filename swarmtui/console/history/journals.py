@@ -9,6 +9,7 @@ from operator import itemgetter
 from swarmtui.console.history.reorder_buffer import TimedObservation
 from swarmtui.console.history.timeline import Timeline
 from swarmtui.console.model.observations import (
+    ConnectionsSeen,
     EventSeen,
     HostSeen,
     LogSeen,
@@ -19,7 +20,7 @@ from swarmtui.console.model.observations import (
 )
 from swarmtui.objects.events import KEPT_S, Event
 from swarmtui.objects.manifest import Manifest
-from swarmtui.wire.host_calls import RECORDS_NOT_KEPT, HostReport
+from swarmtui.wire.host_calls import RECORDS_NOT_KEPT, ConnectionCounts, HostReport
 from swarmtui.wire.node_calls import LogLines, Mark, NodeReport, RecordsChanged
 
 Journal = Iterable[tuple[float, object]]
@@ -65,6 +66,8 @@ def _observations(node: str, journal: Journal) -> Iterator[TimedObservation]:
             case HostReport():
                 # Yield the report twice: the timeline backdates the first to the fault; the second marks nodes as dead.
                 yield from [(moment, HostSeen(item))] * 2
+            case ConnectionCounts():
+                yield moment, ConnectionsSeen(item)
             case Manifest():
                 yield moment, NodesSeen(item.nodes)
             case RecordsChanged() if moment > not_kept_at and (has_records or item.reset):

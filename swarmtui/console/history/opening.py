@@ -44,6 +44,7 @@ def opening_observations(model: Model, latest: Latest, now: float) -> Iterator[T
     if records:
         yield now, observations.RecordsSeen("", RecordsChanged(model.records.index, True, records))
         yield now, observations.UsageSeen(tuple(model.usage.values()))
+        yield from ((now, observations.ConnectionsSeen(counts)) for counts in model.connections.reports.values())
         yield now, _history_so_far(model, now)
 
 

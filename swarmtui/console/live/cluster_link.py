@@ -3,6 +3,7 @@
     each node   its status report, then a stream of marks (brief status updates) and events
     records     a stream from the most up-to-date manager, switching if it falls behind or goes silent
     the host    its events, and its report of processes and faults: after each event, and twice a second during a fault
+    ports       the host's counts of connections, for each second with traffic
     the log     the ranges that the screen needs, one request per node at a time
     output      a stream for each followed task
     usage       CPU and memory of the running tasks, every two seconds while they change
@@ -12,6 +13,7 @@ Failures are reported as observations and retried until `stop` is called.
 
 from __future__ import annotations
 
+import contextlib
 import time
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from functools import partial
@@ -30,6 +32,7 @@ from swarmtui.console.live.output_streams import OutputStreams
 from swarmtui.console.live.trio_host import TrioHost, TrioStopped
 from swarmtui.console.live.usage import report_usage
 from swarmtui.console.model.observations import (
+    ConnectionsSeen,
     EventSeen,
     HostSeen,
     MarkSeen,
@@ -47,7 +50,7 @@ from swarmtui.interpreter.completion_names import TIMEOUT_S, fetch_names
 from swarmtui.objects.events import Event
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.util.exception_groups import primary_error
-from swarmtui.wire.host_calls import HostReport
+from swarmtui.wire.host_calls import ConnectionCounts, HostReport, WatchConnections
 from swarmtui.wire.node_calls import GetStatus, Mark, NodeReport, Observe, RecordsChanged, WatchRecords
 from swarmtui.wire.rpc import CallFailed
 
@@ -169,6 +172,7 @@ class ClusterLink:
             nursery.start_soon(self._follow_records, cluster)
             nursery.start_soon(self._follow_host, cluster)
             nursery.start_soon(self._poll_host, cluster)
+            nursery.start_soon(self._follow_connections, cluster)
             nursery.start_soon(report_usage, ThisMachine(), cluster, self._records, self._emit, self._role == "admin")
             if self._starting is not None:
                 await self._starting()
@@ -295,6 +299,15 @@ class ClusterLink:
             self._host_changed.set()  # the stream has ended, so the host may be gone
             await trio.sleep(pause)
             pause = min(HOST_POLL_MAX_S, pause * 1.5)
+
+    async def _follow_connections(self, cluster: Cluster) -> None:
+        """Stream the host's counts of connections. An older host has none, but `up` may replace it."""
+        while True:
+            with contextlib.suppress(*Failure):
+                async for counts in cluster.host.observe(WatchConnections()):
+                    if isinstance(counts, ConnectionCounts):
+                        self._emit(ConnectionsSeen(counts))
+            await trio.sleep(RETRY_MAX_S)
 
     async def _poll_host(self, cluster: Cluster) -> None:
         pause = HOST_POLL_S

@@ -12,6 +12,8 @@ from collections.abc import Iterable
 from swarmtui.console.model import faults, observations, services
 from swarmtui.console.model.capabilities import DOCKER_SWARM, LOCAL_CLUSTER
 from swarmtui.console.model.changes import Changes
+from swarmtui.console.model.connection_book import ConnectionBook
+from swarmtui.console.model.costs import Costs
 from swarmtui.console.model.event_book import EventBook
 from swarmtui.console.model.incident import Incident
 from swarmtui.console.model.incidents import ClusterState, Incidents
@@ -65,6 +67,8 @@ class Model:
         self.changes = Changes(self.incidents)
         self.reasons = Reasons()
         self.write_rate = WriteRate()
+        self.connections = ConnectionBook()
+        self.costs = Costs()
         self.service_inks = ServiceBook()
         self.host: HostReport | None = None
         self.host_reason = ""
@@ -109,6 +113,7 @@ class Model:
             node.lane.record(node.condition_began_at(condition, now), condition, node.term)
         self.incidents.update(situation)
         self.changes.update(lambda: self.state(now))
+        self.costs.update(self.incidents, self.host, self.records.records_of(Service), self.connections, now)
 
     def _dispatch_observation(self, observation: observations.Observation, now: float) -> None:
         match observation:
@@ -166,6 +171,8 @@ class Model:
             case observations.HostSeen(report, reason, final):
                 self.gone = reason if final else ""
                 self._apply_host_report(report, reason, now)
+            case observations.ConnectionsSeen(counts):
+                self.connections.add(counts, {task.id: task.generation for task in self.state(now).tasks})
             case observations.LogSeen(node, lines):
                 self.log.add_entries(node, lines)
             case observations.UsageSeen(tasks):
@@ -375,12 +382,13 @@ class Model:
             host_answers=self.host is not None,
             host_reason=self.host_reason,
             gone=self.gone,
-            banner=banner,
+            banner=banner and self.costs.with_cost(banner),
             facts=facts,
             usage=self.usage,
-            earlier=self.incidents.earlier_banners(banner),
+            earlier=tuple(map(self.costs.with_cost, self.incidents.earlier_banners(banner))),
             sides=situation.partition_sides,
             writes=self.write_rate.counts,
+            connections=self.connections.seconds,
             outages=tuple(self.incidents.outages.items()),
             leaders=tuple((span.name, span.term, span.led_at) for span in self.leaderships.started_since(0.0)),
             can=self.can,

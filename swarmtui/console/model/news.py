@@ -6,7 +6,15 @@ from operator import attrgetter
 
 import attrs
 
-from swarmtui.console.model.observations import HostSeen, LogSeen, MarkSeen, Observation, SwarmSeen, UsageSeen
+from swarmtui.console.model.observations import (
+    ConnectionsSeen,
+    HostSeen,
+    LogSeen,
+    MarkSeen,
+    Observation,
+    SwarmSeen,
+    UsageSeen,
+)
 from swarmtui.wire.node_calls import Mark
 
 _TIME_FIELDS = ("time", "timer_left_s", "timer_total_s")
@@ -30,6 +38,8 @@ class News:
         match observation:
             case MarkSeen(node, mark):
                 self._add_mark(node, mark)
+            case ConnectionsSeen():
+                pass  # they come just before the repaint of each full second
             case LogSeen():
                 self.of_log_entries = True
             case HostSeen() | UsageSeen():

@@ -10,7 +10,7 @@ import attrs
 from swarmtui.docker_swarm.quorum import Manager
 from swarmtui.objects.events import Event
 from swarmtui.objects.manifest import NodeEntry
-from swarmtui.wire.host_calls import HostReport
+from swarmtui.wire.host_calls import ConnectionCounts, HostReport
 from swarmtui.wire.node_calls import LogLines, Mark, NodeReport, RecordsChanged
 from swarmtui.wire.task_calls import OutputLines
 
@@ -65,6 +65,13 @@ class HostSeen:
     report: HostReport | None
     reason: str = ""
     final: bool = False
+
+
+@attrs.frozen
+class ConnectionsSeen:
+    """The host's counts of one second's connections to published ports."""
+
+    counts: ConnectionCounts
 
 
 @attrs.frozen
@@ -153,6 +160,7 @@ Observation = (
     | EventSeen
     | RecordsSeen
     | HostSeen
+    | ConnectionsSeen
     | LogSeen
     | OutputSeen
     | UsageSeen

@@ -9,12 +9,14 @@ from collections.abc import Iterable, Mapping
 import attrs
 
 from swarmtui.console.model.capabilities import Capabilities
+from swarmtui.console.model.connection_book import ByService
 from swarmtui.console.model.lanes import Changes
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.observations import SwarmSeen, TaskUsage
 from swarmtui.console.model.services import ServiceRow, TaskRow
 from swarmtui.console.model.task_moves import TaskMove
 from swarmtui.console.model.traffic_marks import TrafficMark
+from swarmtui.console.model.write_rate import GRAPH_SECONDS
 from swarmtui.explain.facts import Facts
 from swarmtui.health.connectivity import Connectivity
 from swarmtui.health.faults import ActiveFault
@@ -129,6 +131,7 @@ class Picture:
     earlier: tuple[Banner, ...]  # the other rows of "What happened", oldest first
     sides: tuple[frozenset[str], ...]  # the sides of a partition, or one set of all nodes
     writes: Mapping[int, int]  # entries committed, by second
+    connections: Mapping[int, ByService]  # to published ports, for the seconds with traffic
     outages: tuple[tuple[float, float | None], ...]  # (start, end) of each period without writes
     leaders: tuple[tuple[str, int, float], ...]  # (name, term, start time), oldest first
     can: Capabilities
@@ -154,6 +157,15 @@ class Picture:
         return ", ".join(
             word if count == len(current) else f"{count} of {len(current)} {word}" for word, count in counts.items()
         )
+
+    @property
+    def last_minute(self) -> range:
+        """The complete seconds that the chart shows."""
+        return range(int(self.now) - GRAPH_SECONDS, int(self.now))
+
+    @property
+    def has_connections(self) -> bool:
+        return any(second in self.last_minute for second in self.connections)
 
     @property
     def has_warnings(self) -> bool:

@@ -12,14 +12,23 @@ ROWS_MAX = 12
 class StoryBook:
     def __init__(self) -> None:
         self._rows: dict[Hashable, Banner] = {}
+        self._in_progress: set[float] = set()
 
     def write(self, key: Hashable, row: Banner) -> None:
         """Add a row, or update the measurements of an unsettled one. `key` identifies what the row is about."""
         if (written := self._rows.get(key)) is not None and written.settled:
             return
         self._rows[key] = row
+        if not row.settled:
+            self._in_progress.add(row.since)
         if len(self._rows) > ROWS_MAX:
             del self._rows[min(self._rows, key=lambda key: self._rows[key].since)]
+
+    def take_in_progress(self) -> set[float]:
+        """Return the times of the unsettled rows written since the last call. A row that was given up is not."""
+        times = self._in_progress
+        self._in_progress = set()
+        return times
 
     def reopen(self, key: Hashable) -> None:
         """Let a row be written again, because the command that it reports has reached another node."""

@@ -1,20 +1,27 @@
-"""Draws the Writes pane: the entries committed in each second of the last minute, and who led."""
+"""Draws the chart of the last minute: committed entries, connections to published ports, and who led."""
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
+from swarmtui.console.drawing.connection_graph import connection_legend, connection_row
+from swarmtui.console.drawing.frame import FRAME_CELLS
 from swarmtui.console.drawing.ink import Line, Pen, Span, one_line
 from swarmtui.console.drawing.write_graph import Second, bar_rows, leader_row, seconds_shown
+from swarmtui.console.model.connection_book import ByService
 from swarmtui.console.model.picture import Picture
 from swarmtui.console.model.write_rate import GRAPH_SECONDS
 from swarmtui.console.panes.framed_pane import FramedPane
 from swarmtui.console.view import View
 from swarmtui.util.durations import format_duration
 
+LABEL_WIDTH = len(" connections ")
 LEGEND_WIDTH = 26
+UNFRAMED_ROWS_MAX = 2
 
 
 class WritePane(FramedPane):
-    """The write graph. At a height of one row it has no frame and does not show the leaders."""
+    """The chart. At a height of one or two rows it has no frame and does not show the leaders."""
 
     def __init__(self, *, id: str | None = None) -> None:
         super().__init__(id=id)
@@ -22,35 +29,69 @@ class WritePane(FramedPane):
 
     def draw(self, view: View, width: int, height: int) -> list[Line]:
         picture = view.picture
-        inputs = int(picture.now), picture.outages, picture.leaders, width, height
+        inputs = int(picture.now), picture.outages, picture.leaders, picture.connections, width, height
         if inputs != self._drawn[0]:
-            self._drawn = inputs, self._draw_graph(picture, width, height)
+            self._drawn = inputs, self._draw_chart(picture, width, height)
         return self._drawn[1]
 
-    def _draw_graph(self, picture: Picture, width: int, height: int) -> list[Line]:
-        seconds, outage = graph_seconds(picture), _last_outage_legend(picture)
-        rate = "?" if seconds[-1].writes is None else f"{seconds[-1].writes:,}"  # the value of the last bar
-        if height == 1:
-            pen = Pen(width).write(" writes  ", "quiet")
-            pen.write_spans(bar_rows(seconds, min(GRAPH_SECONDS, pen.room - LEGEND_WIDTH), 1)[0])
-            return [pen.write(f" {rate}/s ").write_spans(outage).line()]
+    def _draw_chart(self, picture: Picture, width: int, height: int) -> list[Line]:
+        seconds = graph_seconds(picture)
+        has_connections = picture.has_connections and height > 1
+        is_framed = height > UNFRAMED_ROWS_MAX
+        if is_framed and not has_connections:
+            return self._draw_writes_alone(picture, width, height)
+        row_width = width - FRAME_CELLS if is_framed else width
+        graph_width = row_width - LABEL_WIDTH - LEGEND_WIDTH
+        if graph_width < 2 * GRAPH_SECONDS - LEGEND_WIDTH:  # too narrow to give each second two columns
+            graph_width = min(graph_width, GRAPH_SECONDS)
+        legend = [(f"{_write_rate(seconds)}/s", ""), *_last_outage_legend(picture)]
+        rows = [_labelled("writes", bar_rows(seconds, graph_width, 1)[0], legend, row_width)]
+        shown = seconds_shown(len(seconds), graph_width)
+        if has_connections:
+            connections = connection_seconds(picture)
+            graph = connection_row(connections, graph_width)
+            rows.append(_labelled("connections", graph, connection_legend(connections[-shown:]), row_width))
+        if not is_framed:
+            return rows
+        rows.append(_labelled("", leader_row(seconds, graph_width), (), row_width))
+        return self.draw_framed(rows, (width, height), f"Writes and users' connections in the last {shown} s")
+
+    def _draw_writes_alone(self, picture: Picture, width: int, height: int) -> list[Line]:
+        seconds = graph_seconds(picture)
         rows = [*bar_rows(seconds, width - 4, height - 3), leader_row(seconds, width - 4)]
         shown = seconds_shown(len(seconds), width - 4)
         peak = max((second.writes or 0 for second in seconds[-shown:]), default=0)
-        detail = [(f" now {rate} per second, peak {peak:,} ", ""), *outage]
+        detail = [(f" now {_write_rate(seconds)} per second, peak {peak:,} ", ""), *_last_outage_legend(picture)]
         title = f"Writes in the last {shown} s"
         return self.draw_framed([((" ", ""), *row) for row in rows], (width, height), title, detail=detail)
 
 
+def _labelled(label: str, graph: Line, legend: Sequence[Span], width: int) -> Line:
+    pen = Pen(width).write(f" {label}", "quiet").move_to(LABEL_WIDTH)
+    return pen.write_spans(graph).skip().write_spans(legend).line()
+
+
+def _write_rate(seconds: Sequence[Second]) -> str:
+    """Return the value of the last bar."""
+    return "?" if seconds[-1].writes is None else f"{seconds[-1].writes:,}"
+
+
 def graph_seconds(picture: Picture) -> list[Second]:
     """Return the data for each complete second, oldest first. An outage that just began is shown in the last one."""
-    last = int(picture.now) - 1
+    axis = picture.last_minute
     seconds = []
-    for at in range(last - GRAPH_SECONDS + 1, last + 1):
+    for at in axis:
         name, term = next(((name, term) for name, term, since in reversed(picture.leaders) if since < at + 1), ("", 0))
-        is_outage = any(min(int(began), last) <= at <= (ended or picture.now) for began, ended in picture.outages)
+        is_outage = any(min(int(began), axis[-1]) <= at <= (ended or picture.now) for began, ended in picture.outages)
         seconds.append(Second(picture.writes.get(at), one_line(name), term, is_outage))
     return seconds
+
+
+def connection_seconds(picture: Picture) -> list[ByService | None]:
+    """Return the connections of the same seconds. None means that the host may not have been counting."""
+    first = min(picture.connections)
+    last = picture.now if picture.host_answers else max(picture.connections)
+    return [picture.connections.get(at, {}) if first <= at <= last else None for at in picture.last_minute]
 
 
 def _last_outage_legend(picture: Picture) -> list[Span]:

@@ -1,0 +1,113 @@
+"""Keeps the host's counts of the connections to published ports for the last minute, by second and service."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Mapping
+
+import attrs
+
+from swarmtui.console.model.update_progress import Generation
+from swarmtui.console.model.write_rate import GRAPH_SECONDS
+from swarmtui.wire.host_calls import ConnectionCounts, PortCount
+
+
+@attrs.frozen
+class Connections:
+    """What became of some connections. The fields are those of `PortCount`.
+
+    `to_old` and `to_new` count the accepted connections by the version of their task, while an update lasts.
+    """
+
+    accepted: int = 0
+    waited: int = 0
+    longest_wait_s: float = 0.0
+    waiting: int = 0
+    failed: int = 0
+    broken: int = 0
+    closed_s: float = 0.0
+    to_old: int = 0
+    to_new: int = 0
+
+    @property
+    def was_closed(self) -> bool:
+        return self.closed_s > 0
+
+    @property
+    def has_trouble(self) -> bool:
+        return bool(self.waited or self.waiting or self.failed or self.broken or self.was_closed)
+
+    def beside(self, other: Connections) -> Connections:
+        """Add the connections of another port in the same second."""
+        return Connections(
+            accepted=self.accepted + other.accepted,
+            waited=self.waited + other.waited,
+            longest_wait_s=max(self.longest_wait_s, other.longest_wait_s),
+            waiting=self.waiting + other.waiting,
+            failed=self.failed + other.failed,
+            broken=self.broken + other.broken,
+            closed_s=max(self.closed_s, other.closed_s),
+            to_old=self.to_old + other.to_old,
+            to_new=self.to_new + other.to_new,
+        )
+
+    def followed_by(self, later: Connections) -> Connections:
+        """Add the connections of a later second."""
+        return attrs.evolve(self.beside(later), waiting=later.waiting, closed_s=self.closed_s + later.closed_s)
+
+
+ByService = Mapping[str, Connections]
+
+
+def total(services: Iterable[Connections]) -> Connections:
+    result = Connections()
+    for connections in services:
+        result = result.beside(connections)
+    return result
+
+
+class ConnectionBook:
+    """`reports` and `seconds` are keyed by the second of the clock in which the host made the report.
+
+    `seconds` is replaced, never mutated, so a picture can share it.
+    """
+
+    def __init__(self) -> None:
+        self.reports: dict[int, ConnectionCounts] = {}
+        self.seconds: Mapping[int, ByService] = {}
+
+    def add(self, report: ConnectionCounts, generations: Mapping[str, Generation]) -> None:
+        """Add a report, unless it is known already. `generations` is keyed by task ID."""
+        second = int(report.time)
+        if second in self.reports:
+            return
+        services: dict[str, Connections] = {}
+        for count in report.ports:
+            other_ports = services.get(count.service, Connections())
+            services[count.service] = other_ports.beside(_connections_of(count, generations))
+        self.reports = {at: kept for at, kept in self.reports.items() if abs(second - at) <= GRAPH_SECONDS}
+        self.seconds = {**{at: self.seconds[at] for at in self.reports}, second: services}
+        self.reports[second] = report
+
+    def closed_before(self, moment: float) -> frozenset[str]:
+        """Return the services that had a closed port in the last report before this moment."""
+        earlier = [second for second, report in self.reports.items() if 0 <= moment - report.time <= 1]
+        services = self.seconds[max(earlier)] if earlier else {}
+        return frozenset(name for name, counted in services.items() if counted.was_closed and not counted.accepted)
+
+
+def _connections_of(count: PortCount, generations: Mapping[str, Generation]) -> Connections:
+    by_generation = Counter[Generation]()
+    for task_id, accepted in count.accepted.items():
+        by_generation[generations.get(task_id, Generation.NONE)] += accepted
+    return Connections(
+        accepted=by_generation.total(),
+        waited=count.waited,
+        longest_wait_s=count.longest_wait_s,
+        waiting=count.waiting,
+        failed=count.failed,
+        broken=count.broken,
+        closed_s=count.closed_s,
+        to_old=by_generation[Generation.OLD],
+        to_new=by_generation[Generation.NEW],
+    )

@@ -1,0 +1,136 @@
+"""Adds up what each fault, drain or update in "What happened" has cost the users of published ports.
+
+A row's cost begins with the report that covers its time. It grows while the row is in progress, and then until the
+connections have had no trouble for a moment. Once a row is over, the next one ends its cost, so that it is not blamed
+for what the next one did.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterable
+
+import attrs
+
+from swarmtui.console.model.connection_book import ConnectionBook, Connections
+from swarmtui.console.model.incidents import Incidents
+from swarmtui.console.model.picture import Banner
+from swarmtui.console.model.recovery import Recovery
+from swarmtui.objects.records import Service
+from swarmtui.objects.states import UpdateState
+from swarmtui.util.durations import format_duration
+from swarmtui.wire.host_calls import HostReport
+
+CALM_S = 2.0  # how long a cost goes on after its row is over, or after the last trouble
+SERVICES_MAX = 3  # that a row names; those with trouble come first
+STEPS_BEFORE_COST = 2  # the later steps of a row are the first to be left out for lack of room
+
+
+@attrs.define
+class Cost:
+    """The connections, by service, of the reports up to `counted_until`. No report after `ends` is added.
+
+    The services in `closed_before` are left out, because their ports were not closed by what the row is about.
+    """
+
+    counted_until: float
+    ends: float
+    closed_before: frozenset[str]
+    services: dict[str, Connections] = attrs.field(factory=dict)
+
+    def count(self, book: ConnectionBook, limit: float) -> None:
+        """Add the reports that are new, up to the time `limit`."""
+        for second, report in book.reports.items():
+            if not self.counted_until < report.time <= min(self.ends, limit):
+                continue
+            self.counted_until = report.time
+            reported = {
+                name: counted for name, counted in book.seconds[second].items() if name not in self.closed_before
+            }
+            for name in self.services.keys() | reported.keys():
+                so_far = self.services.get(name, Connections())
+                self.services[name] = so_far.followed_by(reported.get(name, Connections()))
+            if any(connections.has_trouble for connections in reported.values()):
+                self.ends = max(self.ends, report.time + CALM_S)
+
+    def steps(self) -> list[str]:
+        names = sorted(self.services, key=lambda name: (not self.services[name].has_trouble, name))
+        return [f"{name}: {describe_cost(self.services[name])}" for name in names[:SERVICES_MAX]]
+
+
+class Costs:
+    """The costs of the rows, which are identified by their time."""
+
+    def __init__(self) -> None:
+        self._costs: dict[float, Cost] = {}
+
+    def update(
+        self,
+        incidents: Incidents,
+        host: HostReport | None,
+        services: Iterable[Service],
+        book: ConnectionBook,
+        now: float,
+    ) -> None:
+        """Bring the costs up to date. Call this right after the rows in progress were written again."""
+        rows = incidents.book.rows
+        in_progress = incidents.book.take_in_progress() | _network_fault_times(rows, host) | _rollback_times(services)
+        if isinstance(incidents.current, Recovery):  # the end of an outage belongs to the cost of its fault
+            in_progress.discard(incidents.current.began)
+        costs = {}
+        for row in rows:
+            if row.since in self._costs:
+                costs[row.since] = self._costs[row.since]
+            elif row.faults or row.task or row.since in in_progress:
+                costs[row.since] = Cost(row.since, row.since + CALM_S, book.closed_before(row.since))
+        self._costs = costs
+        next_since = math.inf
+        for since, cost in reversed(costs.items()):
+            if since in in_progress:
+                cost.ends = max(cost.ends, now + CALM_S)
+                cost.count(book, math.inf)
+            elif now < cost.ends + CALM_S:  # a report may arrive late
+                cost.count(book, next_since)
+            next_since = since
+
+    def with_cost(self, row: Banner) -> Banner:
+        cost = self._costs.get(row.since)
+        if cost is None or not cost.services:
+            return row
+        parts = (*row.parts[:STEPS_BEFORE_COST], *cost.steps(), *row.parts[STEPS_BEFORE_COST:])
+        return attrs.evolve(row, parts=parts)
+
+
+def _network_fault_times(rows: Iterable[Banner], host: HostReport | None) -> set[float]:
+    """Return the times of the rows whose network fault is in force, and so may still harm a connection."""
+    faults = host.faults if host is not None else ()
+    in_force = {fault.id for fault in faults if fault.traffic is not None}
+    return {row.since for row in rows if in_force.intersection(row.faults)}
+
+
+def _rollback_times(services: Iterable[Service]) -> set[float]:
+    """Return when the rollbacks in progress began. Their rows are written only when the service changes."""
+    updates = (service.update_status for service in services if service.update_status is not None)
+    return {update.started_at for update in updates if update.state is UpdateState.ROLLBACK_STARTED}
+
+
+def describe_cost(connections: Connections) -> str:
+    """Return a text such as `41 connections, none failed`."""
+    count = connections.accepted + connections.failed + connections.waiting
+    parts = []
+    if connections.was_closed:
+        # Nobody can count the connections that a closed port refuses, so any total would be too low.
+        parts.append(f"port closed for {format_duration(connections.closed_s)}")
+    elif count:
+        parts.append(f"{count:,} connection{'s' * (count != 1)}")
+        if not (connections.failed or connections.broken or connections.waiting):
+            parts.append("none failed")
+    if connections.failed:
+        parts.append(f"{connections.failed:,} failed")
+    if connections.broken:
+        parts.append(f"{connections.broken:,} broke while open")
+    if connections.waiting:
+        parts.append(f"{connections.waiting:,} kept waiting")
+    if connections.waited:
+        parts.append(f"{connections.waited:,} waited up to {format_duration(connections.longest_wait_s)}")
+    return ", ".join(parts)

@@ -1,0 +1,164 @@
+"""The chart and "What happened" show what the users of a published port saw."""
+
+from __future__ import annotations
+
+import asyncio
+
+import pytest
+
+from swarmtui.console.drawing.connection_graph import connection_legend, connection_row
+from swarmtui.console.drawing.ink import to_ascii
+from swarmtui.console.model.connection_book import Connections
+from swarmtui.console.model.costs import describe_cost
+from swarmtui.console.model.news import News
+from swarmtui.console.model.observations import ConnectionsSeen
+from swarmtui.console.model.picture import Picture
+from swarmtui.wire.host_calls import ConnectionCounts, PortCount
+from tests.console.driver import lines_after
+from tests.console.fake_cluster import ScriptedCluster
+from tests.console.scenes import scripted
+
+SERVED = PortCount(8080, "web", {"t1": 3})
+
+
+def pass_seconds(cluster: ScriptedCluster, seconds: int, *ports: PortCount) -> None:
+    for _ in range(seconds):
+        cluster.step(0.8, writes=1)
+        cluster.emit(ConnectionsSeen(ConnectionCounts(cluster.now, ports)))
+        cluster.step(0.2)
+
+
+def lose_quorum(cluster: ScriptedCluster) -> None:
+    """Kill three managers, the last of which is n5, and go on to the next full second."""
+    cluster.apply_command("kill", "n3", "n4", "n5")
+    cluster.step(-cluster.now % 1)
+
+
+def costs_of(picture: Picture, cause: str) -> list[str]:
+    row = next(row for row in (picture.banner, *picture.earlier) if row and row.cause.startswith(cause))
+    return [part for part in row.parts if part.startswith(("web: ", "api: "))]
+
+
+def plain(spans) -> str:
+    return "".join(text for text, _ in spans)
+
+
+@pytest.mark.parametrize(
+    ("connections", "text"),
+    [
+        (Connections(accepted=41), "41 connections, none failed"),
+        (Connections(accepted=1, waited=1, longest_wait_s=2), "1 connection, none failed, 1 waited up to 2.0 s"),
+        (Connections(accepted=4, failed=2), "6 connections, 2 failed"),
+        (Connections(accepted=4, waiting=2), "6 connections, 2 kept waiting"),
+        (Connections(accepted=4, broken=1), "4 connections, 1 broke while open"),
+        (Connections(broken=3), "3 broke while open"),
+        (Connections(accepted=9, closed_s=1.5), "port closed for 1.5 s"),
+    ],
+)
+def test_none_failed_is_said_only_if_every_connection_is_accounted_for(connections: Connections, text: str) -> None:
+    assert describe_cost(connections) == text
+
+
+def test_each_outcome_has_its_own_symbol_also_in_ascii() -> None:
+    outcomes = [
+        Connections(accepted=6),
+        Connections(accepted=6, to_old=6),
+        Connections(accepted=6, to_old=3, to_new=3),
+        Connections(accepted=6, to_new=6),
+        Connections(accepted=6, waited=1),
+        Connections(accepted=6, failed=1),
+        Connections(accepted=6, closed_s=0.5),
+    ]
+    row = plain(connection_row([None, {}, *({"web": outcome} for outcome in outcomes)], 9))
+    assert row == "·_▇░▒▓◐✗╳"
+    assert len(set(to_ascii(row))) == len(row)
+
+
+def test_one_closed_port_does_not_hide_that_another_is_served() -> None:
+    second = {"web": Connections(accepted=6), "api": Connections(closed_s=1.0)}
+    assert connection_row([second], 1) == (("▇", "bad"),)
+    assert plain(connection_legend([second])) == "port closed: api"
+
+
+def test_the_cost_of_an_outage_grows_while_it_lasts_and_then_stays(observed) -> None:
+    cluster = observed.cluster
+    pass_seconds(cluster, 5, SERVED)
+    lose_quorum(cluster)
+    pass_seconds(cluster, 100, SERVED)
+    assert costs_of(observed.picture(), "n5") == ["web: 300 connections, none failed"]
+    cluster.apply_command("start", "n3", "n4", "n5")
+    cluster.elect(cluster.managers)
+    pass_seconds(cluster, 5, SERVED)
+    final = costs_of(observed.picture(), "n5 killed")
+    pass_seconds(cluster, 5, PortCount(8080, "web", failed=3))
+    assert costs_of(observed.picture(), "n5 killed") == final
+    assert final[0].endswith("none failed")
+    assert costs_of(observed.picture(), "n3 n4 n5 started") == []
+
+
+def test_a_cost_lasts_as_long_as_the_trouble_and_ends_with_the_next_fault(observed) -> None:
+    cluster = observed.cluster
+    cluster.apply_command("kill", "n6")
+    pass_seconds(cluster, 20, PortCount(8080, "web", failed=1))
+    cluster.apply_command("kill", "n7")
+    pass_seconds(cluster, 10, PortCount(8080, "web", failed=2))
+    assert costs_of(observed.picture(), "n6") == ["web: 20 connections, 20 failed"]
+    assert costs_of(observed.picture(), "n7") == ["web: 20 connections, 20 failed"]
+
+
+def test_a_port_that_was_closed_before_is_not_blamed_on_a_fault(observed) -> None:
+    closed = PortCount(9090, "api", closed_s=1.0)
+    observed.cluster.apply_command("kill", "n3", "n4")
+    pass_seconds(observed.cluster, 3, SERVED, closed)
+    observed.cluster.apply_command("kill", "n5")
+    pass_seconds(observed.cluster, 3, SERVED, closed)
+    assert costs_of(observed.picture(), "n5") == ["web: 9 connections, none failed"]
+
+
+def test_a_report_that_comes_again_is_counted_once(observed) -> None:
+    cluster = observed.cluster
+    lose_quorum(cluster)
+    cluster.step(1.0)
+    for _ in range(2):
+        cluster.emit(ConnectionsSeen(ConnectionCounts(cluster.now, (SERVED,))))
+    cluster.step(1.0)
+    assert costs_of(observed.picture(), "n5") == ["web: 3 connections, none failed"]
+
+
+def test_without_traffic_there_is_no_row_and_no_cost(observed) -> None:
+    pass_seconds(observed.cluster, 2, SERVED)
+    assert observed.picture().has_connections
+    observed.cluster.step(62)
+    observed.cluster.apply_command("kill", "n1")
+    observed.cluster.step(5)
+    assert not observed.picture().has_connections
+    assert costs_of(observed.picture(), "n1") == []
+
+
+def test_counts_cause_no_repaint_of_their_own() -> None:
+    news = News()
+    news.add(ConnectionsSeen(ConnectionCounts(1.8, (SERVED,))), 1.8)
+    assert not news.of_anything_else
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("size", [(100, 30), (120, 30), (120, 36), (160, 48)])
+def test_the_two_rows_part_when_the_quorum_is_lost(size: tuple[int, int]) -> None:
+    app, cluster = scripted()
+
+    async def watch() -> list[str]:
+        async with app.run_test(size=size) as pilot:
+            await cluster.wait_until_started()
+            cluster.open()
+            pass_seconds(cluster, 5, SERVED)
+            lose_quorum(cluster)
+            pass_seconds(cluster, 6, SERVED)
+            return await lines_after(app, cluster, pilot, 0)
+
+    lines = asyncio.run(watch())
+    writes = next(line for line in lines if "╳ stopped" in line)
+    connections = lines[lines.index(writes) + 1]
+    assert "3/s served" in connections
+    last_seconds = slice(writes.index(" 0/s") - 5, writes.index(" 0/s"))
+    assert (writes[last_seconds], connections[last_seconds]) == ("╳" * 5, "▇" * 5)
+    assert any("web: 18 connections, none failed" in line for line in lines)
