@@ -6,6 +6,8 @@ so an entry reads the same on every node whether or not it has been applied.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from swarmtui.objects import codec
 from swarmtui.objects.operations import Advance, Create, Operation, Put, Remove, Require, Transaction, Update
 from swarmtui.objects.records import TABLES, Config, KeyValue, Lease, Node, Record, Secret, Service, Task
@@ -22,15 +24,20 @@ VALUE_LENGTH_MAX = 40  # characters
 ID_SHOWN = 12  # characters, as in Docker's short IDs
 
 
-def describe_entry(data: bytes, store: Store | None = None) -> str:
-    """Describe the data of a TRANSACTIONS entry."""
+def describe_entry(data: bytes, store: Store | None = None, without_effect: Sequence[int] = ()) -> str:
+    """Describe the data of a TRANSACTIONS entry, and mark the transactions at the positions `without_effect`."""
     try:
         _, encoded = decode_transactions(data)
         lines = [describe_encoded(each, store) for each in encoded[:TRANSACTIONS_SHOWN]]
     except Exception as error:
         return _printable_line(f"unreadable: {error}")
+    marked = [position for position in without_effect if position < len(lines)]
+    for position in marked:
+        lines[position] = f"(no change) {lines[position]}"
     if len(encoded) > TRANSACTIONS_SHOWN:
-        lines.append(f"and {len(encoded) - TRANSACTIONS_SHOWN} more")
+        unmarked = len(without_effect) - len(marked)
+        note = f" ({unmarked} with no change)" if unmarked else ""
+        lines.append(f"and {len(encoded) - TRANSACTIONS_SHOWN} more{note}")
     return _printable_line("; ".join(lines)) if lines else "no transactions"
 
 

@@ -55,12 +55,15 @@ class Store:
         self._sessions.advance(time)
         results: list[Result] = []
         changes: list[Change] = []
+        without_effect: list[int] = []
         for encoded in transactions:
             result, written = self._apply_request(encoded, index, time)
+            if not written:
+                without_effect.append(len(results))
             results.append(result)
             changes += written
         if changes:
-            self._history.add(index, changes, len(data))
+            self._history.add(index, changes, len(data), without_effect)
             for watch in tuple(self._watches):
                 watch.offer(index, changes, len(data))
         return results
@@ -160,6 +163,10 @@ class Store:
         known_from, last = max(first, self._history.begins_after + 1), min(last, self.index)
         changed = {index for index, _ in self._history.since(known_from - 1) or ()}
         return frozenset(range(known_from, last + 1)) - changed
+
+    def transactions_without_effect(self, index: int) -> Sequence[int]:
+        """Return the positions of an entry's transactions that changed nothing, if others in it changed something."""
+        return self._history.without_effect.get(index, ())
 
     def _remove_watch(self, watch: Watch) -> None:
         if watch in self._watches:

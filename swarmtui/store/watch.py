@@ -136,14 +136,21 @@ class History:
         self._changes = 0
         self._bytes = 0
         self.begins_after = 0  # all changes after this index are retained
+        self.without_effect: dict[int, Sequence[int]] = {}  # by the index of a retained entry
 
-    def add(self, index: int, changes: Sequence[Change], size: int) -> None:
-        """Retain an entry's changes, evicting the oldest beyond the limits. `size` is the entry's size."""
+    def add(self, index: int, changes: Sequence[Change], size: int, without_effect: Sequence[int] = ()) -> None:
+        """Retain an entry's changes, evicting the oldest beyond the limits.
+
+        `size` is the entry's size, and `without_effect` has the positions of its transactions that changed nothing.
+        """
+        if without_effect:
+            self.without_effect[index] = without_effect
         self._entries.append((index, changes, size))
         self._changes += len(changes)
         self._bytes += size
         while self._changes > HISTORY_CHANGES_MAX or self._bytes > HISTORY_BYTES_MAX:
             self.begins_after, forgotten, size = self._entries.popleft()
+            self.without_effect.pop(self.begins_after, None)
             self._changes -= len(forgotten)
             self._bytes -= size
 
@@ -156,5 +163,6 @@ class History:
 
     def restart(self, index: int) -> None:
         self._entries.clear()
+        self.without_effect.clear()
         self._changes = self._bytes = 0
         self.begins_after = index

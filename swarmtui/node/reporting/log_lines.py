@@ -50,6 +50,6 @@ def entry_text(entry: Entry, store: Store) -> str:
             except InvalidConfiguration as error:
                 return f"members: {error}"
         case EntryKind.TRANSACTIONS:
-            return describe_entry(entry.data, store)
+            return describe_entry(entry.data, store, store.transactions_without_effect(entry.index))
         case EntryKind.FEATURE:
             return f"feature level {entry.data.hex()}"
