@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import contextlib
 import io
+import os
 import termios
+from collections.abc import Iterator
 
 from rich.console import Console
 from textual.app import App
@@ -12,6 +14,9 @@ from textual.drivers.linux_driver import LinuxDriver
 
 from swarmtui.console.terminal.hangup import send_sighup_on_terminal_loss
 from swarmtui.console.terminal.textual_internals import unhandled_error
+
+STANDARD_OUTPUT = 1
+STANDARD_ERROR = 2
 
 
 class TolerantDriver(LinuxDriver):
@@ -35,10 +40,26 @@ def run_on_terminal(app: App[int]) -> None:
     printed = io.StringIO()
     app.error_console = Console(file=printed)
     send_sighup_on_terminal_loss()
-    app.run()
+    with _standard_error_on_terminal():
+        app.run()
     if (error := unhandled_error(app)) is not None:
         raise error
     if printed.getvalue():  # its input thread reports a failure only as text
         error = RuntimeError("the terminal could not be read")
         error.add_note(printed.getvalue())
         raise error
+
+
+@contextlib.contextmanager
+def _standard_error_on_terminal() -> Iterator[None]:
+    """Suspend a redirection of standard error, because Textual draws there."""
+    if os.isatty(STANDARD_ERROR):
+        yield
+        return
+    redirected = os.dup(STANDARD_ERROR)
+    os.dup2(STANDARD_OUTPUT, STANDARD_ERROR)
+    try:
+        yield
+    finally:
+        os.dup2(redirected, STANDARD_ERROR)
+        os.close(redirected)

@@ -9,7 +9,8 @@ import subprocess
 import sys
 import termios
 from collections.abc import Iterator
-from contextlib import suppress
+from contextlib import contextmanager, suppress
+from pathlib import Path
 
 import pytest
 
@@ -20,6 +21,8 @@ pytestmark = pytest.mark.slow
 PROGRAM = """
 import os
 os.login_tty(0)
+if os.environ["ERRORS"]:
+    os.dup2(os.open(os.environ["ERRORS"], os.O_WRONLY | os.O_CREAT), 2)
 from textual.app import App
 from textual.widgets import Static
 from swarmtui.console.terminal.running import run_on_terminal
@@ -39,6 +42,7 @@ class Pages(App):
 try:
     run_on_terminal(Pages())
 except IndexError:
+    os.write(2, b"an error")
     print("the caller reports it")
 """
 LEAVE_ALTERNATE_SCREEN = b"\x1b[?1049l"
@@ -61,9 +65,16 @@ class Terminal:
 
 @pytest.fixture
 def terminal() -> Iterator[Terminal]:
+    with running() as terminal:
+        yield terminal
+
+
+@contextmanager
+def running(error_file: str = "") -> Iterator[Terminal]:
     main, side = pty.openpty()
     termios.tcsetwinsize(side, (24, 80))
-    process = subprocess.Popen([sys.executable, "-c", PROGRAM], stdin=side, env={**os.environ, "TERM": "xterm"})
+    environment = {**os.environ, "TERM": "xterm", "ERRORS": error_file}
+    process = subprocess.Popen([sys.executable, "-c", PROGRAM], stdin=side, env=environment)
     try:
         terminal = Terminal(main)
         terminal.type_until(b"", b"waiting")
@@ -86,3 +97,10 @@ def test_an_error_while_drawing_restores_the_terminal_and_prints_nothing(termina
     assert b"IndexError" not in terminal.output
     assert LEAVE_ALTERNATE_SCREEN in terminal.output
     assert termios.tcgetattr(terminal.descriptor)[3] & termios.ECHO
+
+
+def test_with_standard_error_redirected_the_screen_is_on_the_terminal(tmp_path: Path) -> None:
+    with running(str(tmp_path / "errors")) as terminal:
+        os.write(terminal.descriptor, b"x")
+        terminal.type_until(b"", b"the caller reports it")
+    assert (tmp_path / "errors").read_text() == "an error"
