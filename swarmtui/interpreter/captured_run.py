@@ -137,6 +137,10 @@ async def _capture(
         return Answer(
             2, error=f"`{' '.join(words)}` is not available in the console: quit with q and run it in the shell"
         )
+    if _follows_until_interrupted(parsed.arguments):
+        return Answer(
+            2, error=f"`{' '.join(words)}` would never end: run it in a shell, or see Output (4) and Events (5)"
+        )
     out, error_stream = io.StringIO(), io.StringIO()
     width = max(OUTPUT_WIDTH_MIN, shutil.get_terminal_size().columns - PAGE_FRAME_WIDTH)
     terminal = WithoutProgress(out, error_stream, parsed.format, parsed.is_quiet, width)
@@ -153,6 +157,13 @@ async def _capture(
         return Answer(3, tuple(out.getvalue().splitlines()), timeout_text)
     stderr = error_stream.getvalue().strip()
     return Answer(code, tuple(out.getvalue().splitlines()), stderr.replace("swarmtui: ", ""))
+
+
+def _follows_until_interrupted(arguments: Arguments) -> bool:
+    """Whether these are the arguments of `logs` or `events` that make it wait for more. Its output would never show."""
+    if "no_follow" in arguments.values:
+        return not arguments.get_flag("no_follow") and arguments.by_name("until") is None
+    return bool(arguments.if_declared("follow"))
 
 
 def console_command_names() -> tuple[str, ...]:

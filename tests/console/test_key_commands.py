@@ -51,3 +51,16 @@ def test_the_way_back_names_the_node(observed) -> None:
     question = confirmation_for(demotion, effect, observed.picture(), undo="node promote NODE")
     assert question is not None
     assert question.undo == "node promote n5"
+
+
+@pytest.mark.parametrize("line", ["kv watch a", "events --since 5m", "service logs -f web", "logs -f --tail 5"])
+async def test_a_command_that_never_ends_is_refused(tmp_path: Path, line: str) -> None:
+    answer = await run_captured(FakeCluster(tmp_path / ".swarmtui"), line.split())  # type: ignore[arg-type]
+    assert answer.exit_code == 2
+    assert "shell" in answer.error
+
+
+@pytest.mark.parametrize("line", ["events --no-follow", "events --until 1s", "logs --tail 5"])
+async def test_the_same_commands_run_if_they_end(tmp_path: Path, line: str) -> None:
+    answer = await run_captured(FakeCluster(tmp_path / ".swarmtui"), line.split())  # type: ignore[arg-type]
+    assert answer.exit_code == 0, answer.error

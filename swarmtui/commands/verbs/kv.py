@@ -208,5 +208,6 @@ COMMANDS: tuple[Command, ...] = (
         "If it cannot name all keys that changed meanwhile, it says so; in JSON, that line has an empty key.",
         parameters=(AFTER, positional("prefix", required=False)),
         run=run_watch,
+        in_console=False,
     ),
 )
