@@ -84,3 +84,10 @@ def test_wrapping_loses_nothing(text: str, width: int) -> None:
     pieces = wrap_line(text, width)
     assert "".join(pieces) == text
     assert all(line_width([(piece, "")]) <= width for piece in pieces)
+
+
+def test_long_indexes_label_the_same_columns_after_each_write():
+    row = BoxRow((("n1", ""),), (Box(Entry.COMMITTED, 2),) * 8)
+    for last in range(1010, 1014):
+        labels = text_of(log_boxes(range(last - 7, last + 1), [row], 80))[0]
+        assert labels.rstrip() == f"index     {last - 6}    {last - 4}    {last - 2}    {last}"

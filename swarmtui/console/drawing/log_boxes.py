@@ -102,12 +102,19 @@ def log_boxes(indexes: Sequence[int], rows: Sequence[BoxRow], width: int, *, spa
 
 
 def _index_row(pen: Pen, indexes: Sequence[int], gap_before: Sequence[bool], cell_width: int) -> Line:
-    """Draw the indexes. If they are wider than a box, label only every second or fourth box."""
+    """Draw the indexes. If they are wider than a box, label only some boxes.
+
+    These are counted from the end of each run of boxes, so that the labels keep their places as the log grows.
+    """
     digits = min(INDEX_DIGITS_MAX, len(str(max(indexes, default=0))))
-    every, column = 1 if digits < cell_width else 2 if digits < 2 * cell_width else 4, pen.column
+    every = digits // cell_width + 1
+    shown = set(indexes)
+    run_ends = [index for index in indexes if index + 1 not in shown]
+    column = pen.column
     for index, skip in zip(indexes, gap_before, strict=True):
         column += len(ELISION) * skip
-        if index % every == 0 and pen.column <= column:
+        run_end = next(end for end in run_ends if end >= index)
+        if (run_end - index) % every == 0 and pen.column <= column:
             pen.move_to(column + 1).write(
                 last_digits(index, max(digits, cell_width - 1)).center(cell_width - 1), "quiet"
             )
