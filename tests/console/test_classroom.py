@@ -59,7 +59,7 @@ def test_the_help_fits_80_columns_and_offers_scrolling(ui) -> None:
         page = app.screen.query_one("#page")
         await until(app, pilot, lambda: page.border_subtitle)
         assert page.max_scroll_x == 0
-        assert page.border_subtitle == "↑ ↓ more   esc"
+        assert " ↑ ↓ more   esc ─" in shown(app)
 
     ui(scene, size=(80, 24))
 

@@ -15,7 +15,7 @@ from textual.widgets import Static
 
 from swarmtui.console.drawing.ink import Line, to_ascii
 from swarmtui.console.drawing.styles import resolve_style
-from swarmtui.console.modals.text import TextPage
+from swarmtui.console.modals.text import PageKey, TextPage
 from swarmtui.console.modals.why import FRAME
 from swarmtui.console.panes.election_rows import election_rows, fold_pre_votes, participants
 from swarmtui.console.panes.sequence_diagram import Row, sequence_diagram, text_width
@@ -37,8 +37,8 @@ class ElectionPage(TextPage):
     """Shows the election for `term`. The keys `[` and `]` step through the other elections."""
 
     BINDINGS: ClassVar[list[BindingType]] = [
-        Binding("left_square_bracket", "switch_election(-1)", "previous", show=False, priority=True),
-        Binding("right_square_bracket", "switch_election(1)", "next", show=False, priority=True),
+        Binding("left_square_bracket", "previous", "previous", show=False, priority=True),
+        Binding("right_square_bracket", "next", "next", show=False, priority=True),
         Binding("d", "leave", "close", show=False, priority=True),
     ]
 
@@ -48,8 +48,13 @@ class ElectionPage(TextPage):
         self._elections, self._term, self._view = elections, term, view
         terms = list(elections)
         self._neighbours = {position - terms.index(term): other for position, other in enumerate(terms)}
-        keys = ((-1, "\\["), (1, "]"))  # escaped, because the frame's subtitle is parsed as markup
-        self.more_keys = [f"{key} term {self._neighbours[step]}" for step, key in keys if step in self._neighbours]
+        # The bracket is escaped, because the frame's subtitle is parsed as markup.
+        keys = ((-1, "\\[", "previous"), (1, "]", "next"))
+        self.more_keys = [
+            PageKey(f"{key} term {self._neighbours[step]}", action)
+            for step, key, action in keys
+            if step in self._neighbours
+        ]
 
     @on(Mount)
     @on(Resize)
@@ -65,7 +70,13 @@ class ElectionPage(TextPage):
             styled.append(to_ascii(text) if self.ascii_only else text, style)
         return styled
 
-    def action_switch_election(self, step: int) -> None:
+    def action_previous(self) -> None:
+        self._switch_election(-1)
+
+    def action_next(self) -> None:
+        self._switch_election(1)
+
+    def _switch_election(self, step: int) -> None:
         if step in self._neighbours:
             self.app.switch_screen(ElectionPage(self._elections, self._neighbours[step], self._view))
 

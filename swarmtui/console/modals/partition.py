@@ -7,8 +7,8 @@ from typing import ClassVar
 import attrs
 from textual.app import ComposeResult
 from textual.binding import Binding, BindingType
-from textual.containers import Vertical
-from textual.widgets import Label
+from textual.containers import Horizontal, Vertical
+from textual.widgets import Button, Label
 
 from swarmtui.client.targets import argument_for
 from swarmtui.console.keys.commands import Invocation, Target, describe_partition_side
@@ -34,8 +34,9 @@ class Split:
 
 
 class Partition(Dialog[Split | None]):
-    """Shows the names in two groups, and space moves the highlighted one. The result is None on Esc."""
+    """Shows the names in two groups, and space or a click moves one. The result is None on Esc."""
 
+    AUTO_FOCUS: ClassVar[str | None] = ""  # enter always applies, so no button looks selected
     BINDINGS: ClassVar[list[BindingType]] = [
         Binding("left,h,up,k", "move(-1)", "previous", show=False, priority=True),
         Binding("right,l,down,j,tab", "move(1)", "next", show=False, priority=True),
@@ -62,9 +63,11 @@ class Partition(Dialog[Split | None]):
             yield Label("", id="side-two", markup=False, classes="dialog--line")
             yield Label("", id="offer", markup=False)
             yield Label("", id="same", markup=False, classes="dialog--quiet")
-            yield Label(
-                f"← → {self.kind}   space switch side   enter apply   esc cancel", markup=False, classes="dialog--quiet"
-            )
+            yield Label(f"← → {self.kind}   space or click: switch side", markup=False, classes="dialog--quiet")
+            with Horizontal(classes="dialog--buttons"):
+                yield Button("Cancel (esc)", action="screen.leave", compact=True)
+                yield Button("Apply (enter)", action="screen.confirm", compact=True)
+                yield Button("Apply and write (w)", id="write", action="screen.confirm_with_write", compact=True)
 
     def on_mount(self) -> None:
         self.app.clear_notifications()  # a notification would cover part of the dialog
@@ -89,8 +92,7 @@ class Partition(Dialog[Split | None]):
 
     def _update_labels(self) -> None:
         def side_markup(names: list[str]) -> str:
-            labels = (f"[reverse] {name} [/]" if name == self.names[self.at] else f" {name} " for name in names)
-            return "  ".join(labels) or f" no {self.kind} "
+            return "  ".join(map(self._name_markup, names)) or f" no {self.kind} "
 
         one = [name for name in self.names if name in self.left]
         two = [name for name in self.names if name not in self.left]
@@ -105,11 +107,21 @@ class Partition(Dialog[Split | None]):
         leader = self._cut_off_leader
         offer = self.query_one("#offer", Label)
         offer.display = bool(leader)
+        self.query_one("#write", Button).display = bool(leader)
         offer.update(f"Press w to also send {leader} a write, which healing overwrites.")
         invocation = self.invocation
         self.query_one("#same", Label).update(
             f"Same as: {invocation.line}" if invocation else f"both sides need a {self.kind}"
         )
+
+    def _name_markup(self, name: str) -> str:
+        position = self.names.index(name)
+        label = f"[reverse] {name} [/]" if position == self.at else f" {name} "
+        return f"[@click=screen.pick({position})]{label}[/]"
+
+    def action_pick(self, position: int) -> None:
+        self.at = position
+        self.action_switch_side()
 
     def action_move(self, step: int) -> None:
         self.at = (self.at + step) % max(1, len(self.names))

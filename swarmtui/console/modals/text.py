@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from typing import ClassVar
+from typing import ClassVar, NamedTuple
 
+from textual import events
 from textual.app import ComposeResult
 from textual.binding import Binding, BindingType
 from textual.containers import VerticalScroll
@@ -17,6 +18,13 @@ from swarmtui.console.terminal.clipboard import copy_text
 
 TEXT_LINES_MAX = 2000
 RELOAD_INTERVAL_S = 1.0  # how often a live page is refreshed
+
+
+class PageKey(NamedTuple):
+    """A key in a page's frame. `label` is markup, and a click on it runs the page's `action`."""
+
+    label: str
+    action: str
 
 
 class TextPage(Dialog[None]):
@@ -41,7 +49,7 @@ class TextPage(Dialog[None]):
         super().__init__()
         self.page_title = title
         self.ascii_only = ascii_only
-        self.more_keys: list[str] = []
+        self.more_keys: list[PageKey] = []
         self.source = lines if callable(lines) else None
         self.text = self._printable_text(lines() if callable(lines) else lines)
 
@@ -69,8 +77,14 @@ class TextPage(Dialog[None]):
         """List the page's keys in its frame. The arrows appear only if the page can scroll."""
         page = self.query_one("#page", VerticalScroll)
         scroll_keys = [*(["↑ ↓ more"] if page.max_scroll_y else []), *(["← → rest"] if page.max_scroll_x else [])]
-        keys = [*scroll_keys, *self.more_keys, "esc"]
-        page.border_subtitle = self._printable_text(["   ".join(keys)])
+        links = [f"[@click=screen.{key.action}]{key.label}[/]" for key in (*self.more_keys, PageKey("esc", "leave"))]
+        page.border_subtitle = self._printable_text(["   ".join([*scroll_keys, *links])])
+
+    def on_click(self, event: events.Click) -> None:
+        """Close the page at a click beside it, unless that is the second half of the double click that opened it."""
+        is_beside = not self.query_one("#page").region.contains_point(event.screen_offset)
+        if is_beside and event.chain == 1:
+            self.dismiss(None)
 
     def reload(self) -> None:
         assert self.source is not None

@@ -7,7 +7,7 @@ from typing import ClassVar
 
 from textual.binding import Binding, BindingType
 
-from swarmtui.console.modals.text import TextPage
+from swarmtui.console.modals.text import PageKey, TextPage
 from swarmtui.explain.explanation import Explanation
 
 WIDTH_MIN, WIDTH_MAX = 30, 100
@@ -23,7 +23,7 @@ class WhyPage(TextPage):
         first, *self._rest = explanations
         lines = first.lines(max(WIDTH_MIN, min(WIDTH_MAX, columns - FRAME)))
         super().__init__(f"Why? {first.title}", lines, ascii_only=ascii_only)
-        self.more_keys = [f"e {following.title}" for following in self._rest[:1]]
+        self.more_keys = [PageKey(f"e {following.title}", "next") for following in self._rest[:1]]
 
     def action_next(self) -> None:
         if self._rest:
