@@ -87,10 +87,10 @@ CLAIMS = {
         ANSWER: ["(?s)(n1 +● running.*){{{0}}}"],
     },
     "rolling-update": {
-        r"their settings: (\w+)": [r"(?s)(running +\w+ +{0}.*){{3}}"],
-        r"shown as (\w+)": [r"(?s)(running +\w+ +{0}.*){{3}}"],
-        r"rolled back to VERSION=2 \((\w+)\)": [r"(?s)(running +\w+ +{0}.*){{3}}"],
-        ANSWER: ["(?s)(✗ failed.*){{{0}}}"],
+        "Every slot has a new task": ["(?s)(● running.*){{3}}"],
+        "paused the update": ["(?s)(old +n. +● running.*){{2}}", "new +n. +✗ .*exit 1"],
+        ANSWER: ["(?s)(old +n. +● running.*){{{0}}}"],
+        "keeps the tasks that failed": ["(?s)(● running.*){{3}}", "✗ failed"],
         "which end with the rollback": ["web update completed", "web rolling back", "web rollback completed"],
     },
     "catch-up": {
