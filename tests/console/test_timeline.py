@@ -18,6 +18,7 @@ from swarmtui.console.history.typed_time import parse_time_offset
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.observations import EventSeen, MarkSeen
 from swarmtui.objects.events import Event
+from tests.console.driver import settle
 from tests.console.fake_cluster import ScriptedCluster
 
 MANIFEST = ScriptedCluster().manifest
@@ -152,3 +153,31 @@ def test_a_picture_is_incomplete_while_a_follower_is_ahead_of_its_leader() -> No
     for name, is_complete in (("n2", False), ("n1", True)):
         model.apply_observation(MarkSeen(name, attrs.evolve(model.situation(now).nodes[name].mark, last=9999)), now)
         assert timeline_module._has_all_reports(model, now) == is_complete
+
+
+@pytest.mark.slow
+def test_after_a_busy_time_a_rewind_reaches_as_far_as_the_journals(ui, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(timeline_module, "TIMELINE_BYTES_MAX", 20_000)
+    monkeypatch.setattr(timeline_module, "CHUNK_WEIGHT", 50)
+
+    async def scene(app, cluster, pilot):
+        journal = []
+
+        async def fetch_journals():
+            return {"n1": journal}
+
+        cluster.fetch_journals = fetch_journals
+        began = cluster.now
+        for _ in range(2):  # the journals are read again for the second rewind
+            for _ in range(300):
+                cluster.now += 0.5
+                journal.append((cluster.now, Event(cluster.now, "n1", len(journal), "task", "busy")))
+                app.state.observe(EventSeen(journal[-1][1]))
+            app.paint()
+            assert app.state.travel.timeline.begins > began + 30
+            await pilot.press("space")
+            await settle(app, pilot)
+            assert app.state.travel.timeline.begins <= began + 1
+            await pilot.press("space")
+
+    ui(scene)

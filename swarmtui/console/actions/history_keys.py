@@ -21,7 +21,9 @@ RECORDING_SUFFIX = ".rec"
 
 
 class HistoryKeys:
-    """The history keys. Journals are read only when the view is first held, because few users go back in time.
+    """The history keys. Journals are read only when the view is held, because few users go back in time.
+
+    They are read again if the timeline has since dropped its beginning.
 
     `prompt(sign, hint)` opens the command line; what the user enters there is passed to `handle_input`.
     """
@@ -94,6 +96,7 @@ class HistoryKeys:
     def _move_view(self, move: Callable[[], None]) -> None:
         self._state.drain_buffer()
         self._waiting_move = None
+        self._wants_journals |= self._state.travel.timeline.has_forgotten
         if self._state.held_view is None and self._wants_journals and not self._reads_journals:
             self._reads_journals = True
             self._app.run_worker(self._read_journals(), group="journals")

@@ -23,6 +23,7 @@ from swarmtui.objects.events import Event
 from swarmtui.objects.manifest import Manifest
 
 TIMELINE_BYTES_MAX = 12_000_000  # a full timeline costs two to three times this much process memory
+REWOUND_BYTES_FACTOR = 5  # the limit is this much higher while the user looks at the past, to fit the journals
 CHUNK_WEIGHT = 2_000
 CHUNK_FOLD_S = 0.03  # a chunk is sealed once it takes this long to apply, so that a jump takes under 0.1 s
 COMPLETE_AFTER_S = 5.0  # the picture counts as complete after this long, even if some nodes have not responded
@@ -59,6 +60,7 @@ class Timeline:
         self.begins = self.ends = 0.0
         self.is_complete = False
         self.has_forgotten = False
+        self.is_rewound = False
         self.landmarks: list[Landmark] = []
         self._chunk_weight = chunk_weight or CHUNK_WEIGHT
         self._model = Model(manifest)
@@ -130,18 +132,25 @@ class Timeline:
     def prepend(self, earlier: Timeline) -> None:
         """Prepend a timeline that ends where this one begins."""
         earlier.flush()
-        if self.has_forgotten or not 0 < earlier.begins < self.begins:
+        if self._chunks[0].shift or not 0 < earlier.begins < self.begins:
             return
         earlier._chunks[-1].compress()
         for chunk in self._chunks:
             chunk.start = max(chunk.start, self.begins)
         self._chunks[:0] = earlier._chunks
-        self.landmarks = earlier.landmarks + [mark for mark in self.landmarks if mark.moment >= self.begins]
-        self.begins, self.is_complete = earlier.begins, True
+        own = self.landmarks
+        self.landmarks = earlier.landmarks + [mark for mark in own if mark.moment >= self.begins]
+        for mark in own:
+            if mark.event.kind == MARKER:  # journals have no markers
+                self.add_landmark(mark.moment, mark.event)
+        self.begins = earlier.begins
+        self.is_complete = True
+        self.has_forgotten = False
 
     @property
     def is_full(self) -> bool:
-        return sum(chunk.size for chunk in self._chunks) > TIMELINE_BYTES_MAX
+        factor = REWOUND_BYTES_FACTOR if self.is_rewound else 1
+        return sum(chunk.size for chunk in self._chunks) > TIMELINE_BYTES_MAX * factor
 
     def drop_old_chunks(self, *, before: float = 0.0, keep_from: float = math.inf) -> None:
         """Drop chunks older than `before`, and more while the timeline is full. Keep everything from `keep_from` on."""
