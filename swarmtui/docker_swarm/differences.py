@@ -94,7 +94,9 @@ def _service_changes(old: Service | None, new: Service) -> Iterator[str]:
         yield f"service {new.name} scaled from {replicas_of(old.mode)} to {replicas_of(new.mode)}"
     if old.spec_version != new.spec_version or attrs.evolve(old.spec, mode=new.mode) != new.spec:
         yield f"service {new.name} updated"
-    if new.update_status and new.update_status != old.update_status:
+    # The failure comes from the tasks, which may be listed later. It is no news of the service.
+    before = old.update_status and attrs.evolve(old.update_status, failure=None)
+    if new.update_status and attrs.evolve(new.update_status, failure=None) != before:
         yield f"service {new.name}: {new.update_status.message or new.update_status.state}"
 
 

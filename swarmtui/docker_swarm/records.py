@@ -18,6 +18,7 @@ import msgspec
 
 from swarmtui.docker_swarm.fields import Fields
 from swarmtui.docker_swarm.specs import read_node_spec, read_ports, read_resources, read_service_spec, read_task_spec
+from swarmtui.objects.causes import brief_error
 from swarmtui.objects.jobs import run_progress
 from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.quantities import SECOND_NS
@@ -137,6 +138,26 @@ def with_rollback_result(service: Service, tasks: Sequence[Task], now: float) ->
         completed = attrs.evolve(status, state=UpdateState.ROLLBACK_COMPLETED, message="rollback completed")
         return attrs.evolve(service, update_status=completed)
     return service
+
+
+def with_update_failure(service: Service, tasks: Sequence[Task]) -> Service:
+    """Return the service with the failure that paused its update or rolled it back.
+
+    Docker's message has only the task's ID, and once the rollback has completed not even that.
+    """
+    status = service.update_status
+    if status is None:
+        return service
+    causes = [task for task in tasks if task.id in status.message]
+    if status.state is UpdateState.ROLLBACK_COMPLETED and service.previous_spec is None:  # a manual rollback keeps it
+        failed = (task for task in tasks if task.status.state in (TaskState.FAILED, TaskState.REJECTED))
+        causes = [task for task in failed if task.created_at >= status.started_at and not matches_spec(task, service)]
+    task = min(causes, key=lambda task: task.status.timestamp, default=None)
+    if task is None or not task.status.state.is_terminal:
+        return service
+    name = task.name if task.slot else service.name
+    failure = f"{name}: {brief_error(task.status) or task.status.state.word.lower()}"
+    return attrs.evolve(service, update_status=attrs.evolve(status, failure=failure))
 
 
 def _has_passed_monitor(service: Service, tasks: Sequence[Task], now: float) -> bool:

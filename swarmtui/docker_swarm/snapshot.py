@@ -23,6 +23,7 @@ from swarmtui.docker_swarm.records import (
     with_job_result,
     with_rollback_result,
     with_unique_names,
+    with_update_failure,
 )
 from swarmtui.docker_swarm.redaction import redacted
 from swarmtui.objects.records import Cluster, Node, Service, Task
@@ -116,7 +117,9 @@ class SnapshotBuilder:
     def _with_results(self, service: Service, now: float) -> Service:
         """Add what Docker does not record, and only the tasks show."""
         tasks = list(self._tasks[service.id].values())
-        return with_rollback_result(with_job_result(service, tasks), tasks, now)
+        service = with_job_result(service, tasks)
+        service = with_rollback_result(service, tasks, now)
+        return with_update_failure(service, tasks)
 
 
 def _content_hash(raw: msgspec.Raw) -> int:

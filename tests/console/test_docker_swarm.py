@@ -276,3 +276,45 @@ def test_three_real_managers_lose_their_leader_and_then_the_quorum(tmp_path):
             terminal.type("?", "Keys and symbols")
             swarm.nodes[2].start()
             terminal.type("\r", "AT RISK", " leads", patience_s=120)
+
+
+@pytest.mark.slow
+def test_a_rollback_is_told_with_the_exit_that_caused_it(console, fake_swarm):
+    async def scene(screen):
+        with fake_swarm.changed:
+            service = fake_swarm.find("services", "shop_web")
+            good = copy.deepcopy(service["Spec"])
+            bad = copy.deepcopy(good)
+            bad["TaskTemplate"]["ContainerSpec"]["Image"] = "box:2"
+            fake_swarm.update_service(service, bad)
+            task = next(task for task in reversed(fake_swarm.tasks_of("shop_web")) if task["Slot"] == 2)
+            fake_swarm.set_task(task, "failed", "task: non-zero exit (1)")
+            fake_swarm.update_service(service, good, is_rollback=True)
+            del service["PreviousSpec"]
+            completed = service["UpdateStatus"] | {"StartedAt": "2020-01-01T00:00:00Z"}
+            message = f"update rolled back due to failure or early termination of task {task['ID']}"
+            service["UpdateStatus"] = {
+                "State": "rollback_started",
+                "StartedAt": completed["StartedAt"],
+                "Message": message,
+            }
+        await screen.shows("rolling back to", "shop_web.2: exit 1")
+        with fake_swarm.changed:
+            fake_swarm.update_service(service, good)
+            del service["PreviousSpec"]
+            service["UpdateStatus"] = completed
+        await screen.shows("rollback completed, back on", "shop_web.2: exit 1")
+
+    console(scene)
+
+
+@pytest.mark.slow
+def test_the_tasks_of_an_unreachable_manager_are_not_shown_as_running(console, fake_swarm):
+    async def scene(screen):
+        await screen.shows("● shop_web.2")
+        with fake_swarm.changed:
+            node = fake_swarm.find("nodes", "n2")
+            node["ManagerStatus"]["Reachability"] = "unreachable"
+        await screen.shows("UNREACHABLE", "? shop_web.2")
+
+    console(scene)

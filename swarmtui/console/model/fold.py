@@ -41,7 +41,6 @@ from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.records import Cluster, Node, Service, Task
 from swarmtui.objects.states import Availability, UpdateState
 from swarmtui.objects.updates import rollback_reason
-from swarmtui.objects.versions import version_label
 from swarmtui.wire.host_calls import HostReport
 from swarmtui.wire.node_calls import Mark, RecordsChanged
 
@@ -428,6 +427,6 @@ def _rollback_banner(service: Service, now: float) -> Banner | None:
     if not (is_done or status.state is UpdateState.ROLLBACK_STARTED):
         return None
     what = "rollback completed, back on" if is_done else "rolling back to"
-    text = f"{service.name}: {what} version {version_label(service.spec.task_template)}"
+    text = f"{service.name}: {what} the previous version"
     why = rollback_reason(status)
     return Banner((text,), is_done, "warn", status.started_at, (why,) if why else ())

@@ -106,6 +106,8 @@ def _look_on_node(task: TaskRow, node: NodeRow, picture: Picture) -> Look:
         return STILL_RUNS
     if not task.is_lost and picture.can.is_local and node.condition in (NodeCondition.SILENT, NodeCondition.ASKING):
         return OVERRIDE_LOOKS[Override.UNKNOWN]
+    if task.is_running and node.condition in (NodeCondition.UNREACHABLE, NodeCondition.UNKNOWN):  # on a Docker swarm
+        return OVERRIDE_LOOKS[Override.UNKNOWN]
     if task.override is Override.NONE and task.failure is not None and task.is_failing(picture.now):
         is_stuck = task.awaits_leader and not picture.leadership.name
         return FAILED if task.failure.is_final or is_stuck else CRASHING

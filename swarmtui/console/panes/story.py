@@ -35,7 +35,7 @@ class Story(FramedPane):
         self.service = ""  # the selected service, whose problem is shown first
         self.shows_trouble = True
         self.drawn_tasks: set[str] = set()  # the IDs of the tasks that the node strip shows
-        self.hint: Line = ()  # shown until the first fault
+        self.hint: Line = ()
         self._dismissed_since = 0.0
 
     def draw(self, view: View, width: int, height: int) -> list[Line]:
@@ -49,10 +49,8 @@ class Story(FramedPane):
             return self.rows(view, width, height, is_notice=True)
         hint = _wrap_hint(self.hint, width - FRAME_CELLS)
         room = height - FRAME_CELLS
-        newest = view.picture.banner
-        is_other_news = newest is not None and not newest.term
-        if is_other_news and len(self.rows(view, width - FRAME_CELLS, room)) + len(hint) > room:
-            hint = []  # it is about elections, and the key bar has its key too
+        if hint and len(self.rows(view, width - FRAME_CELLS, room)) + len(hint) > room:
+            hint = []  # the key bar has its key too
         room -= len(hint)
         earlier = [banner for banner in reversed(view.picture.earlier) if self._is_shown(banner, view)]
         earlier = [banner for banner in earlier if not _has_fault_row(banner, view.picture)]
@@ -185,7 +183,9 @@ def _is_overtaken(banner: Banner, picture: Picture) -> bool:
     if not banner.settled or banner.faults:
         return False
     after = banner.since + CONSEQUENCE_S
-    later = (task for task in picture.tasks if task.since > after)
+    versions = {service.name: service.version for service in picture.services}
+    # The crash of a version that has been rolled back is what the rollback's row reports.
+    later = (task for task in picture.tasks if task.since > after and task.version == versions.get(task.service))
     return any(task.name == banner.task or (task.exit_code and task.state is TaskState.FAILED) for task in later)
 
 
