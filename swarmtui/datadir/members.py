@@ -18,7 +18,10 @@ from swarmtui.util.errors import ErrorWithAdvice
 if TYPE_CHECKING:
     from swarmtui.raft.messages import SnapshotMark
 
-REJOIN_ADVICE = "to use it again: swarmtui node demote {name} && swarmtui start {name} && swarmtui node promote {name}"
+
+def commands_to_rejoin(name: str) -> str:
+    """Return the commands that make a removed manager a member again. Its node keeps its volumes."""
+    return f"swarmtui node demote {name} && swarmtui start {name} && swarmtui node promote {name}"
 
 
 def why_removed(layout: Layout, manifest: Manifest, node: NodeEntry) -> ErrorWithAdvice | None:
@@ -27,9 +30,8 @@ def why_removed(layout: Layout, manifest: Manifest, node: NodeEntry) -> ErrorWit
         newest = _newest_snapshot(layout.node(other.name).raft_path(other)) if other.id != node.id else None
         if newest is not None and node.member_id in newest.configuration.removed:
             went_on = f"{other.name} continued without it at index {newest.index}"
-            return ErrorWithAdvice(
-                f"it was removed from the cluster: {went_on}", advice=REJOIN_ADVICE.format(name=node.name)
-            )
+            advice = f"to use it again: {commands_to_rejoin(node.name)}"
+            return ErrorWithAdvice(f"it was removed from the cluster: {went_on}", advice=advice)
     return None
 
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from functools import lru_cache
 
+TERMS_SKIPPED = 1_000_000  # by a forced new cluster; covers eleven days of missed elections at one per second
 _SEPARATOR = "."  # Node IDs are alphanumeric.
 
 

@@ -23,6 +23,7 @@ from collections.abc import Callable, Iterable
 
 import attrs
 
+from swarmtui.objects.membership import TERMS_SKIPPED
 from swarmtui.raft.configuration import Configuration, Member, decode_configuration
 from swarmtui.raft.effects import HardState, Write
 from swarmtui.raft.entries import EntryKind
@@ -32,7 +33,6 @@ from swarmtui.storage.errors import StorageError
 from swarmtui.storage.log import RaftStorage
 
 INDEXES_SKIPPED = 1_000_000_000  # covers a day of missed writes at 10,000 a second
-TERMS_SKIPPED = 1_000_000  # covers eleven days of missed elections at one per second
 
 FIRST_DAY_S = 1_767_225_600  # the start of 2026; no log is older
 INDEXES_PER_SECOND = 100_000  # faster than any log grows on average

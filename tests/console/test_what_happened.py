@@ -83,15 +83,15 @@ async def test_scaling_and_updates_are_told_with_their_outcome(world: World):
         await told(console, r"web scaled from 5 to 0 → stopped web.1 on n\d, .* and 2 more")
         await world.must("service scale web=2")
         await world.must("service update --env-add V=2 web")
-        await told(console, r"web update to \w+ → completed in")
+        await told(console, "web update of environment V → completed in")
         await world.must("restart -y web")
         await world.run("service update --args 0 web")
-        await told(console, r"web update to \w+ → update paused: web.\d")
+        await told(console, r"web update of command → update paused: web.\d")
         await world.must("service rollback web")
         # This program runs for a moment. An update that is rolled back within one batch of records gets no row.
         await world.run("service update --update-failure-action rollback --args 'sleep 0.3' web")
-        await told(console, r"web update to \w+ → rolled back")
-        assert story(console.picture).count("web update to") == 3
+        await told(console, "web update of command, .*failure_action → rolled back")
+        assert story(console.picture).count("web update of") == 3
 
 
 @simulated
@@ -166,3 +166,24 @@ async def test_a_replay_shows_the_timer_run_out_and_agrees_with_the_cards(world:
     assert linked == winner.votes - {winner.name}
     before_win = timeline.state_at(win.moment - 1e-5)[0].picture(win.moment)
     assert build_card(before_win.node(winner.name), before_win).note == ("votes sent", "")
+
+
+@simulated
+async def test_creating_and_removing_a_service_are_told(world: World):
+    await start(world)
+    async with watching(world) as console:
+        await world.must("service create --name api -- sleep infinity")
+        await told(console, "service api created")
+        await world.must("service rm api")
+        await told(console, "service api removed")
+        assert "web" not in story(console.picture)
+
+
+@simulated
+async def test_a_split_vote_is_named_while_it_lasts(world: World):
+    await start(world)
+    async with watching(world) as console:
+        for command in ("pace stop", "kill n1", "timeout n2 n3"):
+            await world.must(command)
+        picture = await console.until("a split", lambda picture: "split" in picture.banner.parts[0])
+        assert picture.banner.parts[0] == f"n1 killed → split vote in term {picture.leadership.term}: n2 n3"

@@ -37,6 +37,7 @@ if TYPE_CHECKING:
     from swarmtui.client.cluster import Cluster
     from swarmtui.client.status import ClusterStatus
     from swarmtui.host.provision.recovery import Epoch
+    from swarmtui.objects.manifest import NodeEntry
 
 ELECTION_TIMEOUT_S = 15.0  # time for the surviving manager to start and elect itself
 POLL_INTERVAL_S = 0.05
@@ -241,16 +242,24 @@ async def _wait_until_leader(cluster: Cluster, name: str) -> None:
 
 
 def _report_recovery(context: Context, directory: Path, plan: RecoveryPlan, epoch: Epoch, ending: str) -> None:
-    from swarmtui.host.provision.create import commands_to_replace_manager
-
     value = {"survivor": epoch.survivor, "index": epoch.index, "term": epoch.term, "out": list(epoch.out)}
     text = f"{epoch.survivor} is now the only manager, starting at index {epoch.index} and term {epoch.term}; {ending}"
     context.out.show(Document(value, text))
-    names = [one.name for one in plan.others if one.condition is not Condition.OUT]
-    if names:
-        nodes = [node for node in context.machine.manifest(directory).nodes if node.name in names]
-        commands = " && ".join(map(commands_to_replace_manager, nodes))
-        context.out.show(Note(f"excluded: {', '.join(names)}; to replace them with new managers: {commands}"))
+    excluded = {other.name: other.condition for other in plan.others if other.condition is not Condition.OUT}
+    if excluded:
+        nodes = [node for node in context.machine.manifest(directory).nodes if node.name in excluded]
+        commands = " && ".join(_commands_to_bring_back(node, excluded[node.name]) for node in nodes)
+        context.out.show(Note(f"excluded: {', '.join(excluded)}; to make them managers again: {commands}"))
+
+
+def _commands_to_bring_back(node: NodeEntry, condition: Condition) -> str:
+    """Return the commands that the host, and so `status` and the console, advise for an excluded manager."""
+    from swarmtui.datadir.members import commands_to_rejoin
+    from swarmtui.host.provision.create import commands_to_replace_manager
+
+    if condition is Condition.LOST:
+        return commands_to_replace_manager(node)
+    return commands_to_rejoin(node.name)
 
 
 COMMANDS: tuple[Command, ...] = (

@@ -35,6 +35,7 @@ class Standing(enum.Enum):
     CANDIDATE = DOUBLE, "candidate", "warn-fill"  # also used for a leader without a majority
     UNKNOWN = DASHED, "unsure", "unsure"  # the node is unresponsive or paused
     DEAD = DASHED, "down", "bad-fill"
+    EXCLUDED = DASHED, "frame", "quiet"  # it was left out on purpose
 
 
 @attrs.frozen

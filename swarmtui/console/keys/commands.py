@@ -165,6 +165,8 @@ def _node_invocation(action: str, node: NodeRow, argument: str, hint: KeyHints) 
         if condition is NodeCondition.PAUSED:
             return Invocation(("resume", argument))
         return Invocation(("start" if condition.is_dead else "restart", argument))
+    if condition is NodeCondition.EXCLUDED:
+        return NotApplicable(f"{node.name} is not running: {node.reason}")
     if condition.is_dead:
         advice = hint("target.restart", ": {} starts it")
         return NotApplicable(f"{node.name} is already {LOOKS[condition].word.lower()}{advice}")

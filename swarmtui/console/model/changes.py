@@ -1,11 +1,11 @@
-"""Writes the rows of "What happened" for what is no fault: scaling, updates, and nodes that join, leave or change role.
+"""Writes the rows of "What happened" for what is no fault: changes to the services and to the nodes and their roles.
 
 They are found by comparing each record with its previous version. Unlike faults, several can be followed at once.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 
 import attrs
 
@@ -16,11 +16,13 @@ from swarmtui.console.model.record_book import RecordBook
 from swarmtui.console.model.task_moves import MoveReason
 from swarmtui.console.model.task_places import describe_moves, first_few
 from swarmtui.objects.records import Cluster, Node, Service, Task
+from swarmtui.objects.spec_merging import differing_keys
 from swarmtui.objects.specs import ReplicatedMode
 from swarmtui.objects.states import NodeRole, NodeState, TaskState, UpdateState
 from swarmtui.objects.updates import brief_update_message
-from swarmtui.objects.versions import version_label
 from swarmtui.util.durations import format_duration
+
+FIRST_UP_S = 30.0  # a service that a file creates this soon after the cluster is no news
 
 
 @attrs.frozen
@@ -56,7 +58,7 @@ class Rollout:
     service: Service
 
     def row(self, state: ClusterState, latest: Service | None) -> Banner:
-        heading = f"{self.service.name} update to {version_label(self.service.spec.task_template)}"
+        heading = self._heading()
         status = latest.update_status if latest is not None else None
         if latest is None or status is None or _update_target(latest) != _update_target(self.service):
             outcome = "rolled back" if status is not None and status.state.is_rollback else "abandoned"
@@ -69,6 +71,12 @@ class Rollout:
             return _row(heading, ["in progress", *moves], self.began, is_settled=False)
         took = format_duration(max(0.0, status.completed_at - self.began))
         return _row(heading, [f"completed in {took}", *moves], self.began)
+
+    def _heading(self) -> str:
+        """Name the keys that have changed, but not their values, which may be secret."""
+        before = self.service.previous_spec
+        keys = differing_keys(self.service.spec, before) if before is not None else ()
+        return f"{self.service.name} update of {first_few(keys)}" if keys else f"{self.service.name} update"
 
 
 @attrs.frozen
@@ -116,6 +124,7 @@ class Changes:
         nodes = {node.id: node for node in records.records_of(Node)}
         found: list[Change] = []
         if self._is_founded:
+            self._tell_of_services(services, records.records_of(Cluster), now)
             for service in services.values():
                 found += self._service_changes(self._services.get(service.id, service), service, now)
             for node in nodes.values():
@@ -131,6 +140,20 @@ class Changes:
             self._open[self._count] = change
         if found:
             self.update(state)
+
+    def _tell_of_services(self, services: dict[str, Service], clusters: Sequence[Cluster], now: float) -> None:
+        """Write a row for the services that were created, and one for those that were removed."""
+        first_up_ends = max((cluster.created_at + FIRST_UP_S for cluster in clusters), default=0.0)
+        created = [
+            service
+            for service in services.values()
+            if service.id not in self._services and (service.file_spec is None or service.created_at > first_up_ends)
+        ]
+        removed = [service for service in self._services.values() if service.id not in services]
+        if created:
+            self._incidents.write_note(created[0].created_at or now, f"{_service_names(created)} created", "good")
+        if removed:
+            self._incidents.write_note(now, f"{_service_names(removed)} removed", "good")
 
     def _service_changes(self, before: Service, service: Service, now: float) -> Iterator[Change]:
         moment = service.updated_at or now
@@ -171,6 +194,11 @@ class Changes:
             self._incidents.book.write(("change", number), row)
             if row.settled or self._incidents.book.row(("change", number)) is None:  # or newer rows fill the book
                 del self._open[number]
+
+
+def _service_names(services: Sequence[Service]) -> str:
+    noun = "service" if len(services) == 1 else "services"
+    return f"{noun} {first_few(sorted(service.name for service in services))}"
 
 
 def _replicas(service: Service) -> int:

@@ -166,19 +166,22 @@ class Incident:
             return []
         if (minority_leader := situation.minority_leader) is not None and not quorum.held:
             return [minority_leader.description, minority_leader.election_forecast]
-        steps = [self._leader_text(quorum), self._outage_text(situation.now, quorum)]
+        steps = [self._leader_text(situation), self._outage_text(situation.now, quorum)]
         if quorum.health is QuorumHealth.NO_QUORUM:
             steps.append(_way_to_quorum(situation))
             steps += ["tasks on live nodes keep running"] if situation.responding_nodes else []
         return list(filter(None, steps))
 
-    def _leader_text(self, quorum: Quorum) -> str:
+    def _leader_text(self, situation: Situation) -> str:
+        quorum = situation.quorum
         if quorum.health is QuorumHealth.NO_QUORUM:
             return "no quorum"
         if self.leader_after:
             return (
                 f"{self.leader_after} leads term {self.term_after} after {format_duration(self.leader_after_s or 0.0)}"
             )
+        if not quorum.held and situation.split_candidates:
+            return f"split vote in term {situation.leadership.term}: {' '.join(situation.split_candidates)}"
         if quorum.health is QuorumHealth.ELECTING:
             return "electing"
         if quorum.held:

@@ -16,6 +16,7 @@ import attrs
 from swarmtui.console.model import incident
 from swarmtui.console.model.catch_ups import CatchUps
 from swarmtui.console.model.drain import Drain
+from swarmtui.console.model.exclusion import exclusion_row
 from swarmtui.console.model.host_changes import (
     FaultBegan,
     FaultChange,
@@ -72,6 +73,8 @@ class Incidents:
         self._other_moves = OtherMoves()
         self._downs: dict[str, tuple[float, str]] = {}  # when and why nodes were marked down that have no row yet
         self._told_downs: set[str] = set()
+        self._refusals: dict[str, tuple[float, str]] = {}  # the key of each node's last row about a refused start
+        self._excluded: frozenset[str] = frozenset()  # the managers that the row of a forced cluster names
         self._host = HostChanges()
         self._row = 0  # the key of the current row in the book
         self._reported_faults: frozenset[int] = frozenset()
@@ -146,7 +149,8 @@ class Incidents:
     def _apply_change(self, change: HostChange, state: ClusterState) -> None:
         match change:
             case NodeFailed(time, node, is_refused=True):
-                self.write_note(time, f"{node} could not be started", "bad")
+                self._refusals[node] = time, f"{node} could not be started"
+                self.write_note(*self._refusals[node], "bad")
             case NodeFailed(time, node):
                 self.open_incident(Incident(time, "exited unexpectedly", (node,)), state)
             case NodeReturned(time, node, was_paused):
@@ -227,7 +231,7 @@ class Incidents:
 
     def _measure(self, opened: Measured, state: ClusterState, *, is_same_row: bool) -> None:
         if is_same_row:
-            self.book.reopen(self._row)
+            self.book.remove(self._row)
         else:
             self._row += 1
         self.current = opened
@@ -249,6 +253,7 @@ class Incidents:
         """Update the outages and the current row, and close that once its numbers are final."""
         self._update_outages(situation)
         self.catch_ups.update(situation)
+        self._tell_of_exclusion(situation)
         for node in list(self._downs):
             self._tell_of_down_node(node, situation)
         if self.current is not None and not self.current.closed:
@@ -305,6 +310,16 @@ class Incidents:
             kept = [f"it keeps its log from entry {event.data['first']} on"] if "first" in event.data else []
             self.write_note(event.time, f"{event.node} took a snapshot up to entry {event.index}", "good", *kept)
 
+    def _tell_of_exclusion(self, situation: Situation) -> None:
+        """Write one row for a forced cluster. The host refuses to start its old managers before that can be known."""
+        excluded = frozenset(situation.excluded_managers)
+        for name in excluded.intersection(self._refusals):
+            self.book.remove(self._refusals.pop(name))
+        if not excluded <= self._excluded and (row := exclusion_row(situation)) is not None:
+            self.book.remove(("excluded", row.since))
+            self.book.write(("excluded", row.since), row)
+        self._excluded = excluded
+
     def _tell_of_down_node(self, node: str, situation: Situation) -> None:
         """Write a row for a node that the leader has marked down, unless a fault's row says what became of it."""
         moment, reason = self._downs[node]
@@ -343,9 +358,13 @@ class Incidents:
     def banner(self, situation: Situation) -> tuple[Banner | None, Measured | None]:
         """Return the row to show in full, and what it measures. This does not change any state.
 
-        That is the row being measured, or else the newest, or None if nothing happened recently.
+        That is the row being measured, or else the newest, or None if nothing happened recently. The row of a forced
+        cluster stays until the next fault, because it explains its cards and numbers.
         """
         current = self.current
+        exclusion = exclusion_row(situation)
+        if exclusion is not None and (current is None or current.began < exclusion.since):
+            return exclusion, None
         if current is not None and not current.closed:
             # Only `update` settles a row, so that a row shown as settled is the one that stays in the book.
             row = attrs.evolve(self._measure_row(copy.copy(current), situation), settled=False)

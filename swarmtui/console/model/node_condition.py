@@ -30,6 +30,7 @@ class NodeCondition(enum.Enum):
     STOPPED = enum.auto()
     EXITED = enum.auto()
     REFUSED = enum.auto()  # could not start, because its directory is missing or damaged
+    EXCLUDED = enum.auto()  # a manager that cannot start, because a new cluster was forced without it
     DOWN = enum.auto()  # nothing listens at its address
 
     @property
@@ -43,7 +44,14 @@ class NodeCondition(enum.Enum):
 
 
 _DEAD = frozenset(
-    {NodeCondition.KILLED, NodeCondition.STOPPED, NodeCondition.EXITED, NodeCondition.REFUSED, NodeCondition.DOWN}
+    {
+        NodeCondition.KILLED,
+        NodeCondition.STOPPED,
+        NodeCondition.EXITED,
+        NodeCondition.REFUSED,
+        NodeCondition.EXCLUDED,
+        NodeCondition.DOWN,
+    }
 )
 _ANSWERING = frozenset(
     {
@@ -95,5 +103,6 @@ LOOKS: Mapping[NodeCondition, Look] = {
     NodeCondition.STOPPED: Look("■", "STOPPED", "down"),
     NodeCondition.EXITED: Look("✗", "EXITED", "down"),
     NodeCondition.REFUSED: Look("✗", "REFUSED", "down"),
+    NodeCondition.EXCLUDED: Look("■", "excluded", "quiet"),
     NodeCondition.DOWN: Look("✗", "DOWN", "down"),
 }

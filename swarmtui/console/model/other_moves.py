@@ -38,7 +38,7 @@ class OtherMoves:
         }
         for reason, group in groups.items():
             key = "moves", group[0].new_id
-            book.reopen(key)
+            book.remove(key)
             book.write(
                 key, Banner((HEADINGS[reason], *describe_moves(group)), settled=True, ink="good", since=group[0].at)
             )
@@ -47,7 +47,7 @@ class OtherMoves:
         """A fault can be reported after its tasks have moved. Its row then replaces the one written here."""
         for reason, group in list(self._latest.items()):
             if all(move.new_id in told for move in group):
-                book.reopen(("moves", group[0].new_id))
+                book.remove(("moves", group[0].new_id))
                 del self._latest[reason]
 
     def _add(self, move: TaskMove) -> list[TaskMove]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+from collections import Counter
 from collections.abc import Mapping
 from functools import cached_property
 
@@ -15,7 +16,7 @@ from swarmtui.console.model.services import Outages
 from swarmtui.health import partitions
 from swarmtui.health.connectivity import Connectivity
 from swarmtui.health.quorum import Quorum
-from swarmtui.objects.membership import majority, node_of
+from swarmtui.objects.membership import TERMS_SKIPPED, majority, node_of
 from swarmtui.objects.states import NodeState
 from swarmtui.wire.node_calls import LinkFault
 
@@ -105,7 +106,17 @@ class Situation:
     def _displayed_condition(self, name: str, direct: NodeCondition) -> NodeCondition:
         if direct is NodeCondition.LEADER and self.nodes[name] is not self.leader:
             return NodeCondition.DOUBTED
+        if name in self.excluded_managers:
+            return NodeCondition.EXCLUDED
         return NodeCondition.STOPPED if self.is_down and direct is NodeCondition.DOWN else direct
+
+    @cached_property
+    def excluded_managers(self) -> tuple[str, ...]:
+        """The managers that `--force-new-cluster` has left out: the term has jumped, and they cannot vote or start."""
+        refused = [name for name, condition in self.direct_conditions.items() if condition is NodeCondition.REFUSED]
+        if not refused or all(node.term < TERMS_SKIPPED for node in self.nodes.values()):
+            return ()
+        return tuple(name for name in refused if self.nodes[name].is_manager and name not in self.voters)
 
     @cached_property
     def dead_nodes(self) -> frozenset[str]:
@@ -220,6 +231,18 @@ class Situation:
             is_cut_off=is_cut_off,
             elects_in_s=(min(timers), max(timers)) if timers and self.timers_run else None,
         )
+
+    @cached_property
+    def split_candidates(self) -> list[str]:
+        """The candidates of the newest term, if they have split the votes so that none of them can win it."""
+        term = self.leadership.term
+        living = [self.nodes[name] for name in self.voters if name in self.nodes and name not in self.dead_nodes]
+        marks = [node.mark for node in living if node.mark is not None]
+        votes = Counter(self.names.get(node_of(mark.vote), "") for mark in marks if mark.term == term and mark.vote)
+        undecided = len(living) - votes.total()
+        if len(votes) < 2 or max(votes.values()) + undecided >= majority(len(self.voters)):
+            return []
+        return [name for name in self.nodes if name in votes]
 
     @cached_property
     def leadership(self) -> Leadership:

@@ -30,8 +30,8 @@ class StoryBook:
         self._in_progress = set()
         return times
 
-    def reopen(self, key: Hashable) -> None:
-        """Let a row be written again, because the command that it reports has reached another node."""
+    def remove(self, key: Hashable) -> None:
+        """Take out a row that another replaces, as when the command that it reports has reached a further node."""
         self._rows.pop(key, None)
 
     def row(self, key: Hashable) -> Banner | None:

@@ -37,6 +37,8 @@ def build_card(
     condition = node.condition
     if condition.is_responding:
         standing = STANDINGS.get(condition, Standing.FOLLOWER)
+    elif condition is NodeCondition.EXCLUDED:
+        standing = Standing.EXCLUDED
     else:
         standing = Standing.DEAD if condition.is_dead else Standing.UNKNOWN
     source = _followed_node(node, picture)

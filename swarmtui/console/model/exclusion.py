@@ -1,0 +1,22 @@
+"""Words the row of "What happened" for the managers that `swarm init --force-new-cluster` has excluded."""
+
+from __future__ import annotations
+
+from swarmtui.console.model.picture import Banner
+from swarmtui.console.model.situation import Situation
+
+
+def exclusion_row(situation: Situation) -> Banner | None:
+    """Return the row, with the host's advice for the first of these managers, or None if there are none."""
+    names = situation.excluded_managers
+    powers = [power for name in names if (power := situation.nodes[name].power) is not None]
+    if not powers:
+        return None
+    verb = "is" if len(names) == 1 else "are"
+    _, advice = powers[0].problem_and_advice
+    parts = (
+        f"new cluster forced → {' '.join(names)} {verb} excluded",
+        "term and index jump, so that no version is reused",
+        f"{names[0]}: {advice}",
+    )
+    return Banner(parts, settled=True, ink="warn", since=min(power.since for power in powers))
