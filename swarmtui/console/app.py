@@ -34,7 +34,7 @@ from swarmtui.console.cluster_screen import ClusterScreen
 from swarmtui.console.drawing.ink import one_line, shorten, to_ascii
 from swarmtui.console.help_text import help_lines
 from swarmtui.console.keys.commands import Invocation, Target, expand_short_form
-from swarmtui.console.keys.table import ALIASES, KEY_BY_ID, KEYS, unavailable_actions
+from swarmtui.console.keys.table import ALIASES, CHANGING_ACTIONS, KEY_BY_ID, KEYS, unavailable_actions
 from swarmtui.console.keys.user_keys import key_hints, load_custom_keys
 from swarmtui.console.layouts import EVENTS, OUTPUT, SERVICES, TASKS, Layout, initial_layout
 from swarmtui.console.modals.stop_or_leave import StopOrLeave
@@ -144,6 +144,7 @@ class ConsoleApp(ShareableApp):
             show_output=self.show_output,
         )
         self.main_screen.key_bar.custom_keys = self.custom_keys
+        self.main_screen.key_hint = self.key_hint
         state.election_player.key_hint = self.key_hint
         for pane in self.main_screen.panes.values():
             pane.key_hint = self.key_hint
@@ -256,7 +257,15 @@ class ConsoleApp(ShareableApp):
                 "this key is not available on a Docker swarm" + self.key_hint("app.help", "; {} lists the keys")
             )
             return True
+        if action in CHANGING_ACTIONS and self.check_action("submit", ()) and self.refuse_if_too_small():
+            return True
         return await super().run_action(action, *args, **options)
+
+    def refuse_if_too_small(self) -> bool:
+        """Return whether the window is too small to show what a key would act on and, if so, notify the user."""
+        if self.main_screen.is_too_small:
+            self.notify("key ignored: the window is too small")
+        return self.main_screen.is_too_small
 
     def action_submit(self, command_name: str) -> None:
         self._order_keys.run_key_command(command_name, self.open_output)
@@ -268,7 +277,9 @@ class ConsoleApp(ShareableApp):
         self._text_keys.handlers[name]()
 
     async def action_custom_key(self, number: int) -> None:
-        await self.developer_keys.run_custom_key(self.custom_keys[number])
+        key = self.custom_keys[number]
+        if key.built_in is not None or not self.refuse_if_too_small():
+            await self.developer_keys.run_custom_key(key)
 
     def action_pace(self, slower_steps: int) -> None:
         self._order_keys.change_slow_motion(slower_steps)
@@ -373,7 +384,7 @@ class ConsoleApp(ShareableApp):
         self.notify(self.how_to_quit + "; the cluster keeps running" * self._may_be_running)
 
     def action_escape(self) -> None:
-        view_keys.handle_escape(self._key_context, self.developer_keys.toggle_full_screen)
+        view_keys.handle_escape(self._key_context)
 
     # ------------------------------------------------------------------------------------------------------- history
 

@@ -60,7 +60,7 @@ class Needs:
 def arrange(needs: Needs) -> Regions:
     area = Region(0, 0, needs.width, needs.height)
     if needs.is_full:
-        return {needs.active: area}
+        return {NODES if needs.is_at_nodes else needs.active: area}
     if needs.is_retold:
         return _arrange_retelling(needs, area)
     if needs.layout is Layout.RAFT:

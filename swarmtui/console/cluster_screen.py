@@ -16,12 +16,12 @@ from textual.screen import Screen
 from textual.widgets import Input
 
 from swarmtui.console.arrangement import NODES, STORY, WRITES, Needs, Regions, arrange
-from swarmtui.console.drawing.ink import Line, Span
+from swarmtui.console.drawing.ink import Span
+from swarmtui.console.hints import Hints
 from swarmtui.console.keys.commands import Target
-from swarmtui.console.keys.table import KEY_BY_ID, MOVE_KEYS
-from swarmtui.console.keys.user_keys import shown_key
+from swarmtui.console.keys.table import DEFAULT_HINTS, MOVE_KEYS
 from swarmtui.console.layouts import EVENTS, OUTPUT, RAFT, SERVICES, TASKS, Layout
-from swarmtui.console.model.picture import Connection, Picture
+from swarmtui.console.model.picture import Connection
 from swarmtui.console.output_follower import EVERYTHING
 from swarmtui.console.panes.command_line import CommandLine
 from swarmtui.console.panes.command_menu import CommandMenu
@@ -73,14 +73,17 @@ class ClusterScreen(Screen[None]):
         super().__init__()
         self.pane_layout = layout
         self.is_swarm = layout is Layout.SWARM
-        self.is_full = False  # whether the active pane fills the screen
+        self.is_full = False  # whether the current pane fills the screen
         self.hides_services = False  # the Raft layout hides the Services pane until the user opens it
         self._place_panes: Callable[[Needs], Regions] = arrange
         self._offers_panes = True
         self.active = RAFT
         self._scrolled_to_service = ""  # the service that the task list was last scrolled to
         self._banner_since = opened_at  # an earlier banner must not clear the warnings shown at startup
+        self.is_too_small = False
         self.shows_hint = False
+        self.key_hint = DEFAULT_HINTS
+        self._hints = Hints()
         self.status = StatusLine(id="status")
         self.nodes = NodeStrip(id="nodes")
         self.story = Story(id="story")
@@ -144,9 +147,7 @@ class ClusterScreen(Screen[None]):
         for widget in (self.status, self.nodes, *self.panes.values(), self.writes, self.too_small, self.menu):
             widget.show(view)
         self.key_bar.offers_replay = self.shows_hint and view.held_at is None and has_fresh_election(picture)
-        self.story.hint = self._replay_hint() if self.key_bar.offers_replay else ()
-        if self.shows_hint and not view.watch and not self.story.hint:
-            self.story.hint = self._kill_leader_hint(picture)
+        self.story.hint = self._hints.hint(view, self.target, self.key_hint) if self.shows_hint else ()
         self.story.drawn_tasks = self.nodes.drawn_tasks if self.nodes.display else set()
         self.story.show(view)
         self._clear_stale_notifications(view)
@@ -166,21 +167,8 @@ class ClusterScreen(Screen[None]):
             pane.show(view)
 
     def _output_key_hints(self) -> list[Span]:
-        keys = (("pgup", "scroll"), (shown_key(KEY_BY_ID["output.clear"], self.key_bar.custom_keys), "clear"))
+        keys = (("pgup", "scroll"), (self.key_hint.shown["output.clear"], "clear"))
         return [span for key, word in keys if key for span in ((f" {key}", "key"), (f" {word} ", "quiet"))]
-
-    def _replay_hint(self) -> Line:
-        key = shown_key(KEY_BY_ID["time.election"], self.key_bar.custom_keys)
-        return ((" Too fast? Press ", ""), (key, "key"), (" to watch the election again, slowly.", "")) if key else ()
-
-    def _kill_leader_hint(self, picture: Picture) -> Line:
-        """Return the hint that suggests killing the leader, which is shown until the first fault."""
-        key = shown_key(KEY_BY_ID["target.kill"], self.key_bar.custom_keys)
-        if picture.faults or picture.earlier or not picture.quorum.held or not picture.quorum.may_fail or not key:
-            return ()
-        if self.target != Target("node", picture.leadership.name):
-            return ()
-        return ((" Try it: press ", ""), (key, "key"), (" to kill the leader, and watch the election.", ""))
 
     def _clear_stale_notifications(self, view: View) -> None:
         """Clear the notifications when a new banner appears, so that they do not cover it."""
@@ -229,7 +217,8 @@ class ClusterScreen(Screen[None]):
         self._place_panes, self._offers_panes, self._arranged = place_panes, shows_tabs, None
 
     def on_resize(self, event: events.Resize) -> None:
-        self.set_class(event.size.width < WIDTH_MIN or event.size.height < HEIGHT_MIN, "-tiny")
+        self.is_too_small = event.size.width < WIDTH_MIN or event.size.height < HEIGHT_MIN
+        self.set_class(self.is_too_small, "-tiny")
         self._arrange()
         self._schedule_repaint()
 
@@ -255,6 +244,7 @@ class ClusterScreen(Screen[None]):
         has_notice = self.pane_layout is not Layout.RAFT or picture.has_warnings
         is_retold = view.retelling is not None  # then the cards and the story must be in sight
         self.nodes.screen_height = screen.height
+        self.nodes.is_full = self.is_full and not is_retold
         node_heights, task_rows = self.nodes.heights(picture, width)
         return Needs(
             layout=Layout.RAFT if is_retold else self.pane_layout,
@@ -296,6 +286,13 @@ class ClusterScreen(Screen[None]):
         if focus:  # focus immediately, because the next key may act on this pane's selection
             self.set_focus(self.panes[number] if number else self.nodes)
         self._schedule_repaint()
+
+    def toggle_full_screen(self) -> None:
+        self.is_full = not self.is_full
+        if self.current_pane is self.nodes:
+            self.show_again()
+        else:
+            self.show_pane(self.active)
 
     @property
     def is_log_replaced(self) -> bool:

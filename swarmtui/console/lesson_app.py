@@ -154,6 +154,8 @@ class LessonApp(ConsoleApp):
             self.action_toggle_hold()
         elif pages < 0 or not course.is_at_newest:
             course.browse(pages)
+        elif self.refuse_if_too_small():
+            pass
         elif course.page.is_failure:
             self.restart()
         elif panel.is_busy or course.page.is_last or (self._expects_answer and self.focused is not panel.answer):

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 import attrs
 import pytest
 
@@ -9,6 +11,7 @@ from swarmtui.console.drawing.bars import key_row
 from swarmtui.objects.older_wording import abbreviate
 from swarmtui.objects.specs import ReplicatedJobMode
 from tests.console.driver import on_cluster, press
+from tests.console.scenes import run_for
 from tests.manager.job_cluster import Jobs
 
 
@@ -89,3 +92,39 @@ def test_one_manager_shows_no_raft_in_a_window_that_is_too_small():
         assert (await press(app, pilot)).splitlines()[0].strip() == "● HEALTHY"
 
     on_cluster(scene, 1, 0, (50, 12))
+
+
+@pytest.mark.slow
+def test_f_enlarges_the_cards(ui):
+    async def scene(app, cluster, pilot):
+        for slot in range(6, 16):
+            cluster.place("web", slot, "n2", cluster.now - 60)
+        cluster.scale("web", 15)
+        cluster.emit_records()
+        before = await press(app, pilot)
+        assert "web.15" not in before
+        screen = await press(app, pilot, "f")
+        assert "web.15" in screen
+        assert "Replicated log" not in screen
+        assert await press(app, pilot, "escape") == before
+        assert "LEADER" not in await press(app, pilot, "1", "f")
+
+    ui(scene)
+
+
+@pytest.mark.slow
+def test_of_many_nodes_those_that_changed_are_in_sight_and_f_shows_all():
+    async def scene(app, cluster, pilot):
+        def visible(screen: str) -> set[str]:
+            return set(re.findall(r"[◆○□✗] (n\d+) +(?:LEADER|follower|worker|KILLED)", screen))
+
+        assert not {"n19", "n20"} & visible(await press(app, pilot))
+        cluster.apply_command("drain", "n20")
+        cluster.apply_command("kill", "n19")
+        await run_for(app, cluster, 2)
+        cluster.apply_command("start", "n19")
+        await run_for(app, cluster, 2)
+        assert {"n1", "n19", "n20"} <= visible(await press(app, pilot))
+        assert len(visible(await press(app, pilot, "f"))) == 21
+
+    on_cluster(scene, 9, 12, (160, 48))

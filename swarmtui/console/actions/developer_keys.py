@@ -9,6 +9,7 @@ from swarmtui.console.actions.context import KeyContext
 from swarmtui.console.actions.dispatch import CommandDispatcher
 from swarmtui.console.actions.programs import open_in_browser, run_on_terminal
 from swarmtui.console.keys.commands import Invocation, Target, target_argument
+from swarmtui.console.keys.remedies import service_to_roll_back
 from swarmtui.console.keys.user_keys import CustomKey
 from swarmtui.console.layouts import OUTPUT, Layout, remember_layout
 from swarmtui.console.model.picture import Picture
@@ -66,7 +67,7 @@ class DeveloperKeys:
             "previous": self.show_last_exited_output,
             "wrap": self.toggle_wrap,
             "follow": self.toggle_follow,
-            "full_screen": self.toggle_full_screen,
+            "full_screen": self._screen.toggle_full_screen,
             "layout": self.switch_layout,
         }
 
@@ -86,7 +87,8 @@ class DeveloperKeys:
         self._dispatcher.submit(Invocation(("up",)))
 
     def rollback(self) -> None:
-        if service := self._selected_service():
+        service = service_to_roll_back(self._state.live_picture(), self._screen.target) or self._selected_service()
+        if service is not None:
             self._dispatcher.submit(Invocation(("service", "rollback", service.name)))
 
     def prompt_for_replicas(self) -> None:
@@ -195,10 +197,6 @@ class DeveloperKeys:
         current_pane = self._screen.current_pane
         pane = current_pane if isinstance(current_pane, StreamPane) else self._screen.output_view
         pane.follow(not pane.following)
-
-    def toggle_full_screen(self) -> None:
-        self._screen.is_full = not self._screen.is_full
-        self._screen.show_pane(self._screen.active)
 
     def switch_layout(self) -> None:
         with_nodes = Layout.SWARM if self._screen.is_swarm else Layout.RAFT

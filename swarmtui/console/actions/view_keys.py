@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable
 from pathlib import Path
 
 from swarmtui.console.actions.context import KeyContext
@@ -33,22 +32,22 @@ def save_screenshot(context: KeyContext, name: str) -> None:
         context.app.notify(f"saved {' and '.join(path.name for path in paths)} in {paths[0].absolute().parent}")
 
 
-def handle_escape(context: KeyContext, toggle_full_screen: Callable[[], None]) -> None:
-    """Clear the notification, and close the first of: selection, search, filter, full screen, pane, banner."""
+def handle_escape(context: KeyContext) -> None:
+    """Close the first of: notification, selection, search, filter, full screen, pane, banner."""
     pane = context.screen.active_pane
-    if pane.selection_start is not None:
+    screen = context.screen
+    if has_notifications(context.app):
+        context.app.clear_notifications()
+    elif pane.selection_start is not None:
         pane.selection_start = None
     elif pane.search:
         pane.search = ""
     elif pane.filter:
         pane.set_filter("")
-    elif context.screen.is_full:
-        toggle_full_screen()
-    elif not has_notifications(context.app):
-        screen = context.screen
-        if screen.is_log_replaced and screen.current_pane is screen.nodes:  # Esc never changes what K would kill
-            screen.use_layout(screen.pane_layout)
-        else:
-            screen.story.dismiss()
-    context.app.clear_notifications()
+    elif screen.is_full:
+        screen.toggle_full_screen()
+    elif screen.is_log_replaced and screen.current_pane is screen.nodes:  # Esc never changes what K would kill
+        screen.use_layout(screen.pane_layout)
+    else:
+        screen.story.dismiss()
     context.paint()

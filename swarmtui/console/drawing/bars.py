@@ -7,7 +7,6 @@ from collections.abc import Sequence
 from swarmtui.console.drawing.frame import padded
 from swarmtui.console.drawing.ink import Line, Pen, Span, line_width
 
-KEYS_MAX = 8
 ROOMY_WIDTH = 100
 
 Clause = Sequence[Sequence[Span]]
@@ -32,8 +31,8 @@ def header_row(left: Sequence[Span], clauses: Sequence[Clause], right: Sequence[
 def key_row(
     hints: Sequence[KeyHint], right_hints: Sequence[KeyHint], width: int, suggested: KeyHint | None = None
 ) -> Line:
-    """Return as many `hints` as fit, then all of `right_hints` at the right edge. At most `KEYS_MAX` keys are shown."""
-    hints = list(hints[: KEYS_MAX - len(right_hints)])
+    """Return as many `hints` as fit, then all of `right_hints` at the right edge."""
+    hints = list(hints)
 
     def fits(gap: int) -> bool:
         return (

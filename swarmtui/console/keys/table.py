@@ -202,6 +202,7 @@ KEYS: tuple[Key, ...] = (
     *OTHER_KEYS,
 )
 KEY_BY_ID = {key.id: key for key in KEYS}
+CHANGING_ACTIONS = frozenset(key.action for key in KEYS if key.changes or key.id == "habit.k9s")
 
 
 @attrs.frozen

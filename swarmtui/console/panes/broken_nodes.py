@@ -3,12 +3,16 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
+from itertools import pairwise
 
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
-from swarmtui.console.model.picture import NodeRow
+from swarmtui.console.model.picture import NodeRow, Picture
+from swarmtui.objects.states import Availability
 
 NOT_KNOWN_YET = (NodeCondition.ASKING, NodeCondition.UNKNOWN)
+PASSING = (*NOT_KNOWN_YET, NodeCondition.PRE_CANDIDATE, NodeCondition.CANDIDATE)
+NEW_ROLE_S = 30.0
 
 
 def is_broken(node: NodeRow) -> bool:
@@ -22,11 +26,28 @@ def broken_state(node: NodeRow) -> str:
     return "cut off" if node.condition.is_responding else LOOKS[node.condition].word.lower()
 
 
-def broken_first(nodes: Iterable[NodeRow]) -> list[NodeRow]:
-    """Put the broken nodes first, grouped by their state, and the leader after them if there are any."""
+def changed_nodes(picture: Picture) -> frozenset[str]:
+    """Return the nodes that a task has just left or reached, that take no new tasks, or whose role is new."""
+    names = {name for move in picture.moves for name in (move.source, move.target)}
+    for node in picture.nodes:
+        if node.availability is not Availability.ACTIVE or _has_new_role(node, picture.now):
+            names.add(node.name)
+    return frozenset(names)
+
+
+def _has_new_role(node: NodeRow, now: float) -> bool:
+    """Whether it has just come back, won or lost the lead, or gained or lost its vote."""
+    for (_, before, _), (ended_at, _, _) in pairwise(node.lane):
+        if now - ended_at < NEW_ROLE_S and before is not node.condition and before not in PASSING:
+            return True
+    return False
+
+
+def broken_first(nodes: Iterable[NodeRow], changed: Collection[str] = ()) -> list[NodeRow]:
+    """If any nodes are broken or `changed`, put the broken ones first by state, then the leader, then those changed."""
     ordered = list(nodes)
-    if any(map(is_broken, ordered)):
-        ordered.sort(key=lambda node: node.condition is not NodeCondition.LEADER)
+    if changed or any(map(is_broken, ordered)):
+        ordered.sort(key=lambda node: (node.condition is not NodeCondition.LEADER, node.name not in changed))
         ordered.sort(key=lambda node: (not is_broken(node), broken_state(node)))
     return ordered
 

@@ -1,4 +1,4 @@
-"""Draws the key bar: one row of at most eight keys that apply to the selected node, service or task."""
+"""Draws the key bar: the remedies for the present troubles, then as many keys for the selection as fit."""
 
 from __future__ import annotations
 
@@ -8,7 +8,8 @@ from textual import events
 
 from swarmtui.console.drawing.bars import KeyHint, clicked_key, key_row
 from swarmtui.console.drawing.ink import Line, one_line, shorten
-from swarmtui.console.keys.commands import Target, is_paused_alone
+from swarmtui.console.keys.commands import Target
+from swarmtui.console.keys.remedies import COMMAND, remedies
 from swarmtui.console.keys.table import KEY_BY_ID, KEYS, ROLE_KEY, Key
 from swarmtui.console.keys.user_keys import CustomKey, shown_key
 from swarmtui.console.model.node_condition import NodeCondition
@@ -18,8 +19,6 @@ from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.panes.list_pane import LEFT_BUTTON
 from swarmtui.console.panes.program_list import uses_its_port
 from swarmtui.console.view import View
-from swarmtui.health.faults import paused_tasks
-from swarmtui.health.troubles import Kind
 from swarmtui.objects.states import Availability
 
 ARROWS = "↑ ↓"
@@ -37,10 +36,10 @@ TARGET_KEYS = {
         "target.stop",
         "service.attach",
         "view.output",
+        "service.scale",
         "service.browse",
         "service.shell",
         "node.partition",
-        "service.scale",
     ),
     "task": _keys_with_ids("target.kill", "view.output", "service.shell", "output.previous", "node.partition"),
 }
@@ -57,9 +56,7 @@ SEARCH_KEYS = _keys_with_ids("text.next", "text.previous")
 ALWAYS = _keys_with_ids("app.command", "app.help", "app.leave")
 EXPLAIN = KEY_BY_ID["view.why"]
 REPLAY = KEY_BY_ID["time.election"]
-PAUSE = KEY_BY_ID["target.pause"]
 DEPLOY = KEY_BY_ID["service.deploy"]
-HEAL = KEY_BY_ID["fault.heal"]
 
 
 class KeyBar(LineWidget):
@@ -79,46 +76,50 @@ class KeyBar(LineWidget):
     def draw(self, view: View, width: int, height: int) -> list[Line]:
         always = (EXPLAIN, *ALWAYS) if self.shows_raft else ALWAYS
         last = [entry for key in always if all(entry := self._key_hint(key, key.bar, view))]
-        entries = [entry for entry in dict.fromkeys(self._key_hints(view)) if all(entry) and entry not in last]
-        return [key_row(entries, last, width, self._suggested_key(entries, view))]
+        search = [self._key_hint(key, key.bar, view) for key in SEARCH_KEYS if self.is_searching]
+        remedy_hints = [entry for entry in self._remedy_hints(view) if all(entry)]
+        entries: dict[str, KeyHint] = {}
+        for shown, label in (*search, *remedy_hints, *self._key_hints(view)):
+            if shown and label and (shown, label) not in last:
+                entries.setdefault(shown, (shown, label))
+        return [key_row(list(entries.values()), last, width, next(iter(remedy_hints), None))]
 
-    def _suggested_key(self, entries: Sequence[KeyHint], view: View) -> KeyHint | None:
-        """Return the key to highlight: resume for a paused task, heal after a fault, restart for a failed service."""
-        service = view.picture.service(self.target.name) if self.target and self.target.kind == "service" else None
-        has_failed = service is not None and service.trouble is not None and service.trouble.kind is Kind.FAILED
-        if (resume := self._resume_hint(view)) in entries:
-            return resume
-        key = HEAL if view.picture.can_heal else KEY_BY_ID["target.restart"] if has_failed else None
-        return next((entry for entry in entries if key and entry[0] == shown_key(key, self.custom_keys)), None)
+    def _remedy_hints(self, view: View) -> Iterator[KeyHint]:
+        if view.watch or view.picture.connection is Connection.DOWN:
+            return
+        for remedy in remedies(view.picture, self.target):
+            name = one_line(remedy.subject)
+            if remedy.key_id != COMMAND:  # a command has to be typed in full
+                name = shorten(name, NAME_WIDTH_MAX)
+            yield self._key_hint(KEY_BY_ID[remedy.key_id], f"{remedy.verb} {name}".rstrip(), view)
 
-    def _resume_hint(self, view: View) -> KeyHint | None:
-        """Return the key that resumes the selection if it is paused, or else the command that resumes a paused task."""
-        paused = paused_tasks(view.picture.faults)
-        if not paused or view.watch:
-            return None
-        if self.target is not None and not self.is_output and is_paused_alone(self.target, view.picture):
-            return self._key_hint(PAUSE, f"resume {shorten(one_line(self.target.name), NAME_WIDTH_MAX)}", view)
-        return self._key_hint(KEY_BY_ID["app.command"], f"resume {one_line(paused[0])}", view)
+    async def on_click(self, event: events.Click) -> None:
+        spans = self.spans_before_click(event.x, event.y)
+        shown = clicked_key(spans)
+        if not shown or event.button != LEFT_BUTTON or event.chain > 1:  # a second click could undo the first
+            return
+        if command := self._clicked_command(spans):
+            await self.app.run_action(f"command({command!r})")
+            return
+        names = {key.shown: key.key for key in KEYS if key.bar}
+        names |= {custom.shown: custom.key for custom in self.custom_keys}
+        self.app.simulate_key("down" if shown == ARROWS else names.get(shown, shown))
 
-    def on_click(self, event: events.Click) -> None:
-        shown = clicked_key(self.spans_before_click(event.x, event.y))
-        if shown and event.button == LEFT_BUTTON and event.chain == 1:  # a second click could undo the first
-            names = {key.shown: key.key for key in KEYS if key.bar}
-            names |= {custom.shown: custom.key for custom in self.custom_keys}
-            self.app.simulate_key("down" if shown == ARROWS else names.get(shown, shown))
+    def _clicked_command(self, spans_up_to_click: Line) -> str:
+        """Return the command of the remedy that was clicked, or "" for any other key."""
+        assert self.view is not None
+        prompt = shown_key(KEY_BY_ID[COMMAND], self.custom_keys)
+        is_at_right_edge = any(ink == "quiet" for _, ink in spans_up_to_click)
+        if clicked_key(spans_up_to_click) != prompt or is_at_right_edge:
+            return ""
+        return next((label for shown, label in self._remedy_hints(self.view) if shown == prompt), "")
 
     def _key_hints(self, view: View) -> Iterator[KeyHint]:
-        """Yield the keys to offer, the most useful first."""
+        """Yield the keys for the selection, the most useful first."""
         target = self.target
-        if self.is_searching:
-            yield from (self._key_hint(key, key.bar, view) for key in SEARCH_KEYS)
         if view.picture.connection is Connection.DOWN:  # every other command needs a running cluster
             yield self._key_hint(DEPLOY, "" if view.picture.gone else "start the cluster", view)
             return
-        if resume := self._resume_hint(view):
-            yield resume
-        if view.picture.can_heal:
-            yield self._key_hint(HEAL, HEAL.bar, view)
         replay = self._key_hint(REPLAY, REPLAY.bar if self.offers_replay else "", view)
         yield from ((custom.shown, custom.label) for custom in self.custom_keys if custom.built_in is None)
         if self.is_output or target is None:
@@ -133,7 +134,10 @@ class KeyBar(LineWidget):
             return
         is_named = False
         keys_by_kind = TARGET_KEYS if view.picture.can.injects_faults else SWARM_TARGET_KEYS
-        for key in (*keys_by_kind[target.kind], *ANY_TARGET_KEYS):
+        for key in (*keys_by_kind[target.kind], REPLAY, *ANY_TARGET_KEYS):
+            if key is REPLAY:
+                yield replay
+                continue
             if key is EXPLAIN and self.shows_raft:
                 continue  # it stands at the right edge
             shown, word = self._key_hint(
@@ -144,8 +148,6 @@ class KeyBar(LineWidget):
             if shown and word and not is_named:
                 word, is_named = f"{word} {shorten(one_line(target.name), NAME_WIDTH_MAX)}", True
             yield shown, word
-            if is_named:  # right after the first key for the target; `draw` drops the repetitions
-                yield replay
 
     def _key_hint(self, key: Key, label: str, view: View) -> KeyHint:
         return shown_key(key, self.custom_keys), label if key.is_offered(
@@ -162,6 +164,8 @@ def key_label(key_id: str, default_label: str, target: Target | None, view: View
         if service.state is ServiceState.STOPPED and key_id.startswith("target."):
             return "start" if key_id == "target.restart" else ""
         if key_id == "service.browse" and not (service.address and uses_its_port(service, view.picture)):
+            return ""
+        if key_id == "service.scale" and service.mode.startswith("global"):
             return ""
         if key_id == "node.partition" and not service.running:
             return ""
@@ -180,6 +184,8 @@ def key_label(key_id: str, default_label: str, target: Target | None, view: View
     if key_id == "node.drain":  # offered for dead swarm nodes too, to keep tasks off them when they return
         is_useless = view.picture.quorum.health.stops_writes or (node.condition.is_dead and view.picture.can.is_local)
         return "" if is_useless else "drain" if node.availability is Availability.ACTIVE else "activate"
+    if node.condition is NodeCondition.EXCLUDED:
+        return ""
     if node.condition.is_dead:
         return "start" if key_id == "target.restart" else ""
     if node.condition is NodeCondition.PAUSED:

@@ -17,7 +17,7 @@ from swarmtui.console.keys.commands import Target
 from swarmtui.console.layouts import TALL
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.console.model.picture import NodeRow, Picture
-from swarmtui.console.panes.broken_nodes import broken_counts, broken_first, broken_state, is_broken
+from swarmtui.console.panes.broken_nodes import broken_counts, broken_first, broken_state, changed_nodes, is_broken
 from swarmtui.console.panes.card_layout import TASK_ROWS_MIN, divide_rows, nodes_with_cards, wanted_rows
 from swarmtui.console.panes.framed_pane import FramedPane
 from swarmtui.console.panes.node_cards import availability_spans, build_card, side_caption
@@ -44,10 +44,11 @@ class NodeStrip(FramedPane, can_focus=True):
         self.chosen = ""
         self.chosen_task = ""  # the ID of the selected task, or "" if the node itself is selected
         self.screen_height = TALL
+        self.is_full = False  # whether it may fill the screen
         self.top = 0  # the position of the table's first visible node
         self._selects_leader = True  # whether to select the leader once one is known
-        self._shows_chosen = True  # whether the table scrolls to the selection, rather than staying on broken nodes
-        self._broken: frozenset[str] = frozenset()
+        self._shows_chosen = True  # whether the table scrolls to the selection, rather than staying at its top
+        self._noteworthy: frozenset[str] = frozenset()
         self._names: tuple[str, ...] = ()  # in display order
         self._places: dict[str, Region] = {}
         self._cursor_line: int | None = None
@@ -72,10 +73,12 @@ class NodeStrip(FramedPane, can_focus=True):
 
     def show(self, view: View) -> None:
         self._names = tuple(node.name for node in view.picture.nodes)
-        broken = frozenset(node.name for node in view.picture.nodes if is_broken(node))
-        if broken != self._broken:
-            self._shows_chosen = not broken or (self._shows_chosen and broken < self._broken)
-            self._broken, self.top = broken, self.top if self._shows_chosen else 0
+        noteworthy = changed_nodes(view.picture).union(node.name for node in view.picture.nodes if is_broken(node))
+        if noteworthy != self._noteworthy:
+            self._shows_chosen = not noteworthy or (self._shows_chosen and noteworthy < self._noteworthy)
+            self._noteworthy = noteworthy
+            if not self._shows_chosen:
+                self.top = 0
         if self._selects_leader and view.picture.leadership.name:
             self.chosen = view.picture.leadership.name
             self._selects_leader = False
@@ -108,6 +111,8 @@ class NodeStrip(FramedPane, can_focus=True):
         self._places, self._cursor_line = {}, None
         self._task_rows, self._with_tasks = [], set()
         sides = nodes_with_cards(picture, width, self.screen_height)
+        if self.is_full and 2 * sum(map(len, sides)) < len(picture.nodes):
+            sides = []  # most nodes would have to share one line
         self._is_table = height > 1 and not sides
         self._has_timers = height > 1 and any(node.timer for side in sides for node in side)
         if height == 1:
@@ -143,7 +148,10 @@ class NodeStrip(FramedPane, can_focus=True):
         if _line_hides_trouble(workers, width):
             workers = broken_first(workers)
         self._names = (*names, *(node.name for node in workers))
-        rows = divide_rows(height - CARD_ROWS - 1 - bool(workers), wanted_rows(picture, self.screen_height))
+        wanted = wanted_rows(picture, self.screen_height)
+        if self.is_full:
+            wanted = wanted._replace(tasks=height)
+        rows = divide_rows(height - CARD_ROWS - 1 - bool(workers), wanted)
         card_width, columns = place_cards(list(map(len, sides)), width)
         for name, x in zip(names, columns, strict=True):
             self._places[name] = Region(x, rows.above, card_width, CARD_ROWS + rows.tasks)
@@ -183,7 +191,7 @@ class NodeStrip(FramedPane, can_focus=True):
 
     def _order_nodes(self, picture: Picture, *, is_crowded: bool) -> Sequence[NodeRow]:
         """Return the nodes in display order. They keep their places as long as all of them fit."""
-        nodes = broken_first(picture.nodes) if is_crowded else picture.nodes
+        nodes = broken_first(picture.nodes, changed_nodes(picture)) if is_crowded else picture.nodes
         self._names = tuple(node.name for node in nodes)
         return nodes
 

@@ -52,12 +52,13 @@ KEYS = (
 KEY_OF_SHOWN = {key.shown: key.keys.split(",")[0] for key in KEYS}
 
 HELP = (*(f"{sign:7}{meaning}" for sign, _, meaning in SIGNS), "", *(f"{key.shown:7}{key.help}" for key in KEYS))
+HINTS_MAX = 6
 ALWAYS = (("?", "help"), ("q", "quit"))
 
 
 def draw_keys(view: View, width: int) -> Line:
     hints = _page_keys(view) if view.is_paging else _move_keys(view)
-    return key_row(list(hints), ALWAYS, width)
+    return key_row(list(hints)[:HINTS_MAX], ALWAYS, width)
 
 
 def _page_keys(view: View) -> Iterator[KeyHint]:

@@ -1,0 +1,49 @@
+"""Chooses the suggestion for a newcomer that "What happened" shows below its rows."""
+
+from __future__ import annotations
+
+from swarmtui.console.drawing.ink import Line
+from swarmtui.console.keys.commands import Target
+from swarmtui.console.keys.table import KeyHints
+from swarmtui.console.model.picture import Picture
+from swarmtui.console.panes.node_cards import has_fresh_election
+from swarmtui.console.view import View
+
+REPLAY_HINT_S = 15.0
+
+
+class Hints:
+    """Suggests killing the leader until the first fault, and then once to watch the election again."""
+
+    def __init__(self) -> None:
+        self._replay_until: float | None = None
+
+    def hint(self, view: View, target: Target | None, keys: KeyHints) -> Line:
+        if view.retelling is not None:
+            self._replay_until = 0.0  # the user has found the key
+        if view.held_at is None and self._suggests_replay(view.picture):
+            return _sentence(" Too fast? Press ", keys.shown["time.election"], " to watch the election again, slowly.")
+        if not view.watch and _is_untouched_leader(target, view.picture):
+            return _sentence(
+                " Try it: press ", keys.shown["target.kill"], " to kill the leader, and watch the election."
+            )
+        return ()
+
+    def _suggests_replay(self, picture: Picture) -> bool:
+        """Whether to suggest it now. A user who obeyed before the tasks have moved would miss that."""
+        is_over = not picture.moves and (picture.banner is None or picture.banner.settled)
+        if not (is_over and has_fresh_election(picture)):
+            return False
+        if self._replay_until is None:
+            self._replay_until = picture.now + REPLAY_HINT_S
+        return picture.now < self._replay_until
+
+
+def _is_untouched_leader(target: Target | None, picture: Picture) -> bool:
+    if picture.faults or picture.earlier or not picture.quorum.held or not picture.quorum.may_fail:
+        return False
+    return target == Target("node", picture.leadership.name)
+
+
+def _sentence(before: str, key: str, after: str) -> Line:
+    return ((before, ""), (key, "key"), (after, "")) if key else ()
