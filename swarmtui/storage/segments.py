@@ -24,7 +24,7 @@ from swarmtui.storage.records import Image, MalformedRecord, NewerRecord, decode
 
 SEGMENT_FORMAT = 1
 SEGMENT_BYTES = 8 * 1024 * 1024  # the largest size, unless a single frame needs more
-SEGMENT_BYTES_MIN = 256 * 1024
+SEGMENT_BYTES_MIN = 256 * 1024  # small, because a start reads whole segments
 SEGMENT_FRAMES_MAX = 1024  # a start parses every frame of a segment, even if most of them are compacted
 FILE_HEAD_BYTES = 32
 TEMPORARY = ".tmp"  # the suffix of a file until it is durable

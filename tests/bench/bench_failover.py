@@ -27,6 +27,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import attrs
+import psutil
 import trio
 
 import swarmtui
@@ -147,6 +148,16 @@ async def settled_term(directory: Path) -> int:
         return max(node.term or 0 for node in (await cluster.status()).nodes)
 
 
+async def print_memory(directory: Path) -> None:
+    async with swarmtui.connect(directory) as cluster:
+        host = psutil.Process((await cluster.host.report()).pid)
+    size = 0
+    for process in (host, *host.children(recursive=True)):
+        with contextlib.suppress(psutil.NoSuchProcess):
+            size += process.memory_full_info().pss
+    print(f"memory of the host and all its descendants (PSS): {size / 1e9:.2f} GB", flush=True)
+
+
 @contextlib.contextmanager
 def busy_processes(count: int) -> Iterator[None]:
     """Run processes that spin. Each has its own session, like a node, because Linux may share the CPU by session."""
@@ -200,6 +211,7 @@ def main() -> None:
                 command(directory, "up", "-d", "--wait-timeout", "5m")
                 with busy_processes(given.busy):
                     trio.run(measure, directory, managers, given.kills, given.shapes.split(","), given.verbose)
+                trio.run(print_memory, directory)
             finally:
                 command(directory, "down")
 

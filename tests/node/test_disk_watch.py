@@ -11,10 +11,10 @@ from typing import Any
 
 import pytest
 
-from swarmtui.host.provision.create import FIRST_SEGMENT_BYTES
 from swarmtui.node.manager_side import ManagerSide, Refuses
 from swarmtui.raft.configuration import Configuration, Member
 from swarmtui.storage.log import RaftStorage
+from swarmtui.storage.segments import SEGMENT_BYTES_MIN
 
 RESERVE = 1000
 PLENTY = 1.0
@@ -60,7 +60,7 @@ def test_disk_problems_are_reported_and_refuse_writes_only_when_space_is_short(
 
 def test_writes_continue_in_the_first_segment_of_a_read_only_directory(tmp_path: Path, monkeypatch) -> None:
     RaftStorage.create(
-        tmp_path, "n1", Configuration((Member("n1", "n1", "127.0.0.1:1"),)), segment_bytes=FIRST_SEGMENT_BYTES
+        tmp_path, "n1", Configuration((Member("n1", "n1", "127.0.0.1:1"),)), segment_bytes=SEGMENT_BYTES_MIN
     )
     monkeypatch.setattr(RaftStorage, "is_writable", lambda _: False)
     with closing(RaftStorage.open(tmp_path, "n1")) as storage:

@@ -46,6 +46,7 @@ from swarmtui.raft.configuration import Configuration, Member
 from swarmtui.storage.errors import DiskFailure
 from swarmtui.storage.files import REAL
 from swarmtui.storage.log import RaftStorage
+from swarmtui.storage.segments import SEGMENT_BYTES_MIN
 from swarmtui.util.errors import ErrorWithAdvice
 from swarmtui.version import __version__
 from swarmtui.wire.authority import Authority, create_authority
@@ -54,7 +55,6 @@ from swarmtui.wire.roles import CLIENT_ROLES, PeerRole
 if TYPE_CHECKING:  # importing this at run time would slow down the start of the host
     from swarmtui.project.cluster_file import ClusterFile
 
-FIRST_SEGMENT_BYTES = 256 * 1024  # small, because a node reads its whole newest log segment at each start
 NODE_PORTS = range(10_000, 20_000)  # below the tasks' ports and the system's ephemeral ports
 PORT_DRAWS_MAX = 2_000
 
@@ -210,7 +210,7 @@ def write_node(
     create_private_file(layout.task_certificate, authority.issue(PeerRole.TASK, node.id, node.name).pem)
     if node.role is NodeRole.MANAGER:
         first_entry = None if joins else initial_raft_configuration(manifest)
-        RaftStorage.create(layout.raft_path(node), node.member_id, first_entry, segment_bytes=FIRST_SEGMENT_BYTES)
+        RaftStorage.create(layout.raft_path(node), node.member_id, first_entry, segment_bytes=SEGMENT_BYTES_MIN)
 
 
 def initial_raft_configuration(manifest: Manifest) -> Configuration:
