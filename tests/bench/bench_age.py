@@ -10,7 +10,6 @@ from __future__ import annotations
 
 import argparse
 import json
-import os
 import tempfile
 import time
 from contextlib import ExitStack, closing
@@ -25,6 +24,7 @@ from swarmtui.objects.operations import Put, Transaction
 from swarmtui.objects.transactions import encode_transactions
 from swarmtui.raft.effects import HardState, Write
 from swarmtui.raft.entries import Entry, EntryKind
+from swarmtui.storage.files import RealFile
 from swarmtui.storage.log import RaftStorage
 from tests.bench.comparison import Project, add_beside_option, checkouts, print_medians
 
@@ -34,7 +34,8 @@ LAST_WRITES = 1_700
 
 def append_writes(directory: Path, count: int) -> None:
     """Append committed entries to each manager's log, with a frame for each, as a running manager does."""
-    with ExitStack() as stack, mock.patch.object(os, "fdatasync"), mock.patch.object(os, "fsync"):
+    with ExitStack() as stack:
+        stack.enter_context(mock.patch.object(RealFile, "write_durably_at", RealFile.write_at))  # syncs would take long
         logs = []
         for path in directory.glob("nodes/*/raft"):
             node_id = json.loads((path.parent / "node.json").read_text())["node_id"]
