@@ -178,7 +178,8 @@ class PublishedPorts:
         self._changed = trio.Event()
         self._proxy.wake()
         self._note_kills()
-        self._unhealthy.update(self._view().tasks.values(), trio.current_time())
+        if any(service.spec.endpoint_spec.ports for service in self._view().services.values()):
+            self._unhealthy.update(self._view().tasks.values(), trio.current_time())
         for (node_id, _), scopes in self._forwarded.items():
             if not self._usable(node_id):
                 for scope in scopes:
