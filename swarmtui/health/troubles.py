@@ -27,7 +27,7 @@ from swarmtui.objects.records import Service, Task
 from swarmtui.objects.slots.account import SlotAccount
 from swarmtui.objects.slots.crash_loops import failure_hint, find_crash_loop, list_exits
 from swarmtui.objects.states import RestartCondition
-from swarmtui.objects.updates import current_update, is_automatic_rollback
+from swarmtui.objects.updates import Phase, current_update, is_automatic_rollback, phase_of
 from swarmtui.wire.host_calls import HostReport, PublishedPort
 
 _ENDS_WITH_TASK_ID = re.compile(r"of task \w{25}$")  # a Docker message that names a failed task but no cause
@@ -78,7 +78,7 @@ def diagnose_service(service: Service, tasks: Sequence[Task], convergence: Conve
     if sick := _find_unhealthy_task(convergence.accounts):
         return Trouble(name, Kind.UNHEALTHY, f"{name} is {sick.status.error}", f"see: swarmtui logs {name}")
     if convergence.stuck:
-        return Trouble(name, Kind.STUCK, f"{name}: {'; '.join(convergence.stuck)}", f"see: swarmtui service ps {name}")
+        return Trouble(name, Kind.STUCK, f"{name}: {'; '.join(convergence.stuck)}", stuck_advice(service, convergence))
     if convergence.failures:
         advice = f"its restart policy is no; use: swarmtui start {name}"
         if list_exits(convergence.accounts):
@@ -101,6 +101,15 @@ def _find_unhealthy_task(slots: Iterable[SlotAccount]) -> Task | None:
             if is_unhealthy(task) and (not slot.is_updated or task in slot.attempts):
                 return task
     return None
+
+
+def stuck_advice(service: Service, convergence: Convergence) -> str:
+    """Return the next step for a service that makes no progress. A lack of nodes never fails an update."""
+    name = service.name
+    is_waiting = phase_of(service) is Phase.UPDATING and bool(convergence.unplaceable)
+    if is_waiting and service.previous_spec is not None and not service.restarted:
+        return f"the update waits for a suitable node; roll back with: swarmtui service rollback {name}"
+    return f"see: swarmtui service ps {name}"
 
 
 def paused_update_trouble(service: Service, message: str, convergence: Convergence) -> Trouble:

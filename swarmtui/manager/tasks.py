@@ -11,12 +11,13 @@ from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.operations import Advance
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.secret_references import without_values
-from swarmtui.objects.slots.exits import failure_streak
+from swarmtui.objects.slots.exits import failure_streak, first_failure_after
 from swarmtui.objects.slots.lifecycle import creation_order, ended_by_itself, has_ended
 from swarmtui.objects.slots.restart_rule import is_attempt
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.templates import labels_for_templates
 from swarmtui.objects.updates import is_rolling_back
+from swarmtui.objects.versions import version_label
 from swarmtui.store import Store
 
 FAILURE_RESET_S = 10.0
@@ -69,7 +70,8 @@ def new_task(
     """Build a slot's next task. It inherits its preferred port and its failure and restart counts from `history`."""
     last_port = failures = restarts = 0
     attempts = []
-    for task in sorted(history, key=creation_order):
+    oldest_first = sorted(history, key=creation_order)
+    for task in oldest_first:
         last_port = task.status.port or task.port_hint or last_port
         failures = consecutive_failures(task) if ended_by_itself(task) and matches_spec(task, service) else 0
         restarts = 0
@@ -90,6 +92,7 @@ def new_task(
         failures=failures,
         restarts=restarts,
         streak=failure_streak(attempts, wall),
+        first_failure=_inherited_first_failure(oldest_first[-1], service, wall) if oldest_first else "",
         image_id=service.image_id,
         container_token=service.container_token,
         volumes_token=service.volumes_token,
@@ -98,6 +101,14 @@ def new_task(
         status=pending_status(wall),
         desired_state=desired,
     )
+
+
+def _inherited_first_failure(last: Task, service: Service, wall: float) -> str:
+    """Return what began the slot's failures, unless the service has a new version, which fails for its own reasons."""
+    first = first_failure_after(last, wall)
+    if not first or version_label(last.spec) != version_label(service.spec.task_template):
+        return ""
+    return first
 
 
 def set_desired(task: Task, desired: TaskState) -> tuple[Advance, ...]:

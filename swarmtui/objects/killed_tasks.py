@@ -22,8 +22,8 @@ def services_left_down(services: Iterable[Service], tasks: Sequence[Task], nodes
 
 
 def start_advice(names: Sequence[str]) -> str:
-    """Say that these services stay down, and name the command that starts them."""
+    """Say that these services are down, and how to start them. A `kill --for` may yet do that."""
     command = f"swarmtui start {' '.join(names)}"
     if len(names) == 1:
-        return f"{names[0]} was killed and stays down; start it with: {command}"
-    return f"{', '.join(names)} were killed and stay down; start them with: {command}"
+        return f"{names[0]} was killed and is still down; start it with: {command}"
+    return f"{', '.join(names)} were killed and are still down; start them with: {command}"

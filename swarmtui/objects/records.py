@@ -260,9 +260,8 @@ NODE_WAS_RESTARTED = "node was restarted"  # the error of a task that was lost i
 
 @attrs.frozen
 class FailureStreak:
-    """A slot's exits in a row (`objects.slots.exits`): the first task, when it exited, and their number."""
+    """A slot's exits in a row (`objects.slots.exits`): the time of the first, and their number."""
 
-    first_task_id: str
     since: float
     count: int
 
@@ -285,6 +284,7 @@ class Task(_Object):
     failures: int = 0  # how many of the slot's tasks in a row ended after being healthy only briefly, or never
     restarts: int = 0  # how many tasks in this slot exited since the service was started or changed
     streak: FailureStreak | None = None  # the exits that led to this task
+    first_failure: str = ""  # the ID of the task that began the slot's failures; a restart does not end them
     backoff_s: float = 0.0  # by how much the slot's restart delays have grown, in total; kept only for a restart window
     must_keep_running: bool = False  # whether it replaces a server's running task, so that exit code 0 is a failure
     on_trial: bool = False  # whether other tasks are replaced once it is healthy, and it has no health check

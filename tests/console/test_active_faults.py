@@ -79,7 +79,7 @@ def test_heal_names_a_killed_service_that_stays_down(observed) -> None:
     cluster.services = tuple(unrestarted if service is web else service for service in cluster.services)
     cluster.tasks[task.id] = attrs.evolve(task, spec=spec, status=status, desired_state=TaskState.SHUTDOWN)
     cluster.emit_records()
-    advice = NotApplicable("web was killed and stays down; start it with: swarmtui start web")
+    advice = NotApplicable("web was killed and is still down; start it with: swarmtui start web")
     assert invocation_for("heal", None, observed.picture()) == advice
 
 

@@ -199,3 +199,14 @@ async def test_up_keeps_a_manual_scale_until_reset_and_retries_a_rolled_back_ver
     await wait_running(world, 2)
     assert "differs" not in await up("V=2", "--reset shop")
     await wait_running(world, 1)
+
+
+@pytest.mark.parametrize("order", ["stop-first", "start-first"])
+@simulated
+async def test_an_update_that_fits_no_node_names_the_way_back(world, order):
+    await create(world, f"{QUICK} --update-order {order} --update-failure-action rollback")
+    advice = "the update waits for a suitable node; roll back with: swarmtui service rollback shop"
+    assert advice in await world.must_fail("service update --constraint-add node.labels.zoen==a shop")
+    assert advice in await world.must("status")
+    await world.must("service rollback shop")
+    await wait_running(world, 4)

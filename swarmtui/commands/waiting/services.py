@@ -22,7 +22,7 @@ from swarmtui.commands.waiting.jobs import wait_for_job
 from swarmtui.commands.waiting.polling import STALL_TIMEOUT_S, STUCK_S, Poller
 from swarmtui.health.convergence import Convergence
 from swarmtui.health.readiness import CHANGE, describe_replaced_script, is_fatal, why_not_ready
-from swarmtui.health.troubles import explain_delay, paused_update_trouble
+from swarmtui.health.troubles import explain_delay, paused_update_trouble, stuck_advice
 from swarmtui.health.verdict import Verdict, judge_service
 from swarmtui.objects.dependencies import make_lookup, names_to_complete, why_not_running
 from swarmtui.objects.health import HEALTHY_AFTER_S, enabled_health_check
@@ -193,7 +193,7 @@ class _ServiceWait:
                 count = (
                     f"{convergence.running} of {convergence.wanted} tasks {verb}, {convergence.serving_count} serving"
                 )
-            raise CommandFailed(f"{name}: {count}: {why}", advice=f"see: swarmtui service ps {name}")
+            raise CommandFailed(f"{name}: {count}: {why}", advice=stuck_advice(service, convergence))
 
 
 def _describe_lack_of_progress(convergence: Convergence) -> str:

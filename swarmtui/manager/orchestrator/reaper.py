@@ -146,10 +146,8 @@ def _is_history_task(task: Task) -> bool:
 
 def _first_failure(oldest_first: Sequence[Task]) -> Task | None:
     """Return the task that began the failures that led to the slot's newest task."""
-    streak = oldest_first[-1].streak
-    if streak is None:
-        return None
-    return next((task for task in oldest_first if task.id == streak.first_task_id), None)
+    first_id = oldest_first[-1].first_failure
+    return next((task for task in oldest_first if task.id == first_id), None)
 
 
 def _container_holder(tasks: Iterable[Task]) -> Task | None:

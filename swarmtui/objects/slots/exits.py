@@ -67,10 +67,20 @@ def failure_streak(attempts: Sequence[Task], now: float = 0.0) -> FailureStreak 
     return streak
 
 
+def first_failure_after(last: Task, now: float) -> str:
+    """Return the ID of the task that began the failures that have led to the slot's `last` task and its end, or ""."""
+    if has_completed(last):
+        return ""
+    if last.first_failure and _healthy_time_s(last, now) <= STREAK_ENDS_AFTER_S:
+        return last.first_failure
+    task_exit = unrequested_exit(last)
+    return last.id if task_exit is not None and not task_exit.by_user else ""
+
+
 def _with_exit(streak: FailureStreak | None, task_exit: TaskExit) -> FailureStreak:
     if streak is None or task_exit.at < streak.since:  # the clock may have been set back
-        return FailureStreak(task_exit.task_id, task_exit.at, 1)
-    return FailureStreak(streak.first_task_id, streak.since, streak.count + 1)
+        return FailureStreak(task_exit.at, 1)
+    return FailureStreak(streak.since, streak.count + 1)
 
 
 def _healthy_time_s(task: Task, replaced_at: float) -> float:

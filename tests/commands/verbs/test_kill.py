@@ -81,7 +81,9 @@ async def test_heal_and_undo_name_only_the_killed_services_that_stay_down(world)
     await world.must("kill db.1 web")
     await trio.sleep(5)
     for command in ("heal", "undo", "heal db"):
-        assert "db was killed and stays down; start it with: swarmtui start db" in await healing_notes(world, command)
+        assert "db was killed and is still down; start it with: swarmtui start db" in await healing_notes(
+            world, command
+        )
     assert len(world.running("db")) == 1
     await world.must("start db")
     assert "killed" not in await healing_notes(world, "heal")

@@ -132,6 +132,7 @@ def test_the_history_keeps_the_task_that_began_the_failures(cluster, limit, is_k
     cluster.drain(began.node_id)
     cluster.lead()
     cluster.run(100.0)
+    change_service(cluster, apply_restart, 100.0)
     assert len(cluster.tasks()) == limit
     assert (began.id in {task.id for task in cluster.tasks()}) == is_kept
 

@@ -76,9 +76,9 @@ def test_the_loops_of_several_slots_are_added_up() -> None:
 
 def test_the_count_and_the_duration_outlast_the_history() -> None:
     tasks = [
-        failed(WEB, 0.0, id="first"),
-        failed(WEB, 16_000.0, streak=FailureStreak("first", 0.0, 552)),
-        failed(WEB, 16_030.0, streak=FailureStreak("first", 0.0, 553)),
+        failed(WEB, 0.0),
+        failed(WEB, 16_000.0, streak=FailureStreak(0.0, 552)),
+        failed(WEB, 16_030.0, streak=FailureStreak(0.0, 553)),
     ]
     assert loop_of(tasks, 16_040).text(16_040).startswith("crashing: 554 restarts in 4 h")
 
