@@ -90,7 +90,7 @@ CLAIMS = {
         "Every slot has a new task": ["(?s)(● running.*){{3}}"],
         "paused the update": ["(?s)(old +n. +● running.*){{2}}", "new +n. +✗ .*exit 1"],
         ANSWER: ["(?s)(old +n. +● running.*){{{0}}}"],
-        "keeps the tasks that failed": ["(?s)(● running.*){{3}}", "✗ failed"],
+        "keeps the task that failed": ["(?s)(● running.*){{3}}", "✗ failed"],
         "which end with the rollback": ["web update completed", "web rolling back", "web rollback completed"],
     },
     "catch-up": {
