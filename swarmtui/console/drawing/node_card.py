@@ -81,7 +81,8 @@ def node_card(card: Card, width: int, task_rows: int = 0) -> Sequence[Line]:
     height = CARD_ROWS + task_rows
     head = [("▼", card.arrow_ink)] if card.arrow_ink else []
     titles = [title]
-    zone = f"zone {card.zone} ", "quiet"
+    gap = " " if card.is_selected else ""  # the selection's background covers the space after the name
+    zone = f"{gap}zone {card.zone} ", "quiet"
     if card.zone and line_width([title, zone, *head]) + (HEAD_EDGES if head else ZONE_EDGES) <= width:
         titles.append(zone)
     return framed(rows, width, height, titles, head, footer_detail=_term_spans(card, width), strokes=strokes, ink=ink)
