@@ -101,7 +101,7 @@ def test_the_suggestion_never_displaces_why_the_leader_won(ui):
         await run_for(app, cluster, 12)
         assert "n3 won" in await press(app, pilot)
 
-    ui(scene, (115, 30))
+    ui(scene, (100, 30))
 
 
 def test_no_key_changes_the_cluster_in_a_window_that_is_too_small(ui):
