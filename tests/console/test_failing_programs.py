@@ -83,7 +83,7 @@ async def test_a_task_that_ends_without_a_quorum_waits_for_a_leader(world: World
             assert re.fullmatch(r"✗ web\S* killed", task_line(picture, "n3"))
             service = picture.service("web")
             assert (service.running, service.wanted) == (0, 3)
-            assert service.text == f"{task.name} exited, waits for a leader"
+            assert service.text == f"{task.name} waits for a leader"
         await world.must("heal")
         await console.until("the replacements", lambda picture: len(drawn_as_running(picture)) == 3)
         assert "✗" not in task_line(console.picture, "n3")

@@ -124,7 +124,7 @@ def test_losing_the_quorum_says_what_is_needed_and_that_tasks_go_on(observed) ->
     picture = observed.picture()
     assert picture.quorum.health is QuorumHealth.NO_QUORUM
     assert picture.quorum.description == "2 of 5 up, 3 needed: no writes"
-    assert "tasks on live nodes keep running" in picture.banner.parts
+    assert "running tasks keep running" in picture.banner.parts
     assert picture.banner.ink == "bad"
 
 

@@ -83,15 +83,15 @@ async def test_scaling_and_updates_are_told_with_their_outcome(world: World):
         await told(console, r"web scaled from 5 to 0 → stopped web.1 on n\d, .* and 2 more")
         await world.must("service scale web=2")
         await world.must("service update --env-add V=2 web")
-        await told(console, "web update of environment V → completed in")
+        await told(console, r"web update \(environment V\) → completed in")
         await world.must("restart -y web")
         await world.run("service update --args 0 web")
-        await told(console, r"web update of command → update paused: web.\d")
+        await told(console, r"web update \(command\) → update paused: web.\d")
         await world.must("service rollback web")
         # This program runs for a moment. An update that is rolled back within one batch of records gets no row.
         await world.run("service update --update-failure-action rollback --args 'sleep 0.3' web")
-        await told(console, "web update of command, .*failure_action → rolled back")
-        assert story(console.picture).count("web update of") == 3
+        await told(console, r"web update \(command, .*failure_action\) → rolled back")
+        assert story(console.picture).count("web update (") == 3
 
 
 @simulated

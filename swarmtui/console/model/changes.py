@@ -76,7 +76,7 @@ class Rollout:
         """Name the keys that have changed, but not their values, which may be secret."""
         before = self.service.previous_spec
         keys = differing_keys(self.service.spec, before) if before is not None else ()
-        return f"{self.service.name} update of {first_few(keys)}" if keys else f"{self.service.name} update"
+        return f"{self.service.name} update ({first_few(keys)})" if keys else f"{self.service.name} update"
 
 
 @attrs.frozen

@@ -169,7 +169,7 @@ class Incident:
         steps = [self._leader_text(situation), self._outage_text(situation.now, quorum)]
         if quorum.health is QuorumHealth.NO_QUORUM:
             steps.append(_way_to_quorum(situation))
-            steps += ["tasks on live nodes keep running"] if situation.responding_nodes else []
+            steps += ["running tasks keep running"] if situation.responding_nodes else []
         return list(filter(None, steps))
 
     def _leader_text(self, situation: Situation) -> str:

@@ -397,7 +397,7 @@ def _state_and_text(
 def _why_below_desired(tasks: list[TaskRow], wanted_tasks: list[TaskRow]) -> tuple[ServiceState, str]:
     """Explain why fewer tasks run than are desired, choosing the most serious reason."""
     if exited := [task for task in tasks if task.awaits_leader and task.failure is not None]:
-        return ServiceState.STARTING, f"{exited[0].name} exited, waits for a leader"
+        return ServiceState.STARTING, f"{exited[0].name} waits for a leader"
     if any(task.is_lost for task in wanted_tasks):
         slots = {task.name for task in wanted_tasks}
         lost = [task for task in tasks if task.is_lost and not (task.past and task.name in slots)]  # not yet replaced

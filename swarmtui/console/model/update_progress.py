@@ -41,6 +41,8 @@ class UpdateProgress(Struct, frozen=True):
         return f"{self.summary}: {self.cause}" if self.cause else self.summary
 
     def fitting_summary(self, width: int) -> str:
+        if self.state.is_paused and len(self.summary) > width:
+            return WORDS[self.state][1]  # "paused 0/5" would read as no task running
         texts = (f"{word} {self.count}" for word in WORDS[self.state])
         return next((text for text in texts if len(text) <= width), self.count)
 

@@ -80,6 +80,8 @@ def _followed_node(node: NodeRow, picture: Picture) -> NodeRow | None:
 def _status_note(node: NodeRow, picture: Picture) -> Span | None:
     if not picture.can.shows_raft:
         return _swarm_note(node)
+    if node.condition.is_dead and _has_led_until_lately(node, picture):
+        return "was leader", "quiet"
     if not node.condition.is_responding:
         form = "{} ago" if node.condition.is_dead else "for {}"
         return ("" if node.since is None else form.format(format_age(picture.now - node.since))), "quiet"
@@ -94,6 +96,14 @@ def _status_note(node: NodeRow, picture: Picture) -> Span | None:
     if node.condition is NodeCondition.LEADER and (len(votes) < picture.quorum.needed or not _is_leader_new(picture)):
         return "", ""  # its votes are not known, or are no news
     return None
+
+
+def _has_led_until_lately(node: NodeRow, picture: Picture) -> bool:
+    """Whether the node was leading when it was last heard, and its successor is new."""
+    if not has_fresh_election(picture):
+        return False
+    name, term, _ = picture.leaders[-2]
+    return (name, term) == (node.name, node.term)
 
 
 def _is_leader_new(picture: Picture) -> bool:
