@@ -21,7 +21,7 @@ def visit(port: int) -> str:
 
 def main() -> None:
     while True:
-        time.sleep(INTERVAL_S)
+        time.sleep(INTERVAL_S - time.time() % INTERVAL_S)
         print(f"GET / {visit(int(sys.argv[1]))}", flush=True)
 
 

@@ -26,7 +26,7 @@ BYTES_MAX = 1_500_000
 SECONDS_MAX = 25
 SIZE = (100, 30)
 FRAME_S = 0.1
-CALM_S = 20  # so that the chart has something to show
+CALM_S = 62  # until the chart is full, and no longer shows the start-up
 COLOURS = 255  # one more is needed for the pixels that a frame leaves unchanged
 PALETTE_SAMPLES = 12
 
@@ -35,19 +35,19 @@ Frame = tuple[float, list[Strip]]
 
 async def play(console: Console) -> None:
     """Kill the leader, wait for the election and for its task to move, drain a follower, and lose the quorum."""
-    await asyncio.sleep(1.5)
+    await asyncio.sleep(1)
     leader = console.picture.leadership.name
     await console.pilot.press("K")
     await until_moved(console, leader)
-    await asyncio.sleep(2)
+    await asyncio.sleep(1.5)
     follower = next(node.name for node in console.picture.managers if is_plain_follower(node))
     console.app.main_screen.nodes.choose(follower)
     await asyncio.sleep(0.7)
     await console.pilot.press("D")
     await until_moved(console, follower)
-    await asyncio.sleep(2.5)
+    await asyncio.sleep(1.5)
     await lose_quorum(console, follower)
-    await asyncio.sleep(6)
+    await asyncio.sleep(5)
 
 
 async def lose_quorum(console: Console, drained: str) -> None:
@@ -83,7 +83,8 @@ async def record(real: RealCluster) -> list[Frame]:
         await console.whole()
         playing, frames = asyncio.create_task(play(console)), []
         while not playing.done():
-            frames.append((time.monotonic(), render_screen_strips(console.app.screen)))
+            if strips := render_screen_strips(console.app.screen):  # a new dialog has none until it is laid out
+                frames.append((time.monotonic(), strips))
             await asyncio.sleep(FRAME_S)
         await playing
     return frames

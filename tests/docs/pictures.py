@@ -20,7 +20,7 @@ from tests.console.test_live import Console
 from tests.docs.screen_image import screenshot
 
 IMAGES = ROOT / "docs/images"
-HISTORY_S = 45  # so that the graph of the last minute has something to show
+HISTORY_S = 62  # until the chart is full, and no longer shows the start-up
 PROJECT = {
     "Procfile": "web: python -um http.server $PORT\nworker: python -u worker.py\nmailer: python mailer.py\n",
     "worker.py": (
