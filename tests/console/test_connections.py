@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 
+import attrs
 import pytest
 
 from swarmtui.console.drawing.connection_graph import connection_legend, connection_row
@@ -11,9 +12,12 @@ from swarmtui.console.drawing.ink import to_ascii
 from swarmtui.console.model.connection_book import Connections
 from swarmtui.console.model.costs import describe_cost
 from swarmtui.console.model.news import News
-from swarmtui.console.model.observations import ConnectionsSeen
+from swarmtui.console.model.observations import ConnectionsSeen, RecordsSeen
 from swarmtui.console.model.picture import Picture
+from swarmtui.objects.records import Service
+from swarmtui.objects.run_state import RunState
 from swarmtui.wire.host_calls import ConnectionCounts, PortCount
+from swarmtui.wire.node_calls import RecordsChanged
 from tests.console.driver import lines_after
 from tests.console.fake_cluster import ScriptedCluster
 from tests.console.scenes import scripted
@@ -113,6 +117,17 @@ def test_a_port_that_was_closed_before_is_not_blamed_on_a_fault(observed) -> Non
     observed.cluster.apply_command("kill", "n5")
     pass_seconds(observed.cluster, 3, SERVED, closed)
     assert costs_of(observed.picture(), "n5") == ["web: 9 connections, none failed"]
+
+
+def test_a_stop_during_a_fault_is_not_blamed_on_it(observed) -> None:
+    cluster = observed.cluster
+    cluster.apply_command("kill", "n6")
+    pass_seconds(cluster, 3, PortCount(8080, "web", failed=1))
+    web = next(service for service in observed.model.records.records_of(Service) if service.name == "web")
+    stopped = attrs.evolve(web, run_state=RunState.STOPPED)
+    cluster.emit(RecordsSeen("n1", RecordsChanged(observed.model.records.index + 1, False, (stopped,))))
+    pass_seconds(cluster, 3, PortCount(8080, "web", closed_s=1.0))
+    assert costs_of(observed.picture(), "n6") == ["web: 3 connections, 3 failed"]
 
 
 def test_a_report_that_comes_again_is_counted_once(observed) -> None:

@@ -8,7 +8,7 @@ for what the next one did.
 from __future__ import annotations
 
 import math
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 
 import attrs
 
@@ -30,12 +30,12 @@ STEPS_BEFORE_COST = 2  # the later steps of a row are the first to be left out f
 class Cost:
     """The connections, by service, of the reports up to `counted_until`. No report after `ends` is added.
 
-    The services in `closed_before` are left out, because their ports were not closed by what the row is about.
+    The ports of the services in `left_out` were closed for another reason: before the row, or by a `stop`.
     """
 
     counted_until: float
     ends: float
-    closed_before: frozenset[str]
+    left_out: frozenset[str]
     services: dict[str, Connections] = attrs.field(factory=dict)
 
     def count(self, book: ConnectionBook, limit: float) -> None:
@@ -44,9 +44,7 @@ class Cost:
             if not self.counted_until < report.time <= min(self.ends, limit):
                 continue
             self.counted_until = report.time
-            reported = {
-                name: counted for name, counted in book.seconds[second].items() if name not in self.closed_before
-            }
+            reported = {name: counted for name, counted in book.seconds[second].items() if name not in self.left_out}
             for name in self.services.keys() | reported.keys():
                 so_far = self.services.get(name, Connections())
                 self.services[name] = so_far.followed_by(reported.get(name, Connections()))
@@ -68,7 +66,7 @@ class Costs:
         self,
         incidents: Incidents,
         host: HostReport | None,
-        services: Iterable[Service],
+        services: Sequence[Service],
         book: ConnectionBook,
         now: float,
     ) -> None:
@@ -84,8 +82,10 @@ class Costs:
             elif row.faults or row.task or row.since in in_progress:
                 costs[row.since] = Cost(row.since, row.since + CALM_S, book.closed_before(row.since))
         self._costs = costs
+        stopped = {service.name for service in services if service.stopped}
         next_since = math.inf
         for since, cost in reversed(costs.items()):
+            cost.left_out |= stopped
             if since in in_progress:
                 cost.ends = max(cost.ends, now + CALM_S)
                 cost.count(book, math.inf)
