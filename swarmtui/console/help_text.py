@@ -37,6 +37,10 @@ LEGEND = (
     "   ·  missing    ?  not reported    ▤  in a snapshot    …  left out",
     "  1 lists the entries; no change: the write was rejected or a duplicate",
     "",
+    "CONNECTIONS to published ports, in each second",
+    "  ▂▅▇ served   ◐ some waited   ✗ some failed   ╳ the port was closed",
+    "  ░▒▓ served during an update, by old tasks, by both or by new tasks",
+    "",
 )
 SERVICE_LEGEND = (
     "SERVICES AND TASKS",

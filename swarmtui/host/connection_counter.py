@@ -191,6 +191,7 @@ class ConnectionCounter:
                 failed=tally.failed,
                 broken=tally.broken,
                 closed_s=tally.closed_s,
+                is_closed=port.closed_at is not None,
             )
             counts.append(count)
         return tuple(counts)

@@ -183,6 +183,7 @@ class PortCount:
     failed: int = 0  # how many were closed or reset without reaching a task
     broken: int = 0  # how many accepted ones, also of earlier seconds, were reset or lost with their node
     closed_s: float = 0.0  # for how long the port was closed
+    is_closed: bool = False  # whether it still is at the end of the second
 
 
 @attrs.frozen

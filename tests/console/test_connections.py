@@ -14,8 +14,9 @@ from swarmtui.console.model.costs import describe_cost
 from swarmtui.console.model.news import News
 from swarmtui.console.model.observations import ConnectionsSeen, RecordsSeen
 from swarmtui.console.model.picture import Picture
-from swarmtui.objects.records import Service
+from swarmtui.objects.records import Service, UpdateStatus
 from swarmtui.objects.run_state import RunState
+from swarmtui.objects.states import UpdateState
 from swarmtui.wire.host_calls import ConnectionCounts, PortCount
 from swarmtui.wire.node_calls import RecordsChanged
 from tests.console.driver import lines_after
@@ -54,9 +55,10 @@ def plain(spans) -> str:
         (Connections(accepted=1, waited=1, longest_wait_s=2), "1 connection, none failed, 1 waited up to 2.0 s"),
         (Connections(accepted=4, failed=2), "6 connections, 2 failed"),
         (Connections(accepted=4, waiting=2), "6 connections, 2 kept waiting"),
-        (Connections(accepted=4, broken=1), "4 connections, 1 broke while open"),
-        (Connections(broken=3), "3 broke while open"),
+        (Connections(accepted=4, broken=1), "4 connections, 1 open connection broke"),
+        (Connections(broken=3), "3 open connections broke"),
         (Connections(accepted=9, closed_s=1.5), "port closed for 1.5 s"),
+        (Connections(failed=1, closed_s=5, is_closed=True), "port closed for 5.0 s so far, 1 connection failed"),
     ],
 )
 def test_none_failed_is_said_only_if_every_connection_is_accounted_for(connections: Connections, text: str) -> None:
@@ -111,12 +113,47 @@ def test_a_cost_lasts_as_long_as_the_trouble_and_ends_with_the_next_fault(observ
 
 
 def test_a_port_that_was_closed_before_is_not_blamed_on_a_fault(observed) -> None:
-    closed = PortCount(9090, "api", closed_s=1.0)
+    closed = PortCount(9090, "api", closed_s=1.0, is_closed=True)
     observed.cluster.apply_command("kill", "n3", "n4")
     pass_seconds(observed.cluster, 3, SERVED, closed)
     observed.cluster.apply_command("kill", "n5")
     pass_seconds(observed.cluster, 3, SERVED, closed)
     assert costs_of(observed.picture(), "n5") == ["web: 9 connections, none failed"]
+
+
+def test_a_closed_port_stays_with_its_fault_until_it_opens(observed) -> None:
+    cluster = observed.cluster
+    closed = PortCount(9090, "api", closed_s=1.0, is_closed=True)
+    cluster.apply_command("kill", "n6")
+    pass_seconds(cluster, 3, SERVED, closed)
+    cluster.apply_command("kill", "n7")
+    pass_seconds(cluster, 4, SERVED, closed)
+    assert costs_of(observed.picture(), "n6") == [
+        "api: port closed for 7.0 s so far",
+        "web: 9 connections, none failed",
+    ]
+    pass_seconds(cluster, 1, SERVED, PortCount(9090, "api", closed_s=0.5))
+    assert costs_of(observed.picture(), "n6")[0] == "api: port closed for 7.5 s"
+
+
+def test_the_cost_of_a_paused_update_grows_while_it_is_paused(observed) -> None:
+    cluster = observed.cluster
+    web = next(service for service in observed.model.records.records_of(Service) if service.name == "web")
+
+    def set_update(state: UpdateState) -> None:
+        status = UpdateStatus(state, cluster.now, tasks="new")
+        changed = attrs.evolve(web, update_status=status, updated_at=cluster.now)
+        cluster.emit(RecordsSeen("n1", RecordsChanged(observed.model.records.index + 1, False, (changed,))))
+
+    set_update(UpdateState.UPDATING)
+    pass_seconds(cluster, 1, SERVED)
+    set_update(UpdateState.PAUSED)
+    pass_seconds(cluster, 19, SERVED)
+    assert costs_of(observed.picture(), "web update") == ["web: 60 connections, none failed"]
+    set_update(UpdateState.ROLLBACK_STARTED)
+    pass_seconds(cluster, 10, SERVED)
+    assert costs_of(observed.picture(), "web update") == ["web: 60 connections, none failed"]
+    assert observed.picture().banner.parts[1:] == ("web: 30 connections, none failed",)
 
 
 def test_a_stop_during_a_fault_is_not_blamed_on_it(observed) -> None:

@@ -127,10 +127,11 @@ async def test_a_port_is_reported_as_closed_while_it_refuses_connections() -> No
         assert await web.outcome() == "refused"
         count = await take_count(web)
         assert count.closed_s > 0
+        assert count.is_closed
         assert (count.accepted, count.failed) == ({}, 0)
         await web.task(2, named(b"two"))
         await web.listening()
-        await take_count(web)
+        assert not (await take_count(web)).is_closed
         assert web.ports.counter._take_counts() == ()
 
 

@@ -2,6 +2,6 @@
 
 `ink` has the primitives and `styles` gives each ink (named style) its colours. `frame` draws a border with titles,
 `node_card` one node, `cluster` a row of cards with their links and partitions, `log_boxes` the replicated log and
-`write_graph` the write rate. `bars` draws the header and the row of keys. `caption` draws the captions and client
-requests of the lab and the lessons.
+`write_graph` the write rate, and `connection_graph` the users' connections. `bars` draws the header and the row of
+keys. `caption` draws the captions and client requests of the lab and the lessons.
 """

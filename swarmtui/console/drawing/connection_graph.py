@@ -48,12 +48,11 @@ def connection_legend(seconds: Sequence[ByService | None]) -> list[Span]:
     if trouble := _trouble_legend(services):
         return trouble
     last = total(services.values())
-    rate = (f"{last.accepted:,}/s", "")
     if last.to_old or last.to_new:
-        old = [(f" {SHADES[0]}", "good"), (f" {last.to_old:,} old", "")]
-        new = [(f" {SHADES[-1]}", "good"), (f" {last.to_new:,} new", "")]
-        return [rate, *old, *new]
-    return [rate, (" served", "good"), *_earlier_trouble_legend(seconds)]
+        old = [(f"{last.to_old:,} to old ", ""), (SHADES[0], "good")]
+        new = [(f", {last.to_new:,} to new ", ""), (SHADES[-1], "good")]
+        return [*old, *new]
+    return [(f"{last.accepted:,}/s", ""), (" served", "good"), *_earlier_trouble_legend(seconds)]
 
 
 def _trouble_legend(services: ByService) -> list[Span]:

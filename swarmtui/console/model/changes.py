@@ -64,7 +64,8 @@ class Rollout:
             outcome = "rolled back" if status is not None and status.state.is_rollback else "abandoned"
             return _row(heading, [outcome], self.began, ink="warn")
         if status.state is UpdateState.PAUSED:
-            return _row(heading, [brief_update_message(status)], self.began, ink="bad")
+            row = _row(heading, [brief_update_message(status)], self.began, ink="bad")
+            return attrs.evolve(row, paused_service=latest.id)
         own = (move for move in state.moves if move.service == self.service.name and move.at >= self.began)
         moves = describe_moves(move for move in own if move.reason is MoveReason.UPDATED)
         if status.state is UpdateState.UPDATING:

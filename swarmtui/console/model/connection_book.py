@@ -26,6 +26,7 @@ class Connections:
     failed: int = 0
     broken: int = 0
     closed_s: float = 0.0
+    is_closed: bool = False
     to_old: int = 0
     to_new: int = 0
 
@@ -47,13 +48,15 @@ class Connections:
             failed=self.failed + other.failed,
             broken=self.broken + other.broken,
             closed_s=max(self.closed_s, other.closed_s),
+            is_closed=self.is_closed or other.is_closed,
             to_old=self.to_old + other.to_old,
             to_new=self.to_new + other.to_new,
         )
 
     def followed_by(self, later: Connections) -> Connections:
         """Add the connections of a later second."""
-        return attrs.evolve(self.beside(later), waiting=later.waiting, closed_s=self.closed_s + later.closed_s)
+        closed_s = self.closed_s + later.closed_s
+        return attrs.evolve(self.beside(later), waiting=later.waiting, closed_s=closed_s, is_closed=later.is_closed)
 
 
 ByService = Mapping[str, Connections]
@@ -93,7 +96,7 @@ class ConnectionBook:
         """Return the services that had a closed port in the last report before this moment."""
         earlier = [second for second, report in self.reports.items() if 0 <= moment - report.time <= 1]
         services = self.seconds[max(earlier)] if earlier else {}
-        return frozenset(name for name, counted in services.items() if counted.was_closed and not counted.accepted)
+        return frozenset(name for name, counted in services.items() if counted.is_closed)
 
 
 def _connections_of(count: PortCount, generations: Mapping[str, Generation]) -> Connections:
@@ -108,6 +111,7 @@ def _connections_of(count: PortCount, generations: Mapping[str, Generation]) -> 
         failed=count.failed,
         broken=count.broken,
         closed_s=count.closed_s,
+        is_closed=count.is_closed,
         to_old=by_generation[Generation.OLD],
         to_new=by_generation[Generation.NEW],
     )

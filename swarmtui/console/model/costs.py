@@ -30,7 +30,7 @@ STEPS_BEFORE_COST = 2  # the later steps of a row are the first to be left out f
 class Cost:
     """The connections, by service, of the reports up to `counted_until`. No report after `ends` is added.
 
-    The ports of the services in `left_out` were closed for another reason: before the row, or by a `stop`.
+    The ports of the services in `left_out` were closed before the row or by a `stop`, or a later row counts them.
     """
 
     counted_until: float
@@ -39,17 +39,24 @@ class Cost:
     services: dict[str, Connections] = attrs.field(factory=dict)
 
     def count(self, book: ConnectionBook, limit: float) -> None:
-        """Add the reports that are new, up to the time `limit`."""
+        """Add the reports that are new. After the time `limit`, only the ports that it has closed are followed."""
         for second, report in book.reports.items():
-            if not self.counted_until < report.time <= min(self.ends, limit):
+            if not self.counted_until < report.time <= self.ends:
                 continue
             self.counted_until = report.time
+            if report.time > limit:
+                self.left_out |= {name for name in book.seconds[second] if not self._is_closed(name)}
             reported = {name: counted for name, counted in book.seconds[second].items() if name not in self.left_out}
-            for name in self.services.keys() | reported.keys():
+            for name in self.left_out & self.services.keys():
+                self.services[name] = attrs.evolve(self.services[name], is_closed=False)  # its time no longer grows
+            for name in (self.services.keys() | reported.keys()) - self.left_out:
                 so_far = self.services.get(name, Connections())
                 self.services[name] = so_far.followed_by(reported.get(name, Connections()))
             if any(connections.has_trouble for connections in reported.values()):
                 self.ends = max(self.ends, report.time + CALM_S)
+
+    def _is_closed(self, service: str) -> bool:
+        return service in self.services and self.services[service].is_closed
 
     def steps(self) -> list[str]:
         names = sorted(self.services, key=lambda name: (not self.services[name].has_trouble, name))
@@ -72,7 +79,10 @@ class Costs:
     ) -> None:
         """Bring the costs up to date. Call this right after the rows in progress were written again."""
         rows = incidents.book.rows
-        in_progress = incidents.book.take_in_progress() | _network_fault_times(rows, host) | _rollback_times(services)
+        in_progress = incidents.book.take_in_progress()
+        in_progress |= _network_fault_times(rows, host)
+        in_progress |= _paused_update_times(rows, services)
+        in_progress |= _rollback_times(services)
         if isinstance(incidents.current, Recovery):  # the end of an outage belongs to the cost of its fault
             in_progress.discard(incidents.current.began)
         costs = {}
@@ -108,6 +118,16 @@ def _network_fault_times(rows: Iterable[Banner], host: HostReport | None) -> set
     return {row.since for row in rows if in_force.intersection(row.faults)}
 
 
+def _paused_update_times(rows: Iterable[Banner], services: Iterable[Service]) -> set[float]:
+    """Return the times of the rows whose update is still paused, so that its failing tasks may get connections."""
+    latest = {row.paused_service: row.since for row in rows}
+    return {
+        latest[service.id]
+        for service in services
+        if service.id in latest and service.update_status and service.update_status.state is UpdateState.PAUSED
+    }
+
+
 def _rollback_times(services: Iterable[Service]) -> set[float]:
     """Return when the rollbacks in progress began. Their rows are written only when the service changes."""
     updates = (service.update_status for service in services if service.update_status is not None)
@@ -120,17 +140,24 @@ def describe_cost(connections: Connections) -> str:
     parts = []
     if connections.was_closed:
         # Nobody can count the connections that a closed port refuses, so any total would be too low.
-        parts.append(f"port closed for {format_duration(connections.closed_s)}")
+        so_far = " so far" if connections.is_closed else ""
+        parts.append(f"port closed for {format_duration(connections.closed_s)}{so_far}")
     elif count:
-        parts.append(f"{count:,} connection{'s' * (count != 1)}")
+        parts.append(_count_text(count))
         if not (connections.failed or connections.broken or connections.waiting):
             parts.append("none failed")
-    if connections.failed:
+    if connections.failed and connections.was_closed:
+        parts.append(f"{_count_text(connections.failed)} failed")
+    elif connections.failed:
         parts.append(f"{connections.failed:,} failed")
     if connections.broken:
-        parts.append(f"{connections.broken:,} broke while open")
+        parts.append(f"{connections.broken:,} open connection{'s' * (connections.broken != 1)} broke")
     if connections.waiting:
         parts.append(f"{connections.waiting:,} kept waiting")
     if connections.waited:
         parts.append(f"{connections.waited:,} waited up to {format_duration(connections.longest_wait_s)}")
     return ", ".join(parts)
+
+
+def _count_text(count: int) -> str:
+    return f"{count:,} connection{'s' * (count != 1)}"

@@ -95,6 +95,7 @@ class Banner:
     term: int = attrs.field(default=0, eq=False)
     faults: tuple[int, ...] = attrs.field(default=(), eq=False)
     task: str = attrs.field(default="", eq=False)  # the name of the task, if it reports a signal to one
+    paused_service: str = attrs.field(default="", eq=False)  # the service's ID, if it reports a paused update
 
     @property
     def cause(self) -> str:
