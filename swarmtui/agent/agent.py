@@ -21,7 +21,7 @@ from swarmtui.agent.launcher.cgroups import enforcement_methods
 from swarmtui.agent.launcher.client import LauncherLink, LauncherLost, LauncherRefused
 from swarmtui.agent.leader_session import LeaderSession
 from swarmtui.agent.port_drain import PortDrain
-from swarmtui.agent.reports import Reports
+from swarmtui.agent.reports import StatusReports
 from swarmtui.agent.session import SessionConnector, SessionLost
 from swarmtui.agent.task.directory import TaskDirectory, load_statuses
 from swarmtui.agent.task.executor import Executor, TaskAction, TaskFailed
@@ -85,7 +85,7 @@ class Agent:
         self._executor, self._launcher = executor, launcher
         self._narrate = narrate
         self._fence = AssignmentFence(directory / "agent.json")
-        self._reports = Reports()
+        self._reports = StatusReports()
         self._claims = VolumeClaims(directory, node, cluster_id)
         self._runners: dict[str, TaskRunner] = {}
         self._dropped: set[str] = set()  # unassigned tasks, whose files are deleted once they have exited

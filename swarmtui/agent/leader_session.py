@@ -17,7 +17,7 @@ from contextlib import suppress
 
 import trio
 
-from swarmtui.agent.reports import Reports
+from swarmtui.agent.reports import StatusReports
 from swarmtui.agent.session import AgentSession, SessionConnector, SessionLost
 from swarmtui.objects.dispatch import (
     Assignment,
@@ -51,7 +51,7 @@ class LeaderSession:
         node: NodeEntry,
         description: NodeDescription,
         connect: SessionConnector,
-        reports: Reports,
+        reports: StatusReports,
         on_assignment: Callable[[Assignment], Awaitable[None]],
         narrate: Narrate,
     ) -> None:

@@ -20,7 +20,7 @@ class _SentReport(Struct):
     statuses: dict[str, TaskStatus]
 
 
-class Reports:
+class StatusReports:
     def __init__(self) -> None:
         self.statuses: dict[str, TaskStatus] = {}
         """The latest status of each task, keyed by task ID."""

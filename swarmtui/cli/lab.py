@@ -12,7 +12,7 @@ from swarmtui.commands.framework.output import Column, Document, Line, Listing, 
 from swarmtui.interpreter.exit_codes import DONE, FAILED
 from swarmtui.lab.challenges import CHALLENGES
 from swarmtui.lab.rules import RULES
-from swarmtui.lab.run import Run
+from swarmtui.lab.run import LabRun
 from swarmtui.lab.script import Script, find_script
 
 if TYPE_CHECKING:
@@ -28,7 +28,7 @@ def run_lab(context: Context, request: ListLab | OpenLab, share: Share | None) -
     for key, value in (("without", request.without), ("nodes", request.nodes)):
         if value is not None:
             script = script.with_setting(key, value)
-    run = Run(script)
+    run = LabRun(script)
     run.play_all()
     if request.check:
         context.out.show(_violations_document(run))
@@ -58,7 +58,7 @@ def _scene_listing(request: ListLab) -> Listing:
     return Listing(tuple(Column(field.upper(), field) for field in rows[0].values), rows, quiet="name")
 
 
-def _violations_document(run: Run) -> Document:
+def _violations_document(run: LabRun) -> Document:
     script = run.script
     violations = [{"name": one.name, "move": run.violating_move(one), "detail": one.detail} for one in run.violations]
     value = {"name": script.name, "without": script.without, "moves": run.position, "violations": violations}

@@ -179,7 +179,7 @@ async def execute(
     if reads_project(command):  # the command must read the selected cluster's project
         context.place = attrs.evolve(context.place, selector=str(directory))
     async with context.machine.connect(directory) as cluster:
-        context.found, context.interrupted = cluster, command.interrupted
+        context.connected_cluster, context.interrupted = cluster, command.interrupted
         await run_with_prompt(command, context, arguments)
         if when_done is not None and context.follow_up is None:
             assert isinstance(context.out, Terminal)

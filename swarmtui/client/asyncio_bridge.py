@@ -9,7 +9,7 @@ from typing import Any, cast
 
 from swarmtui.client.cluster import Cluster
 from swarmtui.client.errors import ClientError
-from swarmtui.client.proxy import END, Proxy, Stream
+from swarmtui.client.proxy import END, BlockingProxy, BlockingStream
 from swarmtui.client.trio_thread import TrioThread
 
 
@@ -19,7 +19,9 @@ class AsyncioConnection:
 
     async def __aenter__(self) -> Cluster:
         try:
-            return cast(Cluster, Proxy(await asyncio.wrap_future(self._thread.opened), _AsyncioBridge(self._thread)))
+            return cast(
+                Cluster, BlockingProxy(await asyncio.wrap_future(self._thread.opened), _AsyncioBridge(self._thread))
+            )
         except BaseException:
             await self.__aexit__()
             raise
@@ -40,7 +42,7 @@ class _AsyncioBridge:
         finally:
             job.cancel()
 
-    async def iterate(self, stream: Stream) -> AsyncIterator[Any]:
+    async def iterate(self, stream: BlockingStream) -> AsyncIterator[Any]:
         try:
             while (item := await self.call(stream.next)) is not END:
                 yield item

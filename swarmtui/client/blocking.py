@@ -1,13 +1,13 @@
 """Static types for `with swarmtui.connect()`: the client's methods with the same parameters, but not async.
 
-Nothing is implemented here. At run time, `Proxy` looks the methods up on the real client.
+Nothing is implemented here. At run time, `BlockingProxy` looks the methods up on the real client.
 """
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from swarmtui.client.proxy import Proxy
+from swarmtui.client.proxy import BlockingProxy
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
@@ -114,7 +114,7 @@ if TYPE_CHECKING:
         ask = _call(HostClient.ask)
 
 
-class BlockingCluster(Proxy):
+class BlockingCluster(BlockingProxy):
     """A `Cluster` whose calls block. Any number of threads may use it at once."""
 
     if TYPE_CHECKING:

@@ -9,7 +9,7 @@ from typing import Any
 
 from swarmtui.client.blocking import BlockingCluster
 from swarmtui.client.locks import Fence, LockLost
-from swarmtui.client.proxy import END, Stream
+from swarmtui.client.proxy import END, BlockingStream
 from swarmtui.client.trio_thread import TrioThread
 
 
@@ -57,7 +57,7 @@ class _BlockingBridge:
         finally:
             job.cancel()
 
-    def iterate(self, stream: Stream) -> Iterator[Any]:
+    def iterate(self, stream: BlockingStream) -> Iterator[Any]:
         try:
             while (item := self.call(stream.next)) is not END:
                 yield item

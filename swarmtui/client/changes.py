@@ -19,13 +19,13 @@ ATTEMPTS_MAX = 100  # each failed attempt means that another writer succeeded
 Record = TypeVar("Record", Node, Service)
 
 
-class ClusterCalls(Protocol):
+class ChangeCalls(Protocol):
     async def records(self, *tables: str, consistency: Consistency = ...) -> Records: ...
     async def transact(self, transaction: Transaction) -> Result: ...
 
 
 async def change_service(
-    cluster: ClusterCalls, current: Service, change: Callable[[Service], Service], *, require_same_spec: bool = False
+    cluster: ChangeCalls, current: Service, change: Callable[[Service], Service], *, require_same_spec: bool = False
 ) -> Service:
     """Apply `change` to a service's whole record and return the result, retrying on the new record after a conflict.
 
@@ -48,14 +48,14 @@ async def change_service(
     raise conflict
 
 
-async def roll_back(cluster: ClusterCalls, current: Service) -> Service:
+async def roll_back(cluster: ChangeCalls, current: Service) -> Service:
     """Swap the service's current and previous specs. Raises ValueError if there is no previous one."""
     return await change_service(
         cluster, current, lambda service: apply_rollback(service, time.time()), require_same_spec=True
     )
 
 
-async def resume_update(cluster: ClusterCalls, current: Service) -> None:
+async def resume_update(cluster: ChangeCalls, current: Service) -> None:
     """Resume the service's update if it is paused."""
     if apply_resume(current) is not current:
         now = await read_consistent(cluster.records, current.TABLE)
@@ -74,7 +74,7 @@ def update_operation(current: Record, record: Record) -> Update:
 
 
 async def change_spec(
-    cluster: ClusterCalls, current: Record, change: Callable[[Any], Any], with_spec: Callable[[Record, Any], Record]
+    cluster: ChangeCalls, current: Record, change: Callable[[Any], Any], with_spec: Callable[[Record, Any], Record]
 ) -> Record:
     """Apply `change` to a record's spec and return the new record. `with_spec` builds a record from the new spec.
 

@@ -1,4 +1,7 @@
-"""`Cluster`, the client's public interface. It delegates to `Connections`, `ReplicatedState` and the resource APIs."""
+"""`Cluster`, the client's public interface.
+
+It delegates to `NodeConnections`, `ReplicatedState` and the resource APIs.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +18,7 @@ from swarmtui.client.events import merged_events
 from swarmtui.client.kv import Keys
 from swarmtui.client.nodes import Nodes
 from swarmtui.client.replicated_state import PROPOSE_TIMEOUT_S, ReplicatedState
-from swarmtui.client.routing.connections import QUICK_REPORT_S, Connections
+from swarmtui.client.routing.connections import QUICK_REPORT_S, NodeConnections
 from swarmtui.client.routing.leader_search import survey_managers
 from swarmtui.client.secrets import Values
 from swarmtui.client.services import Services
@@ -72,7 +75,7 @@ class Cluster:
     """A connection to one cluster, created by `connect`. Any number of tasks may call its methods concurrently."""
 
     def __init__(self, directory: Path, manifest: Manifest, credentials: Credentials, nursery: trio.Nursery) -> None:
-        self._connections = Connections(directory, manifest, credentials, nursery)
+        self._connections = NodeConnections(directory, manifest, credentials, nursery)
         self._state = ReplicatedState(self._connections)
         self.directory = directory
         self.nursery = nursery

@@ -15,7 +15,7 @@ import trio
 
 from swarmtui.client.errors import ClientError
 from swarmtui.client.journals import fetch_journals
-from swarmtui.client.routing.connections import Connections
+from swarmtui.client.routing.connections import NodeConnections
 from swarmtui.client.routing.hedged_requests import wait_until_unresponsive
 from swarmtui.objects.events import Event
 from swarmtui.util.exception_groups import open_unwrapping_nursery
@@ -31,7 +31,7 @@ SOURCES_POLL_INTERVAL_S = 0.5  # between checks for nodes that joined or left
 
 
 async def merged_events(
-    cluster: Connections, since: float | None, until: float | None, follow: bool
+    cluster: NodeConnections, since: float | None, until: float | None, follow: bool
 ) -> AsyncIterator[Event]:
     """Yield the past and then the live events of all sources. See `Cluster.events`."""
     began = time.time()
@@ -72,7 +72,7 @@ async def _next_event_before(receive: trio.MemoryReceiveChannel[Event], end: flo
 
 
 async def _follow_all_sources(
-    cluster: Connections,
+    cluster: NodeConnections,
     last: dict[str, int],
     since: float,
     send: trio.MemorySendChannel[Event],
@@ -96,15 +96,15 @@ async def _follow_all_sources(
             nursery.cancel_scope.cancel()
 
 
-def _event_source_names(cluster: Connections) -> list[str]:
+def _event_source_names(cluster: NodeConnections) -> list[str]:
     return [HOST, *(node.name for node in cluster.manifest.nodes)]
 
 
-def _event_source(cluster: Connections, event: Event) -> str:
+def _event_source(cluster: NodeConnections, event: Event) -> str:
     return event.node if cluster.manifest.node(event.node) is not None else HOST
 
 
-async def _buffered_events(cluster: Connections) -> list[Event]:
+async def _buffered_events(cluster: NodeConnections) -> list[Event]:
     """Return the events in every source's buffer, skipping the sources that do not respond."""
     buffered: list[Event] = []
 
@@ -136,7 +136,7 @@ async def _buffered_events(cluster: Connections) -> list[Event]:
     return buffered
 
 
-async def _journalled_events(cluster: Connections, buffered: list[Event]) -> list[Event]:
+async def _journalled_events(cluster: NodeConnections, buffered: list[Event]) -> list[Event]:
     """Return the journalled events that are older than each source's buffered events."""
     oldest = {_event_source(cluster, event): event for event in reversed(buffered)}
     if HOST not in oldest:
@@ -148,13 +148,15 @@ async def _journalled_events(cluster: Connections, buffered: list[Event]) -> lis
     return journalled
 
 
-def _observe_source(cluster: Connections, source: str, after_seq: int, *, follow: bool = True) -> AsyncIterator[object]:
+def _observe_source(
+    cluster: NodeConnections, source: str, after_seq: int, *, follow: bool = True
+) -> AsyncIterator[object]:
     call = Observe(after_seq, marks=False, follow=follow)
     return cluster.host.observe(call) if source == HOST else cluster.stream(source, call)
 
 
 async def _follow_source(
-    cluster: Connections,
+    cluster: NodeConnections,
     source: str,
     seq: int | None,
     since: float,
@@ -189,7 +191,7 @@ async def _follow_source(
             await trio.sleep(RETRY_S)
 
 
-async def _process_identity(cluster: Connections, source: str) -> float:
+async def _process_identity(cluster: NodeConnections, source: str) -> float:
     """Return a value that identifies the source's current process. Raises ClientError."""
     if source == HOST:
         return (await cluster.host.report()).pid

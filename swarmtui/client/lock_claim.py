@@ -24,7 +24,7 @@ from swarmtui.objects.records import KeyValue, Lease
 PREFIX = "locks/"
 
 
-class Standing(enum.Enum):
+class ClaimState(enum.Enum):
     """Where a client stands."""
 
     HOLDING = "holding"
@@ -44,7 +44,7 @@ class LockKeys(Struct, frozen=True):
         return self.holder is None and not self.waiters
 
 
-class Claim(Struct, frozen=True):
+class LockClaim(Struct, frozen=True):
     """One client's claim to the lock `name`."""
 
     name: str
@@ -65,13 +65,13 @@ class Claim(Struct, frozen=True):
         waiters = sorted(queued, key=lambda key: key.version)
         return LockKeys(next((key for key in keys if key.id == self.key), None), tuple(waiters))
 
-    def standing(self, keys: LockKeys) -> Standing:
+    def standing(self, keys: LockKeys) -> ClaimState:
         queue = [waiter.id for waiter in keys.waiters]
         if keys.holder is not None and keys.holder.lease == self.lease.id:
-            return Standing.HOLDING
+            return ClaimState.HOLDING
         if self._queue_key not in queue:
-            return Standing.OUTSIDE
-        return Standing.NEXT if keys.holder is None and queue[0] == self._queue_key else Standing.WAITING
+            return ClaimState.OUTSIDE
+        return ClaimState.NEXT if keys.holder is None and queue[0] == self._queue_key else ClaimState.WAITING
 
     def keys_ahead(self, keys: LockKeys) -> list[KeyValue]:
         """Return the keys that must go before it is this waiter's turn, in that order."""

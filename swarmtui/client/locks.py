@@ -30,7 +30,7 @@ import trio
 
 from swarmtui.client.elections import read_consistent
 from swarmtui.client.errors import UNKNOWN, ClientError, Conflict, NoHost, Refused, TryAgain, Unknown
-from swarmtui.client.lock_claim import Claim, LockKeys, Standing
+from swarmtui.client.lock_claim import ClaimState, LockClaim, LockKeys
 from swarmtui.client.replicated_state import ReplicatedState
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.operations import (
@@ -145,7 +145,7 @@ class _Contender:
         self._lease_ended = False  # the lease was revoked or has expired
         self._state = state
         self._name = name
-        self._claim = Claim(name, lease)
+        self._claim = LockClaim(name, lease)
         self._lease = lease
         self._grace_s = grace_s
         self._lease_requested = False  # the lease was requested, so it may exist
@@ -194,7 +194,7 @@ class _Contender:
         keys = await self._read_lock()
         if keys.holder is None:
             raise LockHeld(self._name, "has other clients waiting for it")
-        if self._claim.standing(keys) is Standing.HOLDING:  # the timeout interrupted the write that acquired it
+        if self._claim.standing(keys) is ClaimState.HOLDING:  # the timeout interrupted the write that acquired it
             return keys.holder.version
         raise LockHeld(self._name, f"is held by {keys.holder.value.decode(errors='replace')}")
 
@@ -226,12 +226,12 @@ class _Contender:
             try:
                 keys = await self._read_lock()
                 match self._claim.standing(keys):
-                    case Standing.NEXT:
+                    case ClaimState.NEXT:
                         return (await self._state.transact(self._claim.take_turn())).index
-                    case Standing.WAITING:
+                    case ClaimState.WAITING:
                         ahead = self._claim.keys_ahead(keys)
                         await self._wait_until_deleted(ahead[-1], POLL_INTERVAL_S * len(ahead))
-                    case Standing.HOLDING if keys.holder is not None:
+                    case ClaimState.HOLDING if keys.holder is not None:
                         return keys.holder.version
                     case _:
                         return 0

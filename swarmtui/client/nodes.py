@@ -36,7 +36,7 @@ NO_LEADER_TO_ASK = "no leader is available to check whether quorum would be lost
 _START_COMMANDS = {"stopped": "start", "down": "start", "paused": "resume"}
 
 
-class Host(Protocol):
+class HostForNodes(Protocol):
     """The methods of the host's client that `Nodes` uses."""
 
     async def report(self) -> HostReport: ...
@@ -45,13 +45,13 @@ class Host(Protocol):
     async def move(self, node: str, address: str) -> str: ...
 
 
-class ClusterCalls(Protocol):
+class ClusterForNodes(Protocol):
     """The methods of `Cluster` that `Nodes` uses."""
 
     @property
     def manifest(self) -> Manifest: ...
     @property
-    def host(self) -> Host: ...
+    def host(self) -> HostForNodes: ...
     async def ask(self, node: str, call: Call) -> Answer: ...
     async def records(self, *tables: str, consistency: Consistency = ...) -> Records: ...
     async def transact(self, transaction: Transaction) -> Result: ...
@@ -61,7 +61,7 @@ class ClusterCalls(Protocol):
 class Nodes:
     """`cluster.nodes`: manage nodes, by name or ID."""
 
-    def __init__(self, cluster: ClusterCalls) -> None:
+    def __init__(self, cluster: ClusterForNodes) -> None:
         self._cluster = cluster
 
     async def list(self) -> list[Node]:

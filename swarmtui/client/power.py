@@ -6,7 +6,7 @@ import time
 from functools import partial
 from typing import Protocol
 
-from swarmtui.client.changes import ClusterCalls, change_service
+from swarmtui.client.changes import ChangeCalls, change_service
 from swarmtui.client.compatibility import OLDER_CLUSTER
 from swarmtui.client.errors import Refused
 from swarmtui.client.power_plan import (
@@ -22,7 +22,7 @@ from swarmtui.client.power_plan import (
 )
 from swarmtui.client.routing.host import HostClient
 from swarmtui.client.targets import Names, ServiceTarget, TaskTarget, live_tasks, node_names
-from swarmtui.client.tasks import NodeCalls, send_signal, wait_until_ended
+from swarmtui.client.tasks import TaskCalls, send_signal, wait_until_ended
 from swarmtui.health.convergence import compute_convergence
 from swarmtui.objects.matching import with_slots_revived
 from swarmtui.objects.records import Node, Service, Task
@@ -33,11 +33,11 @@ from swarmtui.wire.host_calls import PowerAction
 from swarmtui.wire.node_calls import Consistency, Records
 
 
-class ServiceCalls(ClusterCalls, Protocol):
+class ServiceCalls(ChangeCalls, Protocol):
     async def records(self, *tables: str, consistency: Consistency = ..., service_id: str = ...) -> Records: ...
 
 
-class PowerCalls(ServiceCalls, NodeCalls, Protocol):
+class PowerCalls(ServiceCalls, TaskCalls, Protocol):
     @property
     def host(self) -> HostClient: ...
 
@@ -90,11 +90,11 @@ async def start_service(cluster: ServiceCalls, step: Start | Revive, spec: Servi
     return await change_service(cluster, step.service, start)
 
 
-async def stop_service(cluster: ClusterCalls, service: Service) -> Service:
+async def stop_service(cluster: ChangeCalls, service: Service) -> Service:
     return await change_service(cluster, service, apply_stop)
 
 
-async def restart_service(cluster: ClusterCalls, service: Service, spec: ServiceSpec | None) -> Service:
+async def restart_service(cluster: ChangeCalls, service: Service, spec: ServiceSpec | None) -> Service:
     return await change_service(
         cluster, service, lambda now: apply_restart(now, spec if now.spec == service.spec else None)
     )

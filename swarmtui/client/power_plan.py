@@ -14,7 +14,7 @@ import attrs
 from swarmtui.client.errors import Refused
 from swarmtui.client.targets import Names, ServiceTarget, TaskTarget, current_tasks, has_process, live_task, live_tasks
 from swarmtui.health.convergence import compute_convergence
-from swarmtui.health.obstacles import Obstacle, Records, find_obstacle
+from swarmtui.health.obstacles import Obstacle, ObstacleRecords, find_obstacle
 from swarmtui.health.troubles import paused_update_advice
 from swarmtui.objects.dependencies import starting_order
 from swarmtui.objects.jobs import has_finished
@@ -202,7 +202,7 @@ def refuse_unsafe_restart(names: Names, service: Service, now: float) -> None:
     refuse_if_kept_down(names, service, now)
 
 
-def refuse_if_kept_down(names: Records, service: Service, now: float) -> None:
+def refuse_if_kept_down(names: ObstacleRecords, service: Service, now: float) -> None:
     is_running = any(task.service_id == service.id and has_process(task) for task in names.tasks)
     if is_running and (obstacle := find_obstacle(service, names, now)):
         raise KeptDown(service, obstacle)

@@ -26,11 +26,11 @@ class Bridge(Protocol):
     thread: TrioThread
 
     def call(self, work: Callable[[], Awaitable[Any]]) -> Any: ...
-    def iterate(self, stream: Stream) -> Any: ...
+    def iterate(self, stream: BlockingStream) -> Any: ...
     def lock(self, context: AbstractAsyncContextManager[Any]) -> Any: ...
 
 
-class Stream:
+class BlockingStream:
     """An async generator of the client, advanced by one job per item so that a slow reader applies backpressure."""
 
     def __init__(self, thread: TrioThread, items: AsyncGenerator[Any, None]) -> None:
@@ -54,7 +54,7 @@ class Stream:
             await self._items.aclose()
 
 
-class Proxy:
+class BlockingProxy:
     def __init__(self, target: object, bridge: Bridge) -> None:
         self._target, self._bridge = target, bridge
 
@@ -72,7 +72,7 @@ class Proxy:
         found = getattr(self._target, name)
         if not (inspect.ismethod(found) or name in PARTS):
             return found
-        bridged = _bridge_method(found, self._bridge) if inspect.ismethod(found) else Proxy(found, self._bridge)
+        bridged = _bridge_method(found, self._bridge) if inspect.ismethod(found) else BlockingProxy(found, self._bridge)
         setattr(self, name, bridged)
         return bridged
 
@@ -102,7 +102,7 @@ def _bridge_method(method: Callable[..., Any], bridge: Bridge) -> Callable[..., 
         if inspect.iscoroutine(result):
             return bridge.call(work)
         if isinstance(result, AsyncGenerator):
-            return bridge.iterate(Stream(bridge.thread, result))
+            return bridge.iterate(BlockingStream(bridge.thread, result))
         if isinstance(result, AbstractAsyncContextManager):
             return bridge.lock(result)
         return result

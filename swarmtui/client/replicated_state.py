@@ -11,7 +11,7 @@ import trio
 from swarmtui.client.errors import NoLeader, NoQuorum, NotReached, Refused, Unknown
 from swarmtui.client.following import Backoff, follow_records
 from swarmtui.client.requests.writes import Writes
-from swarmtui.client.routing.connections import Connections
+from swarmtui.client.routing.connections import NodeConnections
 from swarmtui.client.routing.hedged_requests import HedgedRequest
 from swarmtui.client.routing.leader_search import LeaderSearch
 from swarmtui.client.routing.survey import NO_LEADER_YET
@@ -35,7 +35,7 @@ def _is_fresh(records: Records) -> bool:
 
 
 class ReplicatedState:
-    def __init__(self, connections: Connections) -> None:
+    def __init__(self, connections: NodeConnections) -> None:
         self.connections = connections
         connections.host._read_names = self.names
         self.search = LeaderSearch(connections)

@@ -8,11 +8,11 @@ from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 import attrs
 
-from swarmtui.client.changes import ATTEMPTS_MAX, ClusterCalls
+from swarmtui.client.changes import ATTEMPTS_MAX, ChangeCalls
 from swarmtui.client.elections import read_consistent
 from swarmtui.client.errors import Conflict, Refused
 from swarmtui.client.replicated_state import ReplicatedState
-from swarmtui.client.routing.connections import Connections
+from swarmtui.client.routing.connections import NodeConnections
 from swarmtui.datadir.layout import Layout
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.operations import OPERATIONS_MAX, Create, Operation, Remove, Transaction, Update, Verdict
@@ -188,7 +188,7 @@ def _to_bytes(data: Data) -> bytes | bytearray:
     return data.encode(errors="surrogateescape") if isinstance(data, str) else data
 
 
-def read_secrets_key(cluster: Connections) -> SecretsKey:
+def read_secrets_key(cluster: NodeConnections) -> SecretsKey:
     """Return the cluster's key for secrets. Raises Refused."""
     from swarmtui.datadir.secrets_keys import find_key
 
@@ -212,7 +212,7 @@ def find_value(kind: str, argument: str, values: Sequence[V]) -> V:
     return found[0]
 
 
-async def reference_binder(cluster: ClusterCalls) -> Callable[[ServiceSpec], ServiceSpec]:
+async def reference_binder(cluster: ChangeCalls) -> Callable[[ServiceSpec], ServiceSpec]:
     """Return a function that binds a spec's unbound references to the newest values, or raises Refused."""
     return partial(bind_references, (await cluster.records(*KINDS)).records)
 

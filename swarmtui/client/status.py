@@ -31,7 +31,7 @@ from swarmtui.wire.host_calls import HostReport, NodePower, Power, PublishedPort
 from swarmtui.wire.node_calls import Consistency, GetStatus, ListRecords, NodeReport, Records
 
 if TYPE_CHECKING:  # the import is slow (TLS), and commands on a Docker swarm do not need it
-    from swarmtui.client.routing.connections import Connections
+    from swarmtui.client.routing.connections import NodeConnections
 
 STATUS_TIMEOUT_S = 0.3  # how long to wait for the nodes once the leader is known
 NO_LEADER_TIMEOUT_S = 1.3  # while the leader is undetermined
@@ -49,7 +49,7 @@ _POWERED_OFF = {
 _OFF = ("down", "stopped")
 
 
-async def gather_status(cluster: Connections) -> tuple[ClusterStatus, Records | None, HostReport | None]:
+async def gather_status(cluster: NodeConnections) -> tuple[ClusterStatus, Records | None, HostReport | None]:
     """Return the status, with the records and host report that it is based on. Raises NoHost if nothing is running."""
     responses = await _ask_all_nodes(cluster)
     if not responses.reports and responses.host is None:
@@ -92,7 +92,7 @@ class _Responses(Struct):
         return cut_pairs(self.host.links, {}, managers, now=0.0)  # the host reports only the faults that are in force
 
 
-async def _ask_all_nodes(cluster: Connections) -> _Responses:
+async def _ask_all_nodes(cluster: NodeConnections) -> _Responses:
     """Query the host and all nodes concurrently, waiting only as long as needed to determine the leader."""
     responses = _Responses(cluster.manifest)
     begun = trio.current_time()
@@ -133,7 +133,7 @@ async def _ask_all_nodes(cluster: Connections) -> _Responses:
     return responses
 
 
-async def _read_records(cluster: Connections, manager: NodeReport, assessment: QuorumAssessment) -> Records | None:
+async def _read_records(cluster: NodeConnections, manager: NodeReport, assessment: QuorumAssessment) -> Records | None:
     """Read the nodes, services and tasks from a manager.
 
     Only a follower must confirm the read with a quorum. A leader has just reported that it has one, and without a

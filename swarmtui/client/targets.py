@@ -19,14 +19,14 @@ from swarmtui.health.status import LIVE_MANAGER_STATES
 from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.states import TaskState
-from swarmtui.objects.traffic import NODE_ROLES, OUTSIDE, OUTSIDE_END, End, EndKind, Place, TrafficRule
+from swarmtui.objects.traffic import NODE_ROLES, OUTSIDE, OUTSIDE_END, End, EndKind, TaskPlace, TrafficRule
 from swarmtui.parsing.suggestions import LOOSELY_SIMILAR, did_you_mean
 
 DISTINCT_PREFIX_MIN = 4  # shortest ID prefix that selects a node in a fault; `db` could match an ID by chance
 KIND_SEPARATOR = "/"  # cannot occur in a name
 
 
-class Kind(enum.StrEnum):
+class TargetKind(enum.StrEnum):
     NODE = "node"
     TASK = "task"
     SERVICE = "service"
@@ -35,7 +35,7 @@ class Kind(enum.StrEnum):
 class NodeTarget(Struct, frozen=True):
     id: str
     name: str
-    kind = Kind.NODE
+    kind = TargetKind.NODE
 
 
 @attrs.frozen
@@ -43,7 +43,7 @@ class TaskTarget:
     task: Task
     node_name: str  # "" while the task is unassigned
     is_slot: bool = attrs.field(default=False, eq=False)  # named as `web.2` rather than by ID
-    kind = Kind.TASK
+    kind = TargetKind.TASK
 
     @property
     def id(self) -> str:
@@ -56,7 +56,7 @@ class TaskTarget:
 
 class ServiceTarget(Struct, frozen=True):
     service: Service
-    kind = Kind.SERVICE
+    kind = TargetKind.SERVICE
 
     @property
     def id(self) -> str:
@@ -68,7 +68,7 @@ class ServiceTarget(Struct, frozen=True):
 
 
 Target = NodeTarget | TaskTarget | ServiceTarget
-EVERY_KIND: tuple[Kind, ...] = tuple(Kind)
+EVERY_KIND: tuple[TargetKind, ...] = tuple(TargetKind)
 LISTED_NAMES_MAX = 20  # the most names that an error message lists
 
 
@@ -119,18 +119,18 @@ def node_names(view: Names) -> dict[str, str]:
     return names | {node.id: node.name for node in view.status.nodes}
 
 
-def resolve(argument: str, view: Names, kinds: Collection[Kind] = EVERY_KIND) -> Target:
+def resolve(argument: str, view: Names, kinds: Collection[TargetKind] = EVERY_KIND) -> Target:
     """Return the object of these kinds that `argument` refers to. Raises NoSuchTarget, SeveralTargets."""
     kind, slash, name = argument.partition(KIND_SEPARATOR)
     if slash and kind in kinds:
-        return resolve(name, view, (Kind(kind),))
+        return resolve(name, view, (TargetKind(kind),))
     candidates = [target for target in _all_targets(view) if target.kind in kinds]
     matches = _keep_current_task([target for target in candidates if argument in (target.name, target.id)])
-    if not matches and argument in NODE_ROLES and Kind.NODE in kinds:
+    if not matches and argument in NODE_ROLES and TargetKind.NODE in kinds:
         if (role := _node_with_role(argument, view)) is None:
             raise NoSuchTarget(_no_such_role_message(argument, view))
         return role
-    if not matches and Kind.NODE in kinds:
+    if not matches and TargetKind.NODE in kinds:
         matches = [NodeTarget(node.id, node.name) for node in nodes_with_host_name(argument, view.nodes)]
     if not matches and argument:
         matches = [target for target in candidates if target.id.startswith(argument)]
@@ -161,14 +161,14 @@ def resolve_end(argument: str, view: Names) -> End:
     if f"@{argument}" == OUTSIDE and all(target.name != argument for target in _all_targets(view)):
         raise NoSuchTarget(f"no such service: {argument}; write {OUTSIDE} for the callers outside the cluster")
     if refers_to_node(argument, view):
-        return End(EndKind.NODE, resolve(argument, view, (Kind.NODE,)).name)
+        return End(EndKind.NODE, resolve(argument, view, (TargetKind.NODE,)).name)
     match target := resolve(argument, view):
         case NodeTarget():
             return End(EndKind.NODE, target.name)
         case ServiceTarget():
             return End(EndKind.SERVICE, target.name)
         case TaskTarget(task):
-            return End(EndKind.SERVICE, task.service_name, Place.of(task, target.node_name).slot)
+            return End(EndKind.SERVICE, task.service_name, TaskPlace.of(task, target.node_name).slot)
 
 
 def ends_by_argument(rules: Iterable[TrafficRule | None]) -> dict[str, End]:
@@ -186,7 +186,7 @@ def resolve_heal_target(argument: str, view: Names, named: Mapping[str, End]) ->
 def refers_to_node(argument: str, view: Names) -> bool:
     """Whether this argument of a network fault refers to a node, even if a service has the same name."""
     nodes = node_names(view)
-    if argument in (*NODE_ROLES, *nodes.values()) or argument.startswith(f"{Kind.NODE}{KIND_SEPARATOR}"):
+    if argument in (*NODE_ROLES, *nodes.values()) or argument.startswith(f"{TargetKind.NODE}{KIND_SEPARATOR}"):
         return True
     return len(argument) >= DISTINCT_PREFIX_MIN and any(id.startswith(argument) for id in nodes)
 
@@ -200,7 +200,7 @@ def resolve_sides(sides: Sequence[Sequence[str]], view: Names) -> tuple[tuple[En
     if nodes and len(nodes) < len(ends):
         services = {service.name for service in view.services}
         argument = next((argument for argument in nodes if argument in services), nodes[0])
-        hint = f"; write {Kind.SERVICE}{KIND_SEPARATOR}{argument} for the service" if argument in services else ""
+        hint = f"; write {TargetKind.SERVICE}{KIND_SEPARATOR}{argument} for the service" if argument in services else ""
         raise Refused(
             "mixed-targets", f"{argument} means a node, and one fault names either nodes, or services and tasks{hint}"
         )
@@ -218,7 +218,7 @@ def argument_for(end: End) -> str:
     """Return an argument that `resolve_end` resolves unambiguously to this end."""
     if end.kind is EndKind.NODE or end == OUTSIDE_END:
         return end.name
-    return f"{Kind.TASK if end.slot else Kind.SERVICE}{KIND_SEPARATOR}{end}"
+    return f"{TargetKind.TASK if end.slot else TargetKind.SERVICE}{KIND_SEPARATOR}{end}"
 
 
 def current_tasks(view: Names, service: Service) -> list[Task]:
@@ -296,12 +296,12 @@ def _no_such_role_message(argument: str, view: Names) -> str:
     return f"no {argument} is running; specify a node" + hint
 
 
-def _no_such_target_message(argument: str, candidates: Sequence[Target], kinds: Collection[Kind]) -> str:
-    wanted = [kind for kind in Kind if kind in kinds]
+def _no_such_target_message(argument: str, candidates: Sequence[Target], kinds: Collection[TargetKind]) -> str:
+    wanted = [kind for kind in TargetKind if kind in kinds]
     kind_list = " or ".join(filter(None, (", ".join(wanted[:-1]), wanted[-1])))
-    names = [target.name for target in candidates] + ([*NODE_ROLES] if Kind.NODE in kinds else [])
+    names = [target.name for target in candidates] + ([*NODE_ROLES] if TargetKind.NODE in kinds else [])
     close = did_you_mean(argument, names, cutoff=LOOSELY_SIMILAR)
-    known = sorted({target.name for target in candidates if target.kind is not Kind.TASK})
+    known = sorted({target.name for target in candidates if target.kind is not TargetKind.TASK})
     more = " …" if len(known) > LISTED_NAMES_MAX else ""
     there = f"; available: {', '.join(known[:LISTED_NAMES_MAX])}{more}" if known else ""
     hint = f"; {close}" if close else there

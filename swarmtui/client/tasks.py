@@ -12,10 +12,10 @@ import trio
 from swarmtui.client.errors import ClientError, NotReached, Refused
 from swarmtui.client.replicated_state import ReplicatedState
 from swarmtui.client.targets import (
-    Kind,
     NodeTarget,
     NoSuchTarget,
     ServiceTarget,
+    TargetKind,
     TaskTarget,
     live_task,
     live_tasks,
@@ -36,7 +36,7 @@ REPORTED_WITHIN_S = 5.0  # how long to wait for the managers to learn that a tas
 SignalAction = Literal["kill", "stop", "pause", "resume"]
 
 
-class NodeCalls(Protocol):
+class TaskCalls(Protocol):
     async def report(self, node: str, timeout_s: float) -> NodeReport | None: ...
     async def ask(self, node: str, call: Call) -> Any: ...
 
@@ -93,7 +93,7 @@ class Tasks:
         applies to a task that is killed or stopped. Raises Refused, NotReached or Unknown."""
         names = await self._state.names()
         try:
-            target = resolve(task, names, (Kind.TASK, Kind.SERVICE))
+            target = resolve(task, names, (TargetKind.TASK, TargetKind.SERVICE))
         except NoSuchTarget:
             # The argument may be a `Task.name`, which for a global service contains a node ID.
             target = TaskTarget(await self.inspect(task), "")
@@ -122,7 +122,7 @@ class Tasks:
                     missed = False
 
 
-async def send_signal(nodes: NodeCalls, task: Task, node_names: Mapping[str, str], action: SignalAction) -> None:
+async def send_signal(nodes: TaskCalls, task: Task, node_names: Mapping[str, str], action: SignalAction) -> None:
     """Have a task's node signal it. Raises Refused, NotReached or Unknown."""
     node = node_names.get(_assigned_node(task), task.node_id)
     # Check that the node responds, because a paused node would deliver the signal when it resumes.

@@ -39,7 +39,7 @@ class TrioThread:
         self._token: Future[trio.lowlevel.TrioToken] = _uncancellable_future()
         self._opening, self._running = trio.CancelScope(), trio.CancelScope()
         self._nursery: trio.Nursery | None = None
-        self._releases: set[trio.Event] = set()  # one per active `Hold`
+        self._releases: set[trio.Event] = set()  # one per active `HeldContext`
         self._thread = threading.Thread(target=self._run, args=(resource,), name="swarmtui", daemon=True)
         self._thread.start()
 
@@ -48,18 +48,18 @@ class TrioThread:
         """Whether the thread can be waited for. It cannot in a forked child, or while the interpreter exits."""
         return os.getpid() == self._pid and not sys.is_finalizing()
 
-    def start(self, work: Callable[[], Awaitable[Any]]) -> Job:
+    def start(self, work: Callable[[], Awaitable[Any]]) -> TrioJob:
         if os.getpid() != self._pid:
             raise RuntimeError("a connection cannot be used after a fork; connect again in the new process")
         if threading.current_thread() is self._thread:
             raise RuntimeError("a callback cannot call the client")
-        job = Job(self, work)
+        job = TrioJob(self, work)
         if not self.run_soon(lambda: self._start_job(job)):
             job.done.set_exception(_closed_error())
         return job
 
-    def hold(self, context: AbstractAsyncContextManager[Any], on_lost: Callable[[], object]) -> Hold:
-        return Hold(self, context, on_lost, self._releases)
+    def hold(self, context: AbstractAsyncContextManager[Any], on_lost: Callable[[], object]) -> HeldContext:
+        return HeldContext(self, context, on_lost, self._releases)
 
     def close(self) -> None:
         """Cancel all jobs and release all holds, or cancel the opening of the resource."""
@@ -73,7 +73,7 @@ class TrioThread:
                 return True
         return False
 
-    def _start_job(self, job: Job) -> None:
+    def _start_job(self, job: TrioJob) -> None:
         if self._nursery is None:
             job.done.set_exception(_closed_error())
         else:
@@ -110,7 +110,7 @@ class TrioThread:
                     release.set()
 
 
-class Job:
+class TrioJob:
     """One call in the trio thread. The future `done` gets its result or exception."""
 
     def __init__(self, thread: TrioThread, work: Callable[[], Awaitable[Any]]) -> None:
@@ -134,7 +134,7 @@ class Job:
                 self.done.set_exception(_closed_error())
 
 
-class Hold:
+class HeldContext:
     """An `async with` in the trio thread whose body runs in another thread, from `entered` until `release`.
 
     If the context cancels its body, as a lost lock does, `on_lost` is called. The context still stays open until

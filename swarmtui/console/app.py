@@ -33,13 +33,13 @@ from swarmtui.console.backend import Backend
 from swarmtui.console.cluster_screen import ClusterScreen
 from swarmtui.console.drawing.ink import one_line, shorten, to_ascii
 from swarmtui.console.help_text import help_lines
-from swarmtui.console.keys.commands import Invocation, Target, expand_short_form
+from swarmtui.console.keys.commands import Invocation, KeyTarget, expand_short_form
 from swarmtui.console.keys.table import ALIASES, CHANGING_ACTIONS, KEY_BY_ID, KEYS, unavailable_actions
 from swarmtui.console.keys.user_keys import key_hints, load_custom_keys
-from swarmtui.console.layouts import EVENTS, OUTPUT, SERVICES, TASKS, Layout, initial_layout
+from swarmtui.console.layouts import EVENTS, OUTPUT, SERVICES, TASKS, ScreenLayout, initial_layout
 from swarmtui.console.modals.stop_or_leave import StopOrLeave
 from swarmtui.console.modals.text import TextPage
-from swarmtui.console.model.picture import Connection
+from swarmtui.console.model.picture import ConnectionState
 from swarmtui.console.output_follower import EVERYTHING
 from swarmtui.console.painter import Painter
 from swarmtui.console.panes.command_line import CommandLine
@@ -112,7 +112,7 @@ class ConsoleApp(ShareableApp):
     ) -> None:
         super().__init__()
         state = self.state = self.STATE_CLASS(manifest, backend, **options)
-        layout = initial_layout(manifest, state.directory) if state.model.can.shows_raft else Layout.SWARM
+        layout = initial_layout(manifest, state.directory) if state.model.can.shows_raft else ScreenLayout.SWARM
         self.main_screen = ClusterScreen(layout, opened_at=0.0 if self.IS_REPLAY else state.now())
         self.main_screen.shows_hint = not (self.IS_LESSON or self.IS_REPLAY)
         self.theme_switcher = ThemeSwitcher(self)
@@ -296,7 +296,7 @@ class ConsoleApp(ShareableApp):
     def action_show_output(self) -> None:
         self.show_output(self.main_screen.selected_output or self.main_screen.target)
 
-    def show_output(self, target: Target | None, *more: Target) -> None:
+    def show_output(self, target: KeyTarget | None, *more: KeyTarget) -> None:
         if target is None:
             self.notify(self.main_screen.why_no_target)
             return
@@ -304,7 +304,7 @@ class ConsoleApp(ShareableApp):
             self.open_output(target, *more)  # otherwise keep the position that the user has paged to
         self.main_screen.show_pane(OUTPUT)
 
-    def open_output(self, target: Target, *more: Target) -> None:
+    def open_output(self, target: KeyTarget, *more: KeyTarget) -> None:
         # If the output of several targets is shown, keys such as K have no target.
         self.main_screen.output_target = None if more or target == EVERYTHING else target
         picture = self.view().picture if self.state.held_view else self.state.live_picture()
@@ -369,7 +369,7 @@ class ConsoleApp(ShareableApp):
     @property
     def _may_be_running(self) -> bool:
         picture = self.state.live_picture()
-        return picture.connection is not Connection.DOWN and not picture.gone
+        return picture.connection is not ConnectionState.DOWN and not picture.gone
 
     def _stop_or_leave(self, should_stop: bool | None) -> None:
         if should_stop is not None:

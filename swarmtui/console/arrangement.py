@@ -7,7 +7,7 @@ from collections.abc import Sequence
 import attrs
 from textual.geometry import Region
 
-from swarmtui.console.layouts import EVENTS, OUTPUT, RAFT, SERVICES, TALL, TASKS, Layout
+from swarmtui.console.layouts import EVENTS, OUTPUT, RAFT, SERVICES, TALL, TASKS, ScreenLayout
 
 NODES, WRITES, STORY = 0, 6, 7  # pane numbers; the list panes are 1 to 5
 
@@ -30,7 +30,7 @@ Regions = dict[int, Region]
 
 
 @attrs.frozen
-class Needs:
+class PaneNeeds:
     """Everything that the placement of the panes depends on.
 
     `active` is the pane selected last, and `lower` is Output or Events, whichever was selected last. `nodes` is the
@@ -38,7 +38,7 @@ class Needs:
     of services, or None to hide their pane.
     """
 
-    layout: Layout
+    layout: ScreenLayout
     width: int
     height: int
     active: int
@@ -57,17 +57,17 @@ class Needs:
     has_connections: bool = False  # whether the chart has a row for connections to published ports
 
 
-def arrange(needs: Needs) -> Regions:
+def arrange(needs: PaneNeeds) -> Regions:
     area = Region(0, 0, needs.width, needs.height)
     if needs.is_full:
         return {NODES if needs.is_at_nodes else needs.active: area}
     if needs.is_retold:
         return _arrange_retelling(needs, area)
-    if needs.layout is Layout.RAFT:
+    if needs.layout is ScreenLayout.RAFT:
         is_roomy = _rows_below_log(needs) >= WIDE_LOWER_ROWS_MIN
         arrange_raft = _arrange_wide_raft if needs.width >= WIDE and is_roomy else _arrange_narrow_raft
         return arrange_raft(needs, area)
-    if needs.layout is Layout.SWARM:
+    if needs.layout is ScreenLayout.SWARM:
         return _arrange_swarm(needs, area)
     return _arrange_services(needs, area)
 
@@ -81,22 +81,22 @@ def stack_panes(area: Region, heights: Sequence[tuple[int, int]]) -> tuple[Regio
     return regions, area
 
 
-def rows_for_tasks(needs: Needs, nodes: int, spare: int) -> int:
+def rows_for_tasks(needs: PaneNeeds, nodes: int, spare: int) -> int:
     """Return how many of the `spare` rows go to the tasks on the cards, if the strip has `nodes` rows so far."""
     return max(0, min(needs.task_rows, spare)) if nodes == needs.nodes[-1] else 0
 
 
-def _rows_kept_for_chart(needs: Needs) -> int:
+def _rows_kept_for_chart(needs: PaneNeeds) -> int:
     """Return the rows that the chart gets even if the cards could use them."""
     return BRIEF_CHART_ROWS if needs.has_connections and needs.height >= CONNECTIONS_HEIGHT_MIN else 0
 
 
-def _rows_below_log(needs: Needs) -> int:
+def _rows_below_log(needs: PaneNeeds) -> int:
     """Return the rows that the nodes and a log without blank rows leave."""
     return needs.height - needs.nodes[-1] - needs.managers - TABLE_EDGES
 
 
-def _arrange_narrow_raft(needs: Needs, area: Region) -> Regions:
+def _arrange_narrow_raft(needs: PaneNeeds, area: Region) -> Regions:
     """Place the nodes, a list and the story pane. If space is short, omit the graph, then tasks, then node cards."""
     is_figure = needs.active == RAFT and not needs.lists_entries
     pane = needs.managers + TABLE_EDGES if is_figure else LIST_ROWS_MIN
@@ -127,7 +127,7 @@ def _arrange_narrow_raft(needs: Needs, area: Region) -> Regions:
     return regions
 
 
-def _arrange_wide_raft(needs: Needs, area: Region) -> Regions:
+def _arrange_wide_raft(needs: PaneNeeds, area: Region) -> Regions:
     """Stack the nodes, the log, the write graph, the story beside the services, and one more pane.
 
     The graph is dropped if the user has selected Tasks, Output or Events, and the log if Tasks needs its room.
@@ -164,7 +164,7 @@ def _arrange_wide_raft(needs: Needs, area: Region) -> Regions:
     return regions
 
 
-def _arrange_retelling(needs: Needs, area: Region) -> Regions:
+def _arrange_retelling(needs: PaneNeeds, area: Region) -> Regions:
     """Place the steps of an election right below the cards that they are about, and the log if there is room."""
     nodes = max(1, min(needs.nodes[-1], area.height - STORY_ROWS_MIN))
     log = needs.managers + TABLE_EDGES
@@ -173,7 +173,7 @@ def _arrange_retelling(needs: Needs, area: Region) -> Regions:
     return stack_panes(area, [(NODES, nodes if nodes >= needs.nodes[0] else 1), (STORY, story), (RAFT, area.height)])[0]
 
 
-def _arrange_services(needs: Needs, area: Region) -> Regions:
+def _arrange_services(needs: PaneNeeds, area: Region) -> Regions:
     """Place the services on the left, and their output or the selected pane on the right."""
     regions, area = stack_panes(area, [(NODES, int(needs.shows_nodes or needs.is_at_nodes)), (STORY, needs.notice)])
     if needs.active in (RAFT, TASKS) and area.width < WIDE:
@@ -182,7 +182,7 @@ def _arrange_services(needs: Needs, area: Region) -> Regions:
     return regions | {SERVICES: left, OUTPUT if needs.active == SERVICES else needs.active: right}
 
 
-def _arrange_swarm(needs: Needs, area: Region) -> Regions:
+def _arrange_swarm(needs: PaneNeeds, area: Region) -> Regions:
     services = min(area.height // 5, max(1, needs.services or 0)) + TABLE_EDGES
     nodes = needs.nodes[-1] if area.height - needs.nodes[-1] - services - needs.notice > TABLE_EDGES + 1 else 1
     nodes += rows_for_tasks(needs, nodes, area.height - nodes - services - STORY_ROWS_MIN - LIST_ROWS_MIN)

@@ -15,13 +15,13 @@ from textual.message import Message
 from textual.screen import Screen
 from textual.widgets import Input
 
-from swarmtui.console.arrangement import NODES, STORY, WRITES, Needs, Regions, arrange
+from swarmtui.console.arrangement import NODES, STORY, WRITES, PaneNeeds, Regions, arrange
 from swarmtui.console.drawing.ink import Span
 from swarmtui.console.hints import Hints
-from swarmtui.console.keys.commands import Target
+from swarmtui.console.keys.commands import KeyTarget
 from swarmtui.console.keys.table import DEFAULT_HINTS, MOVE_KEYS
-from swarmtui.console.layouts import EVENTS, OUTPUT, RAFT, SERVICES, TASKS, Layout
-from swarmtui.console.model.picture import Connection
+from swarmtui.console.layouts import EVENTS, OUTPUT, RAFT, SERVICES, TASKS, ScreenLayout
+from swarmtui.console.model.picture import ConnectionState
 from swarmtui.console.output_follower import EVERYTHING
 from swarmtui.console.panes.command_line import CommandLine
 from swarmtui.console.panes.command_menu import CommandMenu
@@ -69,13 +69,13 @@ class ClusterScreen(Screen[None]):
         *(Binding(key, action, show=False, priority=True) for key, action in MOVE_KEYS)
     ]
 
-    def __init__(self, layout: Layout = Layout.RAFT, opened_at: float = 0.0) -> None:
+    def __init__(self, layout: ScreenLayout = ScreenLayout.RAFT, opened_at: float = 0.0) -> None:
         super().__init__()
         self.pane_layout = layout
-        self.is_swarm = layout is Layout.SWARM
+        self.is_swarm = layout is ScreenLayout.SWARM
         self.is_full = False  # whether the current pane fills the screen
         self.hides_services = False  # the Raft layout hides the Services pane until the user opens it
-        self._place_panes: Callable[[Needs], Regions] = arrange
+        self._place_panes: Callable[[PaneNeeds], Regions] = arrange
         self._offers_panes = True
         self.active = RAFT
         self._scrolled_to_service = ""  # the service that the task list was last scrolled to
@@ -106,13 +106,13 @@ class ClusterScreen(Screen[None]):
             OUTPUT: self.output_view,
             EVENTS: self.event_stream,
         }
-        self.output_target: Target | None = None  # the target whose output is shown
+        self.output_target: KeyTarget | None = None  # the target whose output is shown
         self._current_pane: ListPane | NodeStrip = self.nodes
         self._lower = EVENTS  # the pane at the bottom: OUTPUT or EVENTS
         self._view: View | None = None
         self._is_show_due = False
         self._wants_nodes = False  # whether the user moved the focus to the nodes
-        self._arranged: Needs | None = None
+        self._arranged: PaneNeeds | None = None
         self._placed: dict[int, FramedPane] = {NODES: self.nodes, **self.panes, WRITES: self.writes, STORY: self.story}
         self._body = _Body(*self._placed.values(), id="panes")
 
@@ -124,12 +124,14 @@ class ClusterScreen(Screen[None]):
     def show(self, view: View) -> None:
         """Pass the view to every widget. Each one repaints only its changed lines."""
         self._view, picture = view, view.picture
-        self.set_class(picture.connection is Connection.STALE, "-stale")
+        self.set_class(picture.connection is ConnectionState.STALE, "-stale")
         current_pane = self.current_pane
         for pane in (self.nodes, *self.panes.values()):
             pane.is_current_pane = pane is current_pane
         self._wants_nodes = current_pane is self.nodes
-        self.status.shows_raft = self.pane_layout is not Layout.SERVICES or len(picture.managers) > 1 or self.is_swarm
+        self.status.shows_raft = (
+            self.pane_layout is not ScreenLayout.SERVICES or len(picture.managers) > 1 or self.is_swarm
+        )
         self.story.shows_trouble = self.status.shows_raft or not trouble_badge(view, self.size.width)
         if self.service_list.offers_all and view.held_at is None:
             is_reading = not self.output_view.following or isinstance(self.focused, Input)
@@ -206,13 +208,13 @@ class ClusterScreen(Screen[None]):
         self.use_layout(self.pane_layout)
         self.show_again()
 
-    def use_layout(self, layout: Layout) -> None:
+    def use_layout(self, layout: ScreenLayout) -> None:
         self.pane_layout, self.is_full = layout, False
-        self.service_list.offer_all(layout is Layout.SERVICES and not self.is_swarm)
-        self.active, self._lower = (RAFT, EVENTS) if layout is Layout.RAFT else (SERVICES, OUTPUT)
-        self.show_pane(0 if layout is Layout.RAFT else SERVICES)
+        self.service_list.offer_all(layout is ScreenLayout.SERVICES and not self.is_swarm)
+        self.active, self._lower = (RAFT, EVENTS) if layout is ScreenLayout.RAFT else (SERVICES, OUTPUT)
+        self.show_pane(0 if layout is ScreenLayout.RAFT else SERVICES)
 
-    def use_arrangement(self, place_panes: Callable[[Needs], Regions], *, shows_tabs: bool) -> None:
+    def use_arrangement(self, place_panes: Callable[[PaneNeeds], Regions], *, shows_tabs: bool) -> None:
         """Place the panes with `place_panes` instead of `arrange`. With `shows_tabs`, hidden panes get tabs."""
         self._place_panes, self._offers_panes, self._arranged = place_panes, shows_tabs, None
 
@@ -229,7 +231,9 @@ class ClusterScreen(Screen[None]):
             return
         self._arranged, regions = needs, self._place_panes(needs)
         offered = [number for number in self.panes if number not in regions and self._offers_panes and not self.is_full]
-        tabs = tuple((at, self.panes[at].TITLE) for at in offered if at != RAFT or self.pane_layout is Layout.RAFT)
+        tabs = tuple(
+            (at, self.panes[at].TITLE) for at in offered if at != RAFT or self.pane_layout is ScreenLayout.RAFT
+        )
         framed = [number for number, region in regions.items() if region.height > NOTICE_ROWS_MAX + 1]
         corner = max(framed, key=lambda number: (regions[number].bottom, regions[number].width), default=None)
         for number, pane in self._placed.items():
@@ -238,16 +242,16 @@ class ClusterScreen(Screen[None]):
             pane.styles.offset, pane.styles.width, pane.styles.height = region.offset, region.width, region.height
             pane.hidden_tabs, pane.shows_echo = tabs if number == corner else (), number == corner
 
-    def _layout_needs(self, view: View) -> Needs:
+    def _layout_needs(self, view: View) -> PaneNeeds:
         picture, screen = view.picture, self.app.size
         width, height = self._body.size if self._body.size else (screen.width, screen.height - 2)
-        has_notice = self.pane_layout is not Layout.RAFT or picture.has_warnings
+        has_notice = self.pane_layout is not ScreenLayout.RAFT or picture.has_warnings
         is_retold = view.retelling is not None  # then the cards and the story must be in sight
         self.nodes.screen_height = screen.height
         self.nodes.is_full = self.is_full and not is_retold
         node_heights, task_rows = self.nodes.heights(picture, width)
-        return Needs(
-            layout=Layout.RAFT if is_retold else self.pane_layout,
+        return PaneNeeds(
+            layout=ScreenLayout.RAFT if is_retold else self.pane_layout,
             width=width,
             height=height,
             active=RAFT if is_retold else self.active,
@@ -297,7 +301,7 @@ class ClusterScreen(Screen[None]):
     @property
     def is_log_replaced(self) -> bool:
         """Whether a pane that the user has opened takes the place of the log."""
-        is_other_open = self.pane_layout is Layout.RAFT and self._offers_panes and self.active != RAFT
+        is_other_open = self.pane_layout is ScreenLayout.RAFT and self._offers_panes and self.active != RAFT
         return is_other_open and not self.log_grid.display
 
     @property
@@ -315,25 +319,25 @@ class ClusterScreen(Screen[None]):
         return current_pane if isinstance(current_pane, ListPane) else self.panes[self.active]
 
     @property
-    def target(self) -> Target | None:
+    def target(self) -> KeyTarget | None:
         """The object that keys such as K act on: the selected row, or the source of the output."""
         current_pane = self.current_pane
         if current_pane is self.nodes:
             return self.nodes.target
         if current_pane is self.task_list and (task := self.task_list.chosen()) is not None:
-            return Target("task", task.name, task.id)
+            return KeyTarget("task", task.name, task.id)
         if current_pane is self.service_list and (service := self.service_list.chosen()) is not None:
-            return Target("service", service.name, service.id)
+            return KeyTarget("service", service.name, service.id)
         return self.output_target if current_pane is self.output_view else None
 
     @property
-    def selected_output(self) -> Target | None:
+    def selected_output(self) -> KeyTarget | None:
         """The output that belongs to the selected row, while the keys act on the list of services."""
         return self.service_list.output_source if self.current_pane is self.service_list else None
 
     @property
     def _is_list_beside_output(self) -> bool:
-        return self.pane_layout is Layout.SERVICES and self.current_pane is self.service_list and not self.is_full
+        return self.pane_layout is ScreenLayout.SERVICES and self.current_pane is self.service_list and not self.is_full
 
     @property
     def why_no_target(self) -> str:

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from textwrap import TextWrapper
 
 from swarmtui.console.drawing.ink import one_line
-from swarmtui.console.keys.commands import Target
+from swarmtui.console.keys.commands import KeyTarget
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.console.model.picture import NodeRow, Picture
 from swarmtui.console.model.services import ServiceRow, TaskRow, describe_path
@@ -20,13 +20,13 @@ from swarmtui.util.durations import clock_text, format_age
 LINE_WIDTH = 70  # in characters; longer text is wrapped
 
 
-def detail_lines(target: Target, picture: Picture, *, utc: bool = False, is_shared: bool = False) -> list[str]:
+def detail_lines(target: KeyTarget, picture: Picture, *, utc: bool = False, is_shared: bool = False) -> list[str]:
     """Return the target's detail page, preceded by any fault warnings. A shared screen hides environment values."""
     warnings = [("warning", f"{fault.text}: {warning}") for fault in picture.faults for warning in fault.warnings]
     return [*_format_fields(warnings), *[""] * bool(warnings), *_target_lines(target, picture, utc, is_shared)]
 
 
-def _target_lines(target: Target, picture: Picture, utc: bool, is_shared: bool) -> list[str]:
+def _target_lines(target: KeyTarget, picture: Picture, utc: bool, is_shared: bool) -> list[str]:
     if target.kind == "node" and (node := picture.node(target.name)) is not None:
         return _node_lines(node, picture)
     if target.kind == "service" and (service := picture.service(target.name)) is not None:

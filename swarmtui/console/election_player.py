@@ -8,7 +8,7 @@ import attrs
 
 from swarmtui.console.history.travel import NoSuchMoment, Travel
 from swarmtui.console.keys.table import DEFAULT_HINTS
-from swarmtui.console.model.election_steps import Act, Step
+from swarmtui.console.model.election_steps import Act, ElectionStep
 from swarmtui.console.view import HeldView, Retelling
 
 STEP_S = 1.6  # long enough to read a sentence and find its card
@@ -20,7 +20,7 @@ class _Showing:
     """An election that is being played. `held` is the view of the step at `position`, shown `since` then."""
 
     travel: Travel
-    steps: Sequence[Step]
+    steps: Sequence[ElectionStep]
     returns_to: float | None  # the moment that was shown before, or None for the live view
     held: HeldView
     since: float
@@ -42,7 +42,7 @@ class ElectionPlayer:
             return None
         return Retelling(showing.steps, showing.position)
 
-    def play(self, travel: Travel, steps: Sequence[Step], returns_to: float | None) -> None:
+    def play(self, travel: Travel, steps: Sequence[ElectionStep], returns_to: float | None) -> None:
         """Show the first step. Raises NoSuchMoment if the history does not reach back to it."""
         if travel.time_view().is_playing:
             travel.toggle_pause()

@@ -5,7 +5,7 @@ from __future__ import annotations
 import attrs
 
 from swarmtui.console.cluster_screen import ClusterScreen
-from swarmtui.console.keys.commands import Target
+from swarmtui.console.keys.commands import KeyTarget
 from swarmtui.console.model.log_book import NO_COMMIT
 from swarmtui.console.view import View
 from swarmtui.explain.cluster import explain_cluster
@@ -17,7 +17,7 @@ from swarmtui.explain.services import explain_service
 from swarmtui.explain.tasks import explain_task
 from swarmtui.objects.events import Event
 
-Subject = Target | Event | int | None
+Subject = KeyTarget | Event | int | None
 """Something to explain. An int is a log index, and None stands for the banner and the cluster as a whole."""
 
 

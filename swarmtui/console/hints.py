@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from swarmtui.console.drawing.ink import Line
-from swarmtui.console.keys.commands import Target
+from swarmtui.console.keys.commands import KeyTarget
 from swarmtui.console.keys.table import KeyHints
 from swarmtui.console.model.picture import Picture
 from swarmtui.console.panes.node_cards import has_fresh_election
@@ -18,7 +18,7 @@ class Hints:
     def __init__(self) -> None:
         self._replay_until: float | None = None
 
-    def hint(self, view: View, target: Target | None, keys: KeyHints) -> Line:
+    def hint(self, view: View, target: KeyTarget | None, keys: KeyHints) -> Line:
         if view.retelling is not None:
             self._replay_until = 0.0  # the user has found the key
         if view.held_at is None and self._suggests_replay(view.picture):
@@ -39,10 +39,10 @@ class Hints:
         return picture.now < self._replay_until
 
 
-def _is_untouched_leader(target: Target | None, picture: Picture) -> bool:
+def _is_untouched_leader(target: KeyTarget | None, picture: Picture) -> bool:
     if picture.faults or picture.earlier or not picture.quorum.held or not picture.quorum.may_fail:
         return False
-    return target == Target("node", picture.leadership.name)
+    return target == KeyTarget("node", picture.leadership.name)
 
 
 def _sentence(before: str, key: str, after: str) -> Line:

@@ -36,7 +36,7 @@ from swarmtui.console.view import View
 from swarmtui.interpreter.answer import Answer
 from swarmtui.interpreter.captured_run import run_captured
 from swarmtui.lessons.course import Course, Turn
-from swarmtui.lessons.lesson import PANES, Lesson, Step
+from swarmtui.lessons.lesson import PANES, Lesson, LessonStep
 from swarmtui.objects.manifest import Manifest
 
 if TYPE_CHECKING:
@@ -50,7 +50,7 @@ class LessonLink(ClusterLink):
         super().__init__(directory)
         self._player = player
 
-    async def play(self, step: Step) -> None:
+    async def play(self, step: LessonStep) -> None:
         if self._cluster is None:
             raise CommandFailed(self._failure or NOT_CONNECTED)
         await self._trio.call(partial(self._player.play, step, self._cluster))
@@ -79,7 +79,7 @@ class LessonApp(ConsoleApp):
         backend: Backend,
         lesson: Lesson,
         player: Player,
-        play: Callable[[Step], Awaitable[None]],
+        play: Callable[[LessonStep], Awaitable[None]],
         *,
         notes: bool = False,
         **options: Any,
@@ -171,7 +171,7 @@ class LessonApp(ConsoleApp):
     def _expects_answer(self) -> bool:
         return bool(self.course.page.asks) and not self.panel.is_automatic
 
-    async def _run_steps_and_turn_page(self, steps: list[Step]) -> None:
+    async def _run_steps_and_turn_page(self, steps: list[LessonStep]) -> None:
         try:
             for step in steps:
                 await self._play(step)

@@ -15,23 +15,23 @@ from swarmtui.console.arrangement import (
     STORY_ROWS_MIN,
     TABLE_EDGES,
     WRITES,
-    Needs,
+    PaneNeeds,
     Regions,
     arrange,
     rows_for_tasks,
     stack_panes,
 )
-from swarmtui.console.layouts import RAFT, Layout
+from swarmtui.console.layouts import RAFT, ScreenLayout
 from swarmtui.console.model.node_condition import NodeCondition
-from swarmtui.console.model.picture import Leadership, Picture
+from swarmtui.console.model.picture import CurrentLeader, Picture
 
 
-def arrange_lesson(needs: Needs, *, shows_story: bool) -> Regions:
+def arrange_lesson(needs: PaneNeeds, *, shows_story: bool) -> Regions:
     """Place the cards and the lesson's pane, plus the log and the story if they fit.
 
     The chart is shown only in a lesson whose service has users, and then comes before the story.
     """
-    if needs.is_full or needs.layout is not Layout.RAFT:
+    if needs.is_full or needs.layout is not ScreenLayout.RAFT:
         return arrange(needs)
     log = needs.managers + TABLE_EDGES
     is_figure = needs.active == RAFT and not needs.lists_entries
@@ -83,5 +83,5 @@ def hide_health_warnings(picture: Picture) -> Picture:
     )
     leadership = picture.leadership
     if not leadership.name and leadership.claims:
-        leadership = Leadership(*max(leadership.claims, key=lambda claim: claim[1]))
+        leadership = CurrentLeader(*max(leadership.claims, key=lambda claim: claim[1]))
     return attrs.evolve(picture, nodes=nodes, leadership=leadership, quorum=replace(picture.quorum, known=False))

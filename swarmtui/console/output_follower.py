@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from swarmtui.console.backend import Backend
-from swarmtui.console.keys.commands import Target
+from swarmtui.console.keys.commands import KeyTarget
 from swarmtui.console.model.exit_marks import marks_of
 from swarmtui.console.model.output_book import OutputBook
 from swarmtui.console.model.picture import Picture
@@ -14,25 +14,25 @@ from swarmtui.objects.states import TaskState
 
 FOLLOWED_TASKS_MAX = 100  # tasks whose output is followed at once
 SWARM_SERVICES_MAX = 4  # services followed at once; each needs its own connection to Docker
-EVERYTHING = Target("all", "all services")
+EVERYTHING = KeyTarget("all", "all services")
 
 
 class OutputFollower:
     """Keeps the backend following the output of the target's current tasks."""
 
     def __init__(self, backend: Backend, book: OutputBook) -> None:
-        self.target: Target | None = None
-        self._more: tuple[Target, ...] = ()
+        self.target: KeyTarget | None = None
+        self._more: tuple[KeyTarget, ...] = ()
         self._backend = backend
         self._book = book
         self._wanted: list[tuple[str, str]] = []  # (node name, task ID)
         self._tasks: Sequence[TaskRow] = ()
 
     @property
-    def targets(self) -> tuple[Target, ...]:
+    def targets(self) -> tuple[KeyTarget, ...]:
         return () if self.target is None else (self.target, *self._more)
 
-    def follow(self, target: Target, picture: Picture, *more: Target) -> None:
+    def follow(self, target: KeyTarget, picture: Picture, *more: KeyTarget) -> None:
         self.target, self._more = target, more
         self._book.reset(" ".join(one.name for one in (target, *more)))
         self._follow_tasks(picture, restart=True)
@@ -67,13 +67,13 @@ def _label(task: TaskRow, picture: Picture) -> str:
     return task.name if len({one.name for one in picture.tasks_by_service[task.service]}) > 1 else task.service
 
 
-def output_tasks(targets: Sequence[Target], picture: Picture) -> list[TaskRow]:
+def output_tasks(targets: Sequence[KeyTarget], picture: Picture) -> list[TaskRow]:
     """Return the targets' started tasks, current ones first.
 
     Past attempts are included: a task can crash before it is seen running, and then its output matters most.
     """
 
-    def matches(target: Target, task: TaskRow) -> bool:
+    def matches(target: KeyTarget, task: TaskRow) -> bool:
         if target.kind == "task":
             return task.id == target.id if target.id else task.name == target.name
         return target == EVERYTHING or target.name == (task.service if target.kind == "service" else task.node)
@@ -82,7 +82,7 @@ def output_tasks(targets: Sequence[Target], picture: Picture) -> list[TaskRow]:
     return sorted((task for task in started if any(matches(one, task) for one in targets)), key=lambda task: task.past)
 
 
-def last_exited_task(target: Target, picture: Picture) -> TaskRow | None:
+def last_exited_task(target: KeyTarget, picture: Picture) -> TaskRow | None:
     """Return the last failed, or else last exited, task of a node, a service or a task's slot."""
-    ended = [task for task in output_tasks([Target(target.kind, target.name)], picture) if task.state.is_terminal]
+    ended = [task for task in output_tasks([KeyTarget(target.kind, target.name)], picture) if task.state.is_terminal]
     return max(ended, key=lambda task: (task.state is TaskState.FAILED, task.since), default=None)

@@ -11,7 +11,7 @@ from collections.abc import Callable
 from swarmtui.client.recording_file import RecordingError
 from swarmtui.console.actions.context import KeyContext
 from swarmtui.console.history.recorder import log_tail_requests
-from swarmtui.console.model.picture import Connection, Picture
+from swarmtui.console.model.picture import ConnectionState, Picture
 from swarmtui.console.panes.line_widget import LineWidget
 
 MODAL_TICKS = 10  # ticks between repaints while a dialog is open
@@ -24,7 +24,7 @@ TIMER_VISIBLE_S = 0.15  # an election timer that is reset sooner, as by the defa
 
 def is_steady(picture: Picture) -> bool:
     """Whether the picture has none of the durations that are counted in fractions of a second."""
-    if picture.connection is Connection.DOWN:
+    if picture.connection is ConnectionState.DOWN:
         return True
     return picture.quorum.held and (picture.banner is None or picture.banner.settled)
 

@@ -7,7 +7,7 @@ from typing import Any
 from swarmtui.console.actions.context import KeyContext
 from swarmtui.console.actions.dispatch import CommandDispatcher
 from swarmtui.console.app import ConsoleApp
-from swarmtui.console.keys.commands import Invocation, Question, Target
+from swarmtui.console.keys.commands import Invocation, KeyTarget, Question
 from swarmtui.console.live.swarm_link import SwarmLink
 from swarmtui.console.modals.confirm import Confirm
 from swarmtui.console.model.swarm_situation import swarm_manifest
@@ -61,7 +61,7 @@ class SwarmApp(ConsoleApp):
 
     def __init__(self, link: SwarmLink, **options: Any) -> None:
         self._link, swarm = link, link.swarm
-        self._selected: Target | None = None
+        self._selected: KeyTarget | None = None
         self._open_output_at: float | None = None
         super().__init__(swarm_manifest(swarm.context, swarm.cluster_id), link, watch=not swarm.write, **options)
 
@@ -73,7 +73,7 @@ class SwarmApp(ConsoleApp):
         screen = self.main_screen
         if (service := screen.service_list.chosen()) is None:
             return
-        target = Target("service", service.name, service.id)
+        target = KeyTarget("service", service.name, service.id)
         if target != self._selected:
             self._selected, self._open_output_at = target, self.state.now() + REST_S
             self._link.poller.watch_services([service.id])
@@ -82,7 +82,7 @@ class SwarmApp(ConsoleApp):
             if target != self.state.output_follower.target:
                 self.open_output(target)
 
-    def show_output(self, target: Target | None, *more: Target) -> None:
+    def show_output(self, target: KeyTarget | None, *more: KeyTarget) -> None:
         self.choose_default_output()
         self._open_output_at = None  # the user's choice stays until another service is selected
         super().show_output(target, *more)

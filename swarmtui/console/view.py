@@ -7,7 +7,7 @@ from collections.abc import Sequence
 
 import attrs
 
-from swarmtui.console.model.election_steps import Step
+from swarmtui.console.model.election_steps import ElectionStep
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.log_book import LogBook
 from swarmtui.console.model.output_book import OutputBook
@@ -41,11 +41,11 @@ class TimeView:
 class Retelling:
     """An election that is played again. The view shows the moment of the step at `position`."""
 
-    steps: Sequence[Step]
+    steps: Sequence[ElectionStep]
     position: int
 
     @property
-    def step(self) -> Step:
+    def step(self) -> ElectionStep:
         return self.steps[self.position]
 
 

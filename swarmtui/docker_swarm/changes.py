@@ -14,7 +14,7 @@ from typing import Any
 import attrs
 
 from swarmtui.docker_swarm.client import DockerSwarm
-from swarmtui.docker_swarm.errors import Refused, SwarmError
+from swarmtui.docker_swarm.errors import SwarmError, SwarmRefused
 from swarmtui.docker_swarm.spec_diff import ORDER, FieldChange, changed_fields
 from swarmtui.docker_swarm.spec_fields import Field
 
@@ -22,12 +22,12 @@ ATTEMPTS_MAX = 5
 OUT_OF_SEQUENCE = "update out of sequence"
 
 
-class Conflict(SwarmError):
+class SwarmConflict(SwarmError):
     """Another client changed the same object first."""
 
 
 @attrs.frozen
-class Change:
+class SwarmChange:
     """A change to the object at `path`. `seen` is the object as it was read. None in `values` removes a field."""
 
     path: str
@@ -43,7 +43,7 @@ class Change:
     def is_needed(self) -> bool:
         return self.is_rollback or any(self.old_value(field) != value for field, value in self.values.items())
 
-    def with_values(self, values: Mapping[Field, Any]) -> Change:
+    def with_values(self, values: Mapping[Field, Any]) -> SwarmChange:
         return attrs.evolve(self, values={**self.values, **values})
 
     @property
@@ -62,20 +62,20 @@ def _describe_change(change: FieldChange) -> str:
     return f"{change.name}: {'added' if change.old is None else 'removed' if change.new is None else 'changed'}"
 
 
-async def begin_change(swarm: DockerSwarm, table: str, id: str, name: str) -> Change:
+async def begin_change(swarm: DockerSwarm, table: str, id: str, name: str) -> SwarmChange:
     """Read a service or node and return an empty change to it."""
     path = f"/{table}s/{id}"
-    return Change(path, name, await swarm.get_for_update(path))
+    return SwarmChange(path, name, await swarm.get_for_update(path))
 
 
-async def apply_change(swarm: DockerSwarm, change: Change) -> list[str]:
+async def apply_change(swarm: DockerSwarm, change: SwarmChange) -> list[str]:
     """Write the change and return Docker's warnings. Raises Conflict."""
     current = change.seen
     for _ in range(ATTEMPTS_MAX):
         query = {"version": str(current["Version"]["Index"])} | ({"rollback": "previous"} if change.is_rollback else {})
         try:
             answer = await swarm.post(f"{change.path}/update", query, _patch_spec(current["Spec"], change.values))
-        except Refused as error:
+        except SwarmRefused as error:
             if OUT_OF_SEQUENCE not in str(error):
                 raise
         else:
@@ -83,10 +83,10 @@ async def apply_change(swarm: DockerSwarm, change: Change) -> list[str]:
         current = await swarm.get_for_update(change.path)
         if _has_conflict(change, current):
             break
-    raise Conflict(f"{change.name} was changed by someone else in the meantime; check it and try again")
+    raise SwarmConflict(f"{change.name} was changed by someone else in the meantime; check it and try again")
 
 
-def _has_conflict(change: Change, current: Mapping[str, Any]) -> bool:
+def _has_conflict(change: SwarmChange, current: Mapping[str, Any]) -> bool:
     if change.is_rollback:
         return any(current.get(key) != change.seen[key] for key in ("Spec", "PreviousSpec"))
     return any(_value_at(current["Spec"], field) != change.old_value(field) for field in change.values)

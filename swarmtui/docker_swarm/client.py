@@ -18,16 +18,16 @@ import msgspec
 import trio
 
 from swarmtui.docker_swarm.errors import (
-    NoLeader,
+    ChangeUnconfirmed,
+    NoSwarmLeader,
     NotAManager,
-    OutcomeUnknown,
     ReadOnly,
-    Refused,
     SwarmError,
-    Unreachable,
+    SwarmRefused,
+    SwarmUnreachable,
     WrongSwarm,
 )
-from swarmtui.docker_swarm.fields import Fields
+from swarmtui.docker_swarm.fields import JsonFields
 from swarmtui.docker_swarm.records import read_cluster
 from swarmtui.docker_swarm.redaction import redacted, redacted_error
 from swarmtui.docker_swarm.snapshot import Listing, Snapshot, SnapshotBuilder, network_ids
@@ -101,7 +101,7 @@ class DockerSwarm:
         try:
             await self.verify()
         except BaseException as error:
-            if not (allow_no_leader and isinstance(error, NoLeader)):
+            if not (allow_no_leader and isinstance(error, NoSwarmLeader)):
                 await self.aclose()
                 raise
 
@@ -121,7 +121,7 @@ class DockerSwarm:
     async def verify(self) -> None:
         """Check that the context leads to a manager of the same swarm as before, and that there is a leader."""
         await self.ping()
-        info = Fields(await self.get("/info"))
+        info = JsonFields(await self.get("/info"))
         swarm = info["Swarm"]
         self.engine_version, self.node_id = info.text("ServerVersion"), swarm.text("NodeID")
         self._require_manager(swarm)
@@ -155,12 +155,12 @@ class DockerSwarm:
         """Map each network ID or name to its name. An unknown network maps to itself."""
         names = self._network_names
         if any(target not in names for target in targets):
-            with suppress(Refused):
+            with suppress(SwarmRefused):
                 names |= {one[key]: one["Name"] for one in await self.get("/networks") for key in ("Id", "Name")}
         for target in sorted({*targets} - names.keys()):
             try:  # the listing omits the swarm's own `host` and `bridge` networks
-                names[target] = Fields(await self.get(f"/networks/{target}")).text("Name") or target
-            except Refused:
+                names[target] = JsonFields(await self.get(f"/networks/{target}")).text("Name") or target
+            except SwarmRefused:
                 names[target] = target
         return names
 
@@ -185,7 +185,7 @@ class DockerSwarm:
             try:
                 listing = await self._get_listing("/tasks", filters(service=sorted(service_ids))) if service_ids else []
                 return await builder.set_tasks(listing, service_ids)
-            except Refused as error:
+            except SwarmRefused as error:
                 if error.status != 404:  # 404: one of the services has just been removed
                     raise
         return await builder.set_tasks(await self._get_listing("/tasks"), service_ids)
@@ -193,7 +193,7 @@ class DockerSwarm:
     async def past_events(self, since: float, until: float) -> list[Any]:
         """Return the engine's past swarm events as redacted JSON. It keeps only its last 256 events of any kind."""
         # The engine would block until a time that is in the future by its own clock.
-        until = min(until, Fields(await self.get("/info")).time("SystemTime") or until)
+        until = min(until, JsonFields(await self.get("/info")).time("SystemTime") or until)
         query = {"since": f"{min(max(since, 1), until):.9f}", "until": f"{until:.9f}", **filters(scope=["swarm"])}
         async with self._exchange("GET", "/events", query) as response:
             return [redacted(parse_json_object(line)) for line in bytes(await self._read_body(response)).splitlines()]
@@ -263,7 +263,7 @@ class DockerSwarm:
             try:
                 return msgspec.json.decode(await self._read_body(response) or b"null", type=shape)
             except (msgspec.DecodeError, UnicodeError, RecursionError):
-                raise Unreachable(f"{self.context} did not return a valid Engine API response") from None
+                raise SwarmUnreachable(f"{self.context} did not return a valid Engine API response") from None
 
     @asynccontextmanager
     async def _exchange(
@@ -299,9 +299,9 @@ class DockerSwarm:
                     if response.status >= 300:
                         raise self._response_error(path, response.status, await self._read_body(response), body)
                     yield response
-        except (Unreachable, NoLeader) as error:
+        except (SwarmUnreachable, NoSwarmLeader) as error:
             if is_write:
-                raise OutcomeUnknown(f"the change may or may not have been applied: {error}") from None
+                raise ChangeUnconfirmed(f"the change may or may not have been applied: {error}") from None
             raise
 
     async def _read_body(self, response: httpcore.Response) -> bytearray:
@@ -309,7 +309,7 @@ class DockerSwarm:
         async for chunk in response.aiter_stream():
             data += chunk
             if len(data) > RESPONSE_BYTES_MAX:
-                raise Unreachable(f"the response from {self.context} is larger than {RESPONSE_BYTES_MAX} bytes")
+                raise SwarmUnreachable(f"the response from {self.context} is larger than {RESPONSE_BYTES_MAX} bytes")
         return data
 
     # --------------------------------------------------------------------------------------------------------- errors
@@ -321,29 +321,31 @@ class DockerSwarm:
         except httpcore.PoolTimeout:
             raise SwarmError(f"too many connections to {self.context} are in use") from None
         except httpcore.TimeoutException:
-            raise Unreachable(f"{self.context} does not respond") from None
+            raise SwarmUnreachable(f"{self.context} does not respond") from None
         except httpcore.ProtocolError:
-            raise Unreachable(f"cannot reach {self.context}: the connection was closed") from None
+            raise SwarmUnreachable(f"cannot reach {self.context}: the connection was closed") from None
         except httpcore.NetworkError as error:
-            raise Unreachable(f"cannot reach {self.context}: {error}") from None
+            raise SwarmUnreachable(f"cannot reach {self.context}: {error}") from None
 
     def _response_error(self, path: str, status: int, response: bytearray, request: Any) -> SwarmError:
         text = (
-            Fields(parse_json_object(bytes(response))).text("message")
+            JsonFields(parse_json_object(bytes(response))).text("message")
             or f"{self.context} returned HTTP status {status}"
         )
         if status >= 500 and _NO_LEADER.search(text) and not path.startswith(REGISTRY_ROUTE):
             return self._no_leader_error()
-        return Refused(status, one_line(redacted_error(_RPC_PREFIX.sub("", text), request)))
+        return SwarmRefused(status, one_line(redacted_error(_RPC_PREFIX.sub("", text), request)))
 
-    def _no_leader_error(self) -> NoLeader:
-        return NoLeader(f"the swarm at {self.context} has no leader; more than half of its managers must be online")
+    def _no_leader_error(self) -> NoSwarmLeader:
+        return NoSwarmLeader(
+            f"the swarm at {self.context} has no leader; more than half of its managers must be online"
+        )
 
     def _require_same_swarm(self, cluster: Cluster) -> None:
         if self.cluster_id not in ("", cluster.id):
             raise WrongSwarm(f"{self.context} now leads to a different swarm; start swarmtui again to use it")
 
-    def _require_manager(self, swarm: Fields) -> None:
+    def _require_manager(self, swarm: JsonFields) -> None:
         name, state = self.context, swarm.text("LocalNodeState")
         if state == "locked":
             raise NotAManager(f"the swarm at {name} is locked; unlock it with: docker --context {name} swarm unlock")
@@ -352,7 +354,7 @@ class DockerSwarm:
         if swarm.get("ControlAvailable", False):
             return
         if state == "pending":
-            raise NoLeader(f"{name} is still connecting to its swarm")
+            raise NoSwarmLeader(f"{name} is still connecting to its swarm")
         if state == "error":
             raise NotAManager(f"swarm mode has failed on {name}: {one_line(swarm.text('Error'))}")
         managers = ", ".join(sorted(one.text("Addr").rpartition(":")[0] for one in swarm.object_list("RemoteManagers")))

@@ -9,14 +9,14 @@ class SwarmError(ExpectedError):
     """The base of all errors here."""
 
 
-class Unreachable(SwarmError):
+class SwarmUnreachable(SwarmError):
     """The engine cannot be reached or does not respond."""
 
     exit_code = 4
     is_temporary = True
 
 
-class NoLeader(SwarmError):
+class NoSwarmLeader(SwarmError):
     """The engine responds, but the swarm has no leader."""
 
     exit_code = 4
@@ -35,14 +35,14 @@ class WrongSwarm(SwarmError):
     """The context leads to a different swarm than it did at first."""
 
 
-class OutcomeUnknown(SwarmError):
+class ChangeUnconfirmed(SwarmError):
     """A change was sent but not confirmed. It must not be repeated automatically."""
 
     exit_code = 3
     is_uncertain = True
 
 
-class Refused(SwarmError):
+class SwarmRefused(SwarmError):
     """Docker's own error message, with its HTTP status."""
 
     def __init__(self, status: int, text: str) -> None:

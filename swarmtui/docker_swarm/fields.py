@@ -19,7 +19,7 @@ _TYPE_NAMES = {
 }
 
 
-class Fields:
+class JsonFields:
     """One JSON object; `fields["Name"]` is an object inside it.
 
     An invalid value counts as missing, so that a newer engine cannot break the display. With `strict` it raises
@@ -34,8 +34,8 @@ class Fields:
     def __contains__(self, name: str) -> bool:
         return self.raw_value(name) is not None
 
-    def __getitem__(self, name: str) -> Fields:
-        return Fields(self.raw_value(name), self._strict, f"{self._path}{name}.")
+    def __getitem__(self, name: str) -> JsonFields:
+        return JsonFields(self.raw_value(name), self._strict, f"{self._path}{name}.")
 
     def raw_value(self, name: str) -> Any:
         return self._values.get(name.lower())
@@ -53,8 +53,8 @@ class Fields:
     def mapping(self, name: str) -> dict[str, str]:
         return {key: self._value_or_default(f"{name}.{key}", item, "") for key, item in self[name].json.items()}
 
-    def object_list(self, name: str) -> list[Fields]:
-        return [Fields(item, self._strict, f"{self._path}{name}.") for item in self.get(name, list[Any]())]
+    def object_list(self, name: str) -> list[JsonFields]:
+        return [JsonFields(item, self._strict, f"{self._path}{name}.") for item in self.get(name, list[Any]())]
 
     def choice(self, name: str, default: E) -> E:
         word = self.text(name).lower()

@@ -16,8 +16,8 @@ import attrs
 import trio
 
 from swarmtui.docker_swarm.client import DockerSwarm, filters
-from swarmtui.docker_swarm.errors import Refused, SwarmError
-from swarmtui.docker_swarm.fields import Fields, parse_time
+from swarmtui.docker_swarm.errors import SwarmError, SwarmRefused
+from swarmtui.docker_swarm.fields import JsonFields, parse_time
 from swarmtui.docker_swarm.records import read_node
 from swarmtui.docker_swarm.redaction import without_tokens
 from swarmtui.docker_swarm.specs import LOG_DRIVER, LOG_OPTIONS
@@ -45,7 +45,7 @@ Kind = Literal["service", "task"]
 
 
 @attrs.frozen
-class LogLine:
+class SwarmLogLine:
     """One line of output. `stream` is 1 for stdout and 2 for stderr. `text` may contain escape sequences."""
 
     time: float
@@ -64,7 +64,7 @@ class LogGap:
     node_ids: tuple[str, ...] = ()
 
 
-Report = Callable[[LogLine | LogGap], Awaitable[object]]
+Report = Callable[[SwarmLogLine | LogGap], Awaitable[object]]
 
 
 def why_unreadable(spec: TaskSpec) -> str:
@@ -84,21 +84,21 @@ class LogParser:
     def __init__(self) -> None:
         self._tty: bool | None = None
         self._buffer = b""
-        self._partial: dict[tuple[str, int], tuple[LogLine, bytes]] = {}
+        self._partial: dict[tuple[str, int], tuple[SwarmLogLine, bytes]] = {}
 
-    def feed(self, data: bytes) -> Iterator[LogLine | LogGap]:
+    def feed(self, data: bytes) -> Iterator[SwarmLogLine | LogGap]:
         if self._tty is None and data:  # a frame starts with its stream number, and a bare message with text
             self._tty = data[0] > DOCKER_ERRORS
         self._buffer += data
         return self._parse_unframed() if self._tty else self._parse_frames()
 
-    def finish(self) -> Iterator[LogLine | LogGap]:
+    def finish(self) -> Iterator[SwarmLogLine | LogGap]:
         """Yield the remaining lines, which have no newline."""
         if self._tty:
             yield from self._split_at_headers(self._buffer)
         yield from (_with_text(line, text) for line, text in self._partial.values())
 
-    def _parse_frames(self) -> Iterator[LogLine | LogGap]:
+    def _parse_frames(self) -> Iterator[SwarmLogLine | LogGap]:
         buffer, start = self._buffer, 0
         while (body := start + STREAM_HEAD_BYTES) <= len(buffer):
             size = int.from_bytes(buffer[start + 4 : body])
@@ -110,7 +110,7 @@ class LogParser:
             start = body + size
         self._buffer = buffer[start:]
 
-    def _parse_unframed(self) -> Iterator[LogLine | LogGap]:
+    def _parse_unframed(self) -> Iterator[SwarmLogLine | LogGap]:
         *lines, self._buffer = self._buffer.split(b"\n")
         for line in lines:
             yield from self._split_at_headers(line + b"\n")
@@ -119,13 +119,13 @@ class LogParser:
             yield from self._split_at_headers(self._buffer[:last])
             self._buffer = self._buffer[last:]
 
-    def _split_at_headers(self, data: bytes) -> Iterator[LogLine | LogGap]:
+    def _split_at_headers(self, data: bytes) -> Iterator[SwarmLogLine | LogGap]:
         """Split unframed data before each `TIMESTAMP ATTRIBUTES` header, since a partial message has no newline."""
         starts = [found.start() for found in _HEADER.finditer(data)]
         for start, end in zip([0, *starts], [*starts, len(data)], strict=True):
             yield from self._parse_message(STDOUT, data[start:end])
 
-    def _parse_message(self, stream: int, data: bytes) -> Iterator[LogLine | LogGap]:
+    def _parse_message(self, stream: int, data: bytes) -> Iterator[SwarmLogLine | LogGap]:
         header = _HEADER.match(data)
         if header is None:
             if reason := data.removeprefix(_ERROR).decode(errors="replace").rpartition("desc = ")[2].strip():
@@ -133,7 +133,7 @@ class LogParser:
             return
         time, node, service, task = (group.decode() for group in header.groups())
         line, text = self._partial.pop(
-            (task, stream), (LogLine(parse_time(time), node, service, task, stream, ""), b"")
+            (task, stream), (SwarmLogLine(parse_time(time), node, service, task, stream, ""), b"")
         )
         *whole, rest = (text + data[header.end() :]).split(b"\n")
         if len(rest) >= LINE_BYTES_MAX:
@@ -143,14 +143,14 @@ class LogParser:
         yield from (_with_text(line, one) for one in whole)
 
 
-def _with_text(line: LogLine, text: bytes) -> LogLine:
+def _with_text(line: SwarmLogLine, text: bytes) -> SwarmLogLine:
     return attrs.evolve(line, text=without_tokens(text.removesuffix(b"\r").decode(errors="replace")))
 
 
 @asynccontextmanager
 async def open_logs(
     swarm: DockerSwarm, kind: Kind, id: str, *, follow: bool = False, tail: int | None = None, since: float = 0.0
-) -> AsyncIterator[AsyncIterator[LogLine | LogGap]]:
+) -> AsyncIterator[AsyncIterator[SwarmLogLine | LogGap]]:
     """Open the logs and yield their lines. `tail` is the number of past lines per task; `since` is a Unix time."""
     query = dict.fromkeys(("stdout", "stderr", "timestamps", "details"), "1")
     query |= {"follow": str(int(follow)), "tail": "all" if tail is None else str(tail)}
@@ -160,7 +160,7 @@ async def open_logs(
         yield lines
 
 
-async def _parse_lines(chunks: AsyncIterator[bytes], follow: bool) -> AsyncGenerator[LogLine | LogGap, None]:
+async def _parse_lines(chunks: AsyncIterator[bytes], follow: bool) -> AsyncGenerator[SwarmLogLine | LogGap, None]:
     """Parse the stream. Without `follow`, time out on silence, because Docker keeps waiting for a dead node."""
     parser = LogParser()
     while True:
@@ -225,7 +225,7 @@ class _Follower:
         while True:
             try:
                 await self._swarm.get(f"/{self._kind}s/{self._id}")
-                nodes = {node.text("ID"): node for node in map(Fields, await self._swarm.get("/nodes"))}
+                nodes = {node.text("ID"): node for node in map(JsonFields, await self._swarm.get("/nodes"))}
                 leader = [id for id, node in nodes.items() if node["ManagerStatus"].get("Leader", False)]
                 down = {id for id, node in nodes.items() if node["Status"].text("State") == "down"}
                 if known_leader not in (None, leader):
@@ -237,21 +237,21 @@ class _Follower:
                         )
                 known_down, known_leader = down, leader
             except SwarmError as error:
-                if isinstance(error, Refused) and error.status == 404:
+                if isinstance(error, SwarmRefused) and error.status == 404:
                     return
                 known_leader = []  # counts as a leader change, so the next successful poll reopens the stream
             await trio.sleep(CHECK_INTERVAL_S)
 
     async def _fetch_task_node_ids(self) -> set[str]:
         query = filters(service=[self._id]) if self._kind == "service" else filters(id=[self._id])
-        return {Fields(task).text("NodeID") for task in await self._swarm.get("/tasks", query)}
+        return {JsonFields(task).text("NodeID") for task in await self._swarm.get("/tasks", query)}
 
-    def _is_new(self, line: LogLine) -> bool:
+    def _is_new(self, line: SwarmLogLine) -> bool:
         """Whether the line is new. Docker repeats lines when we reconnect, or when a node reconnects to the leader."""
         time, texts = self._newest.get((line.task_id, line.stream), (0.0, set()))
         return line.time > time or (line.time == time and line.text not in texts)
 
-    def _remember_line(self, line: LogLine) -> None:
+    def _remember_line(self, line: SwarmLogLine) -> None:
         time, texts = self._newest.get((line.task_id, line.stream), (0.0, set()))
         self._newest[line.task_id, line.stream] = line.time, {line.text, *(texts if line.time == time else ())}
 

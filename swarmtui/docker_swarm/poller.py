@@ -20,7 +20,7 @@ import trio
 
 from swarmtui.docker_swarm.client import DockerSwarm, filters
 from swarmtui.docker_swarm.differences import Differences, SwarmRecord
-from swarmtui.docker_swarm.errors import NoLeader, SwarmError, Unreachable
+from swarmtui.docker_swarm.errors import NoSwarmLeader, SwarmError, SwarmUnreachable
 from swarmtui.docker_swarm.snapshot import Snapshot, SnapshotBuilder
 from swarmtui.objects.events import Event
 from swarmtui.util.exception_groups import open_unwrapping_nursery
@@ -28,7 +28,7 @@ from swarmtui.util.exception_groups import open_unwrapping_nursery
 T = TypeVar("T")
 
 
-class Link(enum.StrEnum):
+class PollState(enum.StrEnum):
     """Whether the snapshot is current, and if not, why."""
 
     LIVE = "live"
@@ -37,11 +37,11 @@ class Link(enum.StrEnum):
 
 
 @attrs.frozen
-class Update:
+class PollResult:
     """The result of a poll. `snapshot` is the last complete one; differences are relative to the previous update."""
 
     number: int
-    state: Link
+    state: PollState
     reason: str = ""
     snapshot: Snapshot | None = None
     changed: tuple[SwarmRecord, ...] = ()
@@ -62,14 +62,14 @@ class PollTiming:
     slow_s: float = 5.0  # a request this slow marks the snapshot as stale, even if probes succeed
 
 
-class Poller:
+class SwarmPoller:
     """Polls the swarm and reports each update. Call `watch_services` and `poll_soon` in the thread of `run`."""
 
     def __init__(self, swarm: DockerSwarm, timing: PollTiming | None = None) -> None:
         self._swarm, self._timing = swarm, timing or PollTiming()
         self._builder = SnapshotBuilder()
-        self._last = Update(0, Link.LIVE)
-        self._report: Callable[[Update], object] = lambda _: None
+        self._last = PollResult(0, PollState.LIVE)
+        self._report: Callable[[PollResult], object] = lambda _: None
         self._event_numbers = itertools.count(1)
         self._wake = trio.Event()
         self._focus: frozenset[str] = frozenset()
@@ -84,7 +84,7 @@ class Poller:
     def poll_soon(self) -> None:
         self._wake.set()
 
-    async def run(self, report: Callable[[Update], object]) -> NoReturn:
+    async def run(self, report: Callable[[PollResult], object]) -> NoReturn:
         """Poll forever. `report` is called after each poll, and when a poll is overdue."""
         self._report, timing = report, self._timing
         pause_s = timing.interval_s
@@ -97,7 +97,7 @@ class Poller:
                 except SwarmError as error:
                     self._all_tasks_due = -math.inf
                     self._report_failure(error)
-                is_unreachable = self._last.state is Link.UNREACHABLE
+                is_unreachable = self._last.state is PollState.UNREACHABLE
                 with trio.move_on_after(pause_s if is_unreachable else timing.interval_s):
                     await trio.sleep(max(timing.interval_min_s, trio.current_time() - started))
                     await self._wake.wait()
@@ -105,7 +105,7 @@ class Poller:
 
     async def _poll(self) -> Snapshot:
         swarm, builder, timing = self._swarm, self._builder, self._timing
-        if self._last.state is not Link.LIVE:
+        if self._last.state is not PollState.LIVE:
             await swarm.verify()
         nodes_changed = await self._timed_request("nodes", swarm.read_nodes(builder))
         changed = await self._timed_request("services", swarm.read_services(builder))
@@ -133,17 +133,17 @@ class Poller:
     async def _diagnose_slow_request(self) -> None:
         """Use a second connection to distinguish an unresponsive engine or leader from a slow response."""
         swarm = self._swarm
-        suspected: SwarmError = Unreachable(f"{swarm.context} does not respond")
+        suspected: SwarmError = SwarmUnreachable(f"{swarm.context} does not respond")
 
         async def report() -> None:
             self._report_failure(suspected)
 
         try:
             await _await_with_overdue_action(swarm.ping(), self._timing.probe_s, report)
-            suspected = NoLeader(f"{swarm.context} responds, but the swarm's leader does not")
+            suspected = NoSwarmLeader(f"{swarm.context} responds, but the swarm's leader does not")
             await _await_with_overdue_action(swarm.get(f"/nodes/{swarm.node_id}"), self._timing.probe_s, report)
             await trio.sleep(self._timing.slow_s)
-            suspected = Unreachable(f"{swarm.context} is slow to respond")
+            suspected = SwarmUnreachable(f"{swarm.context} is slow to respond")
         except SwarmError as error:
             suspected = error
         await report()
@@ -151,12 +151,14 @@ class Poller:
     def _report_snapshot(self, snapshot: Snapshot) -> None:
         found = Differences(self._last.snapshot, snapshot)
         events = tuple(found.events(self._event_numbers))
-        self._last = Update(self._last.number + 1, Link.LIVE, "", snapshot, found.changed, found.removed, events)
+        self._last = PollResult(
+            self._last.number + 1, PollState.LIVE, "", snapshot, found.changed, found.removed, events
+        )
         self._report(self._last)
 
     def _report_failure(self, error: SwarmError) -> None:
-        state = Link.NO_LEADER if isinstance(error, NoLeader) else Link.UNREACHABLE
-        self._last = Update(self._last.number + 1, state, str(error), self._last.snapshot)
+        state = PollState.NO_LEADER if isinstance(error, NoSwarmLeader) else PollState.UNREACHABLE
+        self._last = PollResult(self._last.number + 1, state, str(error), self._last.snapshot)
         self._report(self._last)
 
     async def _follow_events(self) -> None:
@@ -164,7 +166,7 @@ class Poller:
         query = filters(type=["node", "service", "container"], event=["create", "update", "remove", "start", "die"])
         pause_s = self._timing.interval_s
         while True:
-            if self._last.state is Link.LIVE:
+            if self._last.state is PollState.LIVE:
                 pause_s *= 2
                 with suppress(SwarmError):
                     async with self._swarm.stream("/events", query) as chunks:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import attrs
 
-from swarmtui.docker_swarm.fields import Fields
+from swarmtui.docker_swarm.fields import JsonFields
 from swarmtui.objects.membership import majority
 from swarmtui.objects.records import Node
 
@@ -13,7 +13,7 @@ UNKNOWN = "unknown"
 
 
 @attrs.frozen
-class Manager:
+class SwarmManager:
     """A manager as the leader sees it. `reachability` is `reachable`, `unreachable` or `unknown`."""
 
     node_id: str
@@ -25,7 +25,7 @@ class Manager:
 
 @attrs.frozen
 class SwarmQuorum:
-    managers: tuple[Manager, ...] = ()
+    managers: tuple[SwarmManager, ...] = ()
 
     @property
     def total(self) -> int:
@@ -48,13 +48,13 @@ class SwarmQuorum:
         return max(0, self.reachable - self.majority)
 
     @property
-    def leader(self) -> Manager | None:
+    def leader(self) -> SwarmManager | None:
         return next((manager for manager in self.managers if manager.is_leader), None)
 
-    def find_manager(self, node_id: str) -> Manager | None:
+    def find_manager(self, node_id: str) -> SwarmManager | None:
         return next((manager for manager in self.managers if manager.node_id == node_id), None)
 
 
-def read_manager(node: Node, status: Fields) -> Manager:
+def read_manager(node: Node, status: JsonFields) -> SwarmManager:
     reachability = status.text("Reachability") or UNKNOWN
-    return Manager(node.id, node.name, status.text("Addr"), reachability, status.get("Leader", False))
+    return SwarmManager(node.id, node.name, status.text("Addr"), reachability, status.get("Leader", False))

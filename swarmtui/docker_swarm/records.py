@@ -16,7 +16,7 @@ from functools import lru_cache
 import attrs
 import msgspec
 
-from swarmtui.docker_swarm.fields import Fields
+from swarmtui.docker_swarm.fields import JsonFields
 from swarmtui.docker_swarm.specs import read_node_spec, read_ports, read_resources, read_service_spec, read_task_spec
 from swarmtui.objects.causes import brief_error
 from swarmtui.objects.jobs import run_progress
@@ -41,7 +41,7 @@ NAME_ID_LENGTH = 6
 TEMPLATES_CACHED_MAX = 2048
 
 
-def read_cluster(cluster: Fields, context: str) -> Cluster:
+def read_cluster(cluster: JsonFields, context: str) -> Cluster:
     """Convert `Swarm.Cluster` of /info. Docker names every swarm `default`, so the context's name is used."""
     spec = cluster["Spec"]
     return Cluster(
@@ -55,7 +55,7 @@ def read_cluster(cluster: Fields, context: str) -> Cluster:
     )
 
 
-def read_node(node: Fields) -> Node:
+def read_node(node: JsonFields) -> Node:
     description, status = node["Description"], node["Status"]
     address = status.text("Addr")
     if address == "0.0.0.0":  # Docker reports this for a manager connected to itself
@@ -89,7 +89,7 @@ def with_unique_names(nodes: Sequence[Node]) -> list[Node]:
     return [attrs.evolve(node, spec=attrs.evolve(node.spec, name=name_of(node))) for node in nodes]
 
 
-def read_service(service: Fields) -> Service:
+def read_service(service: JsonFields) -> Service:
     _, checksum = _read_template_and_checksum(service["Spec"]["TaskTemplate"])
     job = service["JobStatus"]
     job_status = JobStatus(iteration=_job_run_number(job), started_at=job.time("LastExecution"), spec_version=checksum)
@@ -172,7 +172,7 @@ def _has_passed_monitor(service: Service, tasks: Sequence[Task], now: float) -> 
     return abs(now - changed_at) >= service.spec.rollback_config.monitor_ns / SECOND_NS
 
 
-def read_task(task: Fields, service: Service) -> Task:
+def read_task(task: JsonFields, service: Service) -> Task:
     spec, checksum = _read_template_and_checksum(task["Spec"])
     created_at = task.time("CreatedAt")
     status, desired = _task_status(task["Status"], created_at), _task_state(task.text("DesiredState"))
@@ -199,7 +199,7 @@ def read_task(task: Fields, service: Service) -> Task:
     )
 
 
-def _spec_with_assigned_ports(service: Fields, name: str) -> ServiceSpec:
+def _spec_with_assigned_ports(service: JsonFields, name: str) -> ServiceSpec:
     spec = read_service_spec(service.raw_value(name))
     assigned = {(port.target_port, port.protocol): port for port in read_ports(service["Endpoint"])}
     ports = tuple(
@@ -209,7 +209,7 @@ def _spec_with_assigned_ports(service: Fields, name: str) -> ServiceSpec:
     return attrs.evolve(spec, endpoint_spec=EndpointSpec(ports))
 
 
-def _read_template_and_checksum(spec: Fields) -> tuple[TaskSpec, int]:
+def _read_template_and_checksum(spec: JsonFields) -> tuple[TaskSpec, int]:
     """Return the task spec and its checksum. `Runtime` is ignored: Docker sets it in services but not in tasks."""
     return _decode_template_cached(msgspec.json.encode({**spec.json, "Runtime": None}, order="sorted"))
 
@@ -217,22 +217,22 @@ def _read_template_and_checksum(spec: Fields) -> tuple[TaskSpec, int]:
 @lru_cache(TEMPLATES_CACHED_MAX)
 def _decode_template_cached(encoded: bytes) -> tuple[TaskSpec, int]:
     template = msgspec.json.decode(encoded)
-    return read_task_spec(Fields(template)), zlib.crc32(msgspec.json.encode({**template, "Placement": None}))
+    return read_task_spec(JsonFields(template)), zlib.crc32(msgspec.json.encode({**template, "Placement": None}))
 
 
-def _job_run_number(owner: Fields) -> int:
+def _job_run_number(owner: JsonFields) -> int:
     """Return the job's run number. Docker counts from 0, and we count from 1."""
     return owner["JobIteration"].get("Index", 0) + 1
 
 
-def _update_status(status: Fields) -> UpdateStatus | None:
+def _update_status(status: JsonFields) -> UpdateStatus | None:
     if status.text("State") not in list(UpdateState):
         return None
     state = UpdateState(status.text("State"))
     return UpdateStatus(state, status.time("StartedAt"), status.time("CompletedAt"), status.text("Message"))
 
 
-def _task_status(status: Fields, created_at: float) -> TaskStatus:
+def _task_status(status: JsonFields, created_at: float) -> TaskStatus:
     """Convert a task's status, without the PID, which belongs to another machine."""
     state, timestamp = _task_state(status.text("State")), status.time("Timestamp")
     has_exited = state.is_terminal and bool(status["ContainerStatus"].text("ContainerID"))

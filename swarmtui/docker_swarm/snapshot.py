@@ -14,7 +14,7 @@ import attrs
 import msgspec
 import trio
 
-from swarmtui.docker_swarm.fields import Fields
+from swarmtui.docker_swarm.fields import JsonFields
 from swarmtui.docker_swarm.quorum import SwarmQuorum, read_manager
 from swarmtui.docker_swarm.records import (
     read_node,
@@ -130,8 +130,8 @@ def network_ids(listing: Listing) -> set[str]:
     return {id.decode() for raw in listing for id in _NETWORK_ID.findall(bytes(raw))}
 
 
-def _decode(raw: msgspec.Raw, network_names: Mapping[str, str] = {}) -> Fields:
+def _decode(raw: msgspec.Raw, network_names: Mapping[str, str] = {}) -> JsonFields:
     def with_network_name(match: re.Match[bytes]) -> bytes:
         return b'"Target":' + msgspec.json.encode(network_names.get(id := match[1].decode(), id))
 
-    return Fields(redacted(msgspec.json.decode(_NETWORK_ID.sub(with_network_name, bytes(raw)))))
+    return JsonFields(redacted(msgspec.json.decode(_NETWORK_ID.sub(with_network_name, bytes(raw)))))

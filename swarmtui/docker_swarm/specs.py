@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from swarmtui.docker_swarm.fields import Fields
+from swarmtui.docker_swarm.fields import JsonFields
 from swarmtui.objects.engine_options import SWARM_NAMES
 from swarmtui.objects.networks import NetworkAttachment, NetworkSpec
 from swarmtui.objects.specs import (
@@ -35,7 +35,7 @@ LOG_DRIVER, LOG_OPTIONS = "HostConfig.LogConfig.Type", "HostConfig.LogConfig.Con
 
 def read_service_spec(json: Any, strict: bool = False) -> ServiceSpec:
     """Convert a service spec. With `strict`, raises ValueError for a value of the wrong type or an unknown choice."""
-    spec = Fields(json, strict)
+    spec = JsonFields(json, strict)
     return ServiceSpec(
         name=spec.text("Name"),
         labels=spec.mapping("Labels"),
@@ -48,7 +48,7 @@ def read_service_spec(json: Any, strict: bool = False) -> ServiceSpec:
 
 
 def read_node_spec(json: Any, strict: bool = False) -> NodeSpec:
-    spec = Fields(json, strict)
+    spec = JsonFields(json, strict)
     return NodeSpec(
         name=spec.text("Name"),
         labels=spec.mapping("Labels"),
@@ -57,7 +57,7 @@ def read_node_spec(json: Any, strict: bool = False) -> NodeSpec:
     )
 
 
-def read_task_spec(spec: Fields) -> TaskSpec:
+def read_task_spec(spec: JsonFields) -> TaskSpec:
     resources, restart, placement = spec["Resources"], spec["RestartPolicy"], spec["Placement"]
     return TaskSpec(
         container_spec=_read_container_spec(spec),
@@ -78,11 +78,11 @@ def read_task_spec(spec: Fields) -> TaskSpec:
     )
 
 
-def read_resources(amounts: Fields) -> Resources:
+def read_resources(amounts: JsonFields) -> Resources:
     return Resources(amounts.get("NanoCPUs", 0), amounts.get("MemoryBytes", 0), amounts.get("Pids", 0))
 
 
-def read_ports(owner: Fields) -> tuple[PortConfig, ...]:
+def read_ports(owner: JsonFields) -> tuple[PortConfig, ...]:
     return tuple(
         PortConfig(
             published_port=port.get("PublishedPort", 0),
@@ -94,7 +94,7 @@ def read_ports(owner: Fields) -> tuple[PortConfig, ...]:
     )
 
 
-def _read_container_spec(task: Fields) -> ContainerSpec:
+def _read_container_spec(task: JsonFields) -> ContainerSpec:
     spec, default = task["ContainerSpec"], ContainerSpec()
     return ContainerSpec(
         image=spec.text("Image") or task["PluginSpec"].text("Remote"),
@@ -120,7 +120,7 @@ def _read_container_spec(task: Fields) -> ContainerSpec:
     )
 
 
-def _read_engine_options(spec: Fields) -> dict[str, Any]:
+def _read_engine_options(spec: JsonFields) -> dict[str, Any]:
     options = {}
     for option, path in SWARM_NAMES.items():
         parent, _, name = path.rpartition(".")
@@ -133,12 +133,12 @@ def _read_engine_options(spec: Fields) -> dict[str, Any]:
     return options
 
 
-def _read_log_driver(driver: Fields) -> dict[str, Any]:
+def _read_log_driver(driver: JsonFields) -> dict[str, Any]:
     options = {LOG_DRIVER: driver.text("Name"), LOG_OPTIONS: driver.mapping("Options")}
     return {option: value for option, value in options.items() if value}
 
 
-def _read_healthcheck(check: Fields) -> HealthConfig:
+def _read_healthcheck(check: JsonFields) -> HealthConfig:
     return HealthConfig(
         test=check.text_list("Test"),
         interval_ns=check.get("Interval", 0),
@@ -149,7 +149,7 @@ def _read_healthcheck(check: Fields) -> HealthConfig:
     )
 
 
-def _read_mount(mount: Fields) -> Mount:
+def _read_mount(mount: JsonFields) -> Mount:
     driver = mount["VolumeOptions"]["DriverConfig"]
     return Mount(
         type=mount.choice("Type", MountType.VOLUME),
@@ -161,14 +161,14 @@ def _read_mount(mount: Fields) -> Mount:
     )
 
 
-def _read_file_reference(kind: str, reference: Fields) -> FileReference:
+def _read_file_reference(kind: str, reference: JsonFields) -> FileReference:
     file = reference["File"]
     uid, gid = (int(text) if text.isdecimal() else None for text in (file.text("UID"), file.text("GID")))
     mode = file.get("Mode", 0) if "Mode" in file else None
     return FileReference(reference.text(f"{kind}Name"), file.text("Name"), reference.text(f"{kind}ID"), uid, gid, mode)
 
 
-def _read_service_mode(mode: Fields) -> ServiceMode:
+def _read_service_mode(mode: JsonFields) -> ServiceMode:
     if "Global" in mode:
         return GlobalMode()
     if "GlobalJob" in mode:
@@ -179,7 +179,7 @@ def _read_service_mode(mode: Fields) -> ServiceMode:
     return ReplicatedMode(mode["Replicated"].get("Replicas", 1))
 
 
-def _read_update_config(config: Fields) -> UpdateConfig:
+def _read_update_config(config: JsonFields) -> UpdateConfig:
     default = UpdateConfig()
     return UpdateConfig(
         parallelism=config.get("Parallelism", default.parallelism),

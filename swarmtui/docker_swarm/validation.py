@@ -12,7 +12,7 @@ from collections import Counter
 from collections.abc import Hashable, Iterable, Iterator
 from typing import Any, TypeVar
 
-from swarmtui.docker_swarm.fields import Fields
+from swarmtui.docker_swarm.fields import JsonFields
 from swarmtui.docker_swarm.image_reference import is_image_reference
 from swarmtui.objects.constraints import why_docker_refuses
 from swarmtui.objects.notations import check_name
@@ -34,7 +34,7 @@ _SUBNET = re.compile(r"[^/%]+/[0-9]+")
 
 
 def service_refusals(json: Any) -> Iterator[str]:
-    spec = Fields(json)
+    spec = JsonFields(json)
     task = spec["TaskTemplate"]
     yield from name_refusals("service", spec.text("Name"))
     yield from _container_refusals(task["ContainerSpec"])
@@ -51,7 +51,7 @@ def service_refusals(json: Any) -> Iterator[str]:
 
 
 def network_refusals(json: Any, api_version: tuple[int, ...]) -> Iterator[str]:
-    network = Fields(json)
+    network = JsonFields(json)
     yield from name_refusals("network", network.text("Name"))
     for pool in network["IPAM"].object_list("Config"):
         if not _is_subnet(subnet := pool.text("Subnet")):
@@ -68,7 +68,7 @@ def name_refusals(kind: str, name: str) -> Iterator[str]:
             yield str(error)
 
 
-def _container_refusals(container: Fields) -> Iterator[str]:
+def _container_refusals(container: JsonFields) -> Iterator[str]:
     if not is_image_reference(image := container.text("Image")):
         yield f"invalid image {image!r}: expected [REGISTRY/]NAME[:TAG][@DIGEST], with NAME in lower case"
     for place, text in _templates(container):
@@ -90,7 +90,7 @@ def _container_refusals(container: Fields) -> Iterator[str]:
         yield "a credential spec needs exactly one of file, registry and config"
 
 
-def _templates(container: Fields) -> Iterator[tuple[str, str]]:
+def _templates(container: JsonFields) -> Iterator[tuple[str, str]]:
     """Yield each text that Docker expands as a template, after a description of its place."""
     for entry in container.text_list("Env"):
         name, _, value = entry.partition("=")
@@ -103,7 +103,7 @@ def _templates(container: Fields) -> Iterator[tuple[str, str]]:
             yield f"the mount at {mount.text('Target')}", text
 
 
-def _mount_refusals(mounts: list[Fields]) -> Iterator[str]:
+def _mount_refusals(mounts: list[JsonFields]) -> Iterator[str]:
     for target in _repeated(mount.text("Target") for mount in mounts):
         yield f"two mounts have the target {target}"
     for mount in mounts:
@@ -111,14 +111,14 @@ def _mount_refusals(mounts: list[Fields]) -> Iterator[str]:
         yield from _choice_refusals("BindOptions", mount["BindOptions"], "Propagation", PROPAGATIONS, any_case=True)
 
 
-def _health_refusals(check: Fields) -> Iterator[str]:
+def _health_refusals(check: JsonFields) -> Iterator[str]:
     for name in ("Interval", "Timeout", "StartPeriod", "StartInterval"):
         if _is_set_below(check.get(name, 0), HEALTH_DURATION_MIN_NS):
             yield f"Healthcheck.{name} must be at least {HEALTH_DURATION_MIN_NS / 10**6:g}ms"
     yield from _negative_refusals("Healthcheck", check, "Retries")
 
 
-def _resource_refusals(resources: Fields) -> Iterator[str]:
+def _resource_refusals(resources: JsonFields) -> Iterator[str]:
     for group, word in (("Limits", "limit"), ("Reservations", "reservation")):
         if _is_set_below(cpus := resources[group].get("NanoCPUs", 0), NANO_CPUS_MIN):
             yield f"the CPU {word} is {cpus / 10**9:g}, and must be at least {NANO_CPUS_MIN / 10**9:g}"
@@ -126,7 +126,7 @@ def _resource_refusals(resources: Fields) -> Iterator[str]:
             yield f"the memory {word} is {memory} bytes, and must be at least {MEMORY_BYTES_MIN // 1024**2} MiB"
 
 
-def _update_refusals(spec: Fields) -> Iterator[str]:
+def _update_refusals(spec: JsonFields) -> Iterator[str]:
     for name in ("UpdateConfig", "RollbackConfig"):
         yield from _choice_refusals(name, spec[name], "FailureAction", ("pause", "continue", "rollback"))
         yield from _choice_refusals(name, spec[name], "Order", ("stop-first", "start-first"))
@@ -138,7 +138,7 @@ def _update_refusals(spec: Fields) -> Iterator[str]:
         yield f"UpdateConfig.MaxFailureRatio is {ratio:g}, and must be from 0 to 1"
 
 
-def _endpoint_refusals(endpoint: Fields) -> Iterator[str]:
+def _endpoint_refusals(endpoint: JsonFields) -> Iterator[str]:
     yield from _choice_refusals("EndpointSpec", endpoint, "Mode", ("vip", "dnsrr"))
     ports = endpoint.object_list("Ports")
     if endpoint.text("Mode") == "dnsrr" and any(port.text("PublishMode").lower() != "host" for port in ports):
@@ -149,14 +149,14 @@ def _endpoint_refusals(endpoint: Fields) -> Iterator[str]:
 
 
 def _choice_refusals(
-    path: str, owner: Fields, name: str, choices: tuple[str, ...], any_case: bool = False
+    path: str, owner: JsonFields, name: str, choices: tuple[str, ...], any_case: bool = False
 ) -> Iterator[str]:
     word = owner.text(name)
     if word and (word.lower() if any_case else word) not in choices:
         yield f"invalid {path}.{name} {word!r}: expected one of {', '.join(choices)}"
 
 
-def _negative_refusals(path: str, owner: Fields, *names: str) -> Iterator[str]:
+def _negative_refusals(path: str, owner: JsonFields, *names: str) -> Iterator[str]:
     return (f"{path}.{name} cannot be negative" for name in names if owner.get(name, 0) < 0)
 
 

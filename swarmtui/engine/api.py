@@ -19,9 +19,9 @@ from swarmtui.engine.image_platform import parse_platform
 from swarmtui.engine.responses import (
     LINE_BYTES_MAX,
     Attachment,
+    ContainerOutput,
     EngineAway,
     Json,
-    Output,
     Signals,
     demultiplex,
     parse_json_object,
@@ -33,7 +33,7 @@ from swarmtui.engine.responses import (
 from swarmtui.engine.transport import CONNECT_LIMIT_S, EngineRefused, Transport
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 
-__all__ = ["CONNECT_LIMIT_S", "Attachment", "Engine", "EngineAway", "EngineRefused", "Output", "Signals"]
+__all__ = ["CONNECT_LIMIT_S", "Attachment", "ContainerOutput", "Engine", "EngineAway", "EngineRefused", "Signals"]
 
 IMAGE_PLATFORM_MINOR = 49  # from this version on, an image can be inspected for a platform
 CONNECT_MAC_MINOR = 54  # before this version, connecting to a network ignores the MAC address
@@ -272,17 +272,17 @@ class Engine:
         query = {"all": "1", "filters": _label_filter(labels, **filters)}
         return list(await self._http.request_json("GET", "/containers/json", query))
 
-    async def output(self, id: str, *, is_terminal: bool = False) -> Output:
+    async def output(self, id: str, *, is_terminal: bool = False) -> ContainerOutput:
         """Stream a container's output from now until it exits. The caller must close the result."""
         query = {"stream": "1", "stdout": "1", "stderr": "1"}
         response = await self._http.send("POST", f"/containers/{id}/attach", query, may_block=True)
-        return Output(response, read_chunks(response), is_terminal)
+        return ContainerOutput(response, read_chunks(response), is_terminal)
 
-    async def logs(self, id: str, since: str, *, is_terminal: bool = False) -> Output:
+    async def logs(self, id: str, since: str, *, is_terminal: bool = False) -> ContainerOutput:
         """Like `output`, but from the time `since`. The engine refuses this if the logging driver keeps nothing."""
         query = {"follow": "1", "stdout": "1", "stderr": "1", "since": _unix_time(since)}
         response = await self._http.send("GET", f"/containers/{id}/logs", query, may_block=True)
-        return Output(response, read_chunks(response), is_terminal)
+        return ContainerOutput(response, read_chunks(response), is_terminal)
 
     async def attach(self, id: str, *, is_terminal: bool) -> Attachment:
         """Like `output`, but also connected to the container's standard input."""

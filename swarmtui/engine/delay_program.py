@@ -75,7 +75,7 @@ def _tcp_ports(packet: bytes) -> tuple[int, int] | None:
     return (source, destination) if has_data or flags & TCP_SYN else None
 
 
-class Peer:
+class PacketQueue:
     """The packets on their way to one address. They keep their order, whatever the jitter."""
 
     def __init__(self, address: str) -> None:
@@ -132,16 +132,16 @@ class Peer:
         self.sender.close()
 
 
-def _set_delays(peers: dict[str, Peer], delays: dict[str, list[float]]) -> None:
+def _set_delays(peers: dict[str, PacketQueue], delays: dict[str, list[float]]) -> None:
     for address in peers.keys() - delays.keys():
         peers.pop(address).close()
     for address, (delay_s, jitter_s) in delays.items():
-        peer = peers[address] = peers.get(address) or Peer(address)
+        peer = peers[address] = peers.get(address) or PacketQueue(address)
         peer.delay_s, peer.jitter_s, peer.reported = delay_s, jitter_s, set()
 
 
 def main() -> None:
-    peers: dict[str, Peer] = {}
+    peers: dict[str, PacketQueue] = {}
     while True:
         due = [peer.queue[0][0] for peer in peers.values() if peer.queue]
         timeout_s = max(0.0, min(due) - time.monotonic()) if due else None

@@ -26,7 +26,7 @@ class Runner(enum.Enum):
 
 
 @attrs.frozen
-class Run:
+class ProjectRun:
     """One run of a project. Any of the texts may be empty if it is not known."""
 
     runner: Runner
@@ -49,7 +49,7 @@ class DataUse:
     data: str  # for messages: "volume shop_data" or "directory /srv/shop/pgdata"
     key: str  # what `allow_volumes` would have to list
     container: str
-    run: Run
+    run: ProjectRun
     relation: Relation
     is_running: bool = True
     is_one_off: bool = False  # a container of `run`, which `down` may not remove
@@ -57,13 +57,13 @@ class DataUse:
     is_composes_volume: bool = False
 
 
-class Verdict(enum.Enum):
+class WriterVerdict(enum.Enum):
     SHARE = enum.auto()
     WARN = enum.auto()
     REFUSE = enum.auto()
 
 
-def relation_between(ours: Run, theirs: Run) -> Relation:
+def relation_between(ours: ProjectRun, theirs: ProjectRun) -> Relation:
     if ours.cluster_id and ours.cluster_id == theirs.cluster_id:
         return Relation.SAME_RUN
     is_same_directory = bool(ours.directory) and ours.directory == theirs.directory
@@ -79,23 +79,23 @@ def _letters(name: str) -> str:
     return re.sub("[^a-z0-9]", "", name.lower())
 
 
-def judge_use(use: DataUse) -> Verdict:
+def judge_use(use: DataUse) -> WriterVerdict:
     if use.relation is Relation.SAME_RUN:
-        return Verdict.SHARE
+        return WriterVerdict.SHARE
     if not use.is_running:
         # Nothing can keep `docker compose up` from starting its stopped container beside ours.
         is_composes = use.relation is Relation.SAME_PROJECT and use.run.runner is Runner.COMPOSE
-        return Verdict.WARN if is_composes and use.database_sign and not use.is_one_off else Verdict.SHARE
+        return WriterVerdict.WARN if is_composes and use.database_sign and not use.is_one_off else WriterVerdict.SHARE
     if not use.database_sign:
-        return Verdict.WARN
+        return WriterVerdict.WARN
     # A container that `docker run` started on Compose's volume is probably the same database, run by hand.
     is_by_hand = use.is_composes_volume and use.run.runner is Runner.OTHER
-    return Verdict.REFUSE if use.relation is Relation.SAME_PROJECT or is_by_hand else Verdict.WARN
+    return WriterVerdict.REFUSE if use.relation is Relation.SAME_PROJECT or is_by_hand else WriterVerdict.WARN
 
 
 def refusal_text(uses: Iterable[DataUse]) -> str:
     """Return why nothing may start, or ""."""
-    use = next((one for one in uses if judge_use(one) is Verdict.REFUSE), None)
+    use = next((one for one in uses if judge_use(one) is WriterVerdict.REFUSE), None)
     if use is None:
         return ""
     problem = f"{use.data} is in use by {_describe_user(use)}, and may hold a database, as {use.database_sign}"
@@ -108,7 +108,7 @@ def how_to_allow(key: str) -> str:
 
 def warning_texts(uses: Iterable[DataUse]) -> list[str]:
     """Return one warning for each volume or directory."""
-    return list({use.data: _warning_text(use) for use in uses if judge_use(use) is Verdict.WARN}.values())
+    return list({use.data: _warning_text(use) for use in uses if judge_use(use) is WriterVerdict.WARN}.values())
 
 
 def _warning_text(use: DataUse) -> str:

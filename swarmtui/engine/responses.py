@@ -24,7 +24,7 @@ class EngineAway(Exception):
     """The engine is unreachable, or the connection to it was lost."""
 
 
-class Output:
+class ContainerOutput:
     """A container's output as pairs of a stream (1 for stdout, 2 for stderr) and bytes. Iterating raises EngineAway."""
 
     def __init__(self, response: httpcore.Response, chunks: AsyncIterator[bytes], is_terminal: bool) -> None:
@@ -39,7 +39,7 @@ class Output:
         await self._response.aclose()
 
 
-class Attachment(Output):
+class Attachment(ContainerOutput):
     """A container's output and input, on a connection that was upgraded from HTTP to raw bytes."""
 
     def __init__(self, response: httpcore.Response, is_terminal: bool) -> None:

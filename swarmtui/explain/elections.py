@@ -133,7 +133,7 @@ def describe_leaderless_terms(won_term: int, facts: Facts) -> str:
     return "; ".join(parts)
 
 
-def _why_no_winner(term: int, facts: Facts) -> tuple[str, rules.Rule]:
+def _why_no_winner(term: int, facts: Facts) -> tuple[str, rules.CitedRule]:
     """Return why a past term had a candidate but no leader, and the rule to cite."""
     counts = Counter(_known_votes(term, facts).values())
     best, count = counts.most_common(1)[0]
@@ -209,7 +209,7 @@ def _previous_role(event: Event, events: Sequence[Event]) -> str:
     return ""
 
 
-def cited_rules(event: Event) -> list[rules.Rule]:
+def cited_rules(event: Event) -> list[rules.CitedRule]:
     step = new_role(event) or str(event.data.get("what"))
     reason = rules.BY_REASON.get(str(event.data.get("rule")))
     found = [reason] if reason else [rules.ONE_VOTE, rules.UP_TO_DATE] if step == "vote granted" else []
@@ -284,7 +284,7 @@ def _why_no_vote(name: str, term: int, facts: Facts) -> str:
     return "no vote is known: its events show no request"
 
 
-def _describe_term_without_win(term: int, votes: Mapping[str, str], facts: Facts) -> tuple[str, rules.Rule]:
+def _describe_term_without_win(term: int, votes: Mapping[str, str], facts: Facts) -> tuple[str, rules.CitedRule]:
     if leader := _leader_in_term(term, facts):
         return f"{leader} won term {term}. The events of that election are no longer kept.", rules.ELECTION
     if not votes and term == 1:

@@ -9,7 +9,7 @@ import attrs
 from swarmtui.explain import rules
 from swarmtui.explain.elections import find_win
 from swarmtui.explain.explanation import Explanation, join_names, natural_order
-from swarmtui.explain.facts import Facts, Standing
+from swarmtui.explain.facts import Facts, ReportedRaftState
 from swarmtui.objects.events import Event
 from swarmtui.objects.older_wording import changed_nothing
 
@@ -89,7 +89,7 @@ def explain_entry(index: int, copies: Mapping[str, Copy], facts: Facts) -> Expla
     return Explanation(title, [*answer, lost], cited, ("NODE", "NOW"), rows)
 
 
-def _why_missing(index: int, managers: Iterable[Standing]) -> tuple[str, rules.Rule]:
+def _why_missing(index: int, managers: Iterable[ReportedRaftState]) -> tuple[str, rules.CitedRule]:
     spans = [(one.first, one.last) for one in managers]
     if spans and index > (last := max(last for _, last in spans)):
         return f"There is no entry {index} yet: the longest log ends at {last}.", rules.COMMIT
@@ -98,13 +98,13 @@ def _why_missing(index: int, managers: Iterable[Standing]) -> tuple[str, rules.R
     return f"No manager has reported the contents of entry {index}.", rules.COMMIT
 
 
-def _describe_commit(entry: Copy, copies: Mapping[str, Copy], facts: Facts) -> tuple[str, list[rules.Rule]]:
+def _describe_commit(entry: Copy, copies: Mapping[str, Copy], facts: Facts) -> tuple[str, list[rules.CitedRule]]:
     """Describe the entry's earliest known commit. A later leader may have committed it again."""
     committers = {name: copy for name, copy in copies.items() if copy.holders}
     for name, copy in sorted(committers.items(), key=lambda item: item[1].counted_term):
         majority = f"on disk at {join_names(copy.holders)}: a majority."
         # Version 0.5.0 does not report the commit's term. If the node is still in the entry's term, it was that term.
-        if (copy.counted_term or facts.standings.get(name, Standing()).term) == entry.term:
+        if (copy.counted_term or facts.standings.get(name, ReportedRaftState()).term) == entry.term:
             return f"It was committed when the leader knew it to be {majority}", [rules.COMMIT]
         if copy.counted_term:
             return (
@@ -116,7 +116,7 @@ def _describe_commit(entry: Copy, copies: Mapping[str, Copy], facts: Facts) -> t
     return "It is committed. The details are no longer known: a leader keeps them only in memory.", cited
 
 
-def _describe_uncommitted(entry: Copy, copy_count: int, facts: Facts) -> tuple[str, list[rules.Rule]]:
+def _describe_uncommitted(entry: Copy, copy_count: int, facts: Facts) -> tuple[str, list[rules.CitedRule]]:
     copies = f"It is known to be on {copy_count} of {len(facts.voters)} managers"
     text = f"It is not committed, so it has changed nothing yet and may still be overwritten. {copies}"
     if entry.term >= facts.term:
@@ -149,7 +149,7 @@ def _describe_overwrite(index: int, facts: Facts) -> str:
     )
 
 
-def _describe_copy(index: int, entry: Copy, copy: Copy | None, standing: Standing | None) -> str:
+def _describe_copy(index: int, entry: Copy, copy: Copy | None, standing: ReportedRaftState | None) -> str:
     if standing is None:
         return "not responding"
     if index > standing.last:

@@ -99,7 +99,7 @@ def _describe_event(event: Event) -> str:
     return event.text if event.kind == "fault" or event.text.startswith(node) else f"{node} reported: {event.text}"
 
 
-def _cited_rule(event: Event) -> rules.Rule:
+def _cited_rule(event: Event) -> rules.CitedRule:
     if rule := rules.BY_REASON.get(str(event.data.get("rule"))):
         return rule
     if event.kind == "raft" and (rule := RULES_BY_SUBTYPE.get(event_subtype(event))):

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Sequence
 
 import attrs
 
-from swarmtui.explain.rules import Rule
+from swarmtui.explain.rules import CitedRule
 from swarmtui.util.screen_text import one_line
 
 ROWS_MAX = 100
@@ -24,7 +24,7 @@ class Explanation:
 
     title: str
     answer: Sequence[str]
-    rules: Sequence[Rule] = ()
+    rules: Sequence[CitedRule] = ()
     headings: Sequence[str] = ()
     rows: Sequence[Sequence[str]] = ()
 

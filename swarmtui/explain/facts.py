@@ -14,7 +14,7 @@ from swarmtui.util.durations import clock_text
 
 
 @attrs.frozen
-class Standing:
+class ReportedRaftState:
     """A node's self-reported Raft state. `role` is "" on a worker; `vote` and `follows` are node names."""
 
     role: str = ""
@@ -37,7 +37,7 @@ class Facts:
     now: float
     records: Sequence[Record] = ()
     events: Sequence[Event] = ()
-    standings: Mapping[str, Standing] = {}
+    standings: Mapping[str, ReportedRaftState] = {}
     voters: Sequence[str] = ()
     leader: str = ""
     pace: float = 1.0  # factor by which slow motion stretches every timer

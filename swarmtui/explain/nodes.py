@@ -7,7 +7,7 @@ import itertools
 from swarmtui.explain import elections, rules
 from swarmtui.explain.entries import describe_truncations, is_truncation
 from swarmtui.explain.explanation import Explanation, join_names
-from swarmtui.explain.facts import Facts, Standing
+from swarmtui.explain.facts import Facts, ReportedRaftState
 from swarmtui.explain.services import why_unavailable
 from swarmtui.objects.events import Event
 from swarmtui.objects.states import Availability, NodeState
@@ -57,7 +57,7 @@ def _history_row(event: Event, repeat_count: int, facts: Facts) -> tuple[str, st
     return facts.format_time(event.time), text if repeat_count == 1 else f"{text} ({repeat_count} times in a row)"
 
 
-def _describe_role(name: str, standing: Standing, facts: Facts) -> tuple[str, rules.Rule]:
+def _describe_role(name: str, standing: ReportedRaftState, facts: Facts) -> tuple[str, rules.CitedRule]:
     term, needs = standing.term, f"{facts.quorum_size} of {len(facts.voters)}"
     match standing.role:
         case "leader" if name == facts.leader:
@@ -81,7 +81,7 @@ def _describe_role(name: str, standing: Standing, facts: Facts) -> tuple[str, ru
     return f"{name} follows {standing.follows} in term {term}.", rules.HEARTBEAT
 
 
-def _describe_vote(name: str, standing: Standing) -> str:
+def _describe_vote(name: str, standing: ReportedRaftState) -> str:
     if not standing.vote:
         return f"It has not voted in term {standing.term}."
     return f"In term {standing.term} it voted for {'itself' if standing.vote == name else standing.vote}."

@@ -107,7 +107,7 @@ def explain_task(task: Task, facts: Facts) -> Explanation:
     return Explanation(title, answer, [rule])
 
 
-def _describe_status(task: Task, slot: Sequence[Task], facts: Facts) -> tuple[str, rules.Rule]:
+def _describe_status(task: Task, slot: Sequence[Task], facts: Facts) -> tuple[str, rules.CitedRule]:
     name, where, status = facts.task_name(task), facts.node_name(task.node_id), task.status
     node, at = facts.nodes.get(task.node_id), facts.format_time(status.timestamp)
     error = f": {status.error}" if status.error else ""

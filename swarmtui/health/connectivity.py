@@ -22,7 +22,7 @@ from msgspec.structs import replace
 from swarmtui.health.partitions import largest_side_size
 
 
-class Writes(enum.Enum):
+class WriteAvailability(enum.Enum):
     CONTINUE = enum.auto()  # if need be, after an election
     MAY_STOP = enum.auto()
     STOP = enum.auto()
@@ -63,10 +63,10 @@ class Connectivity(Struct, frozen=True):
         return len(self.reached_by(self.leader)) if self.keeps_leader else largest_side_size(self.live, self.cuts)
 
     @property
-    def writes(self) -> Writes:
+    def writes(self) -> WriteAvailability:
         if self.keeps_leader or self._has_group(self.needed):
-            return Writes.CONTINUE
-        return Writes.MAY_STOP if self.reach >= self.needed else Writes.STOP
+            return WriteAvailability.CONTINUE
+        return WriteAvailability.MAY_STOP if self.reach >= self.needed else WriteAvailability.STOP
 
     @property
     def may_fail(self) -> int:
@@ -77,7 +77,9 @@ class Connectivity(Struct, frozen=True):
     def needs_every_voter(self) -> bool:
         """Whether writes stop if any voter fails that is part of some majority."""
         majorities = [reached for reached in map(self.reached_by, self.live) if len(reached) >= self.needed]
-        return all(self.without([name]).writes is Writes.STOP for name in frozenset[str]().union(*majorities))
+        return all(
+            self.without([name]).writes is WriteAvailability.STOP for name in frozenset[str]().union(*majorities)
+        )
 
     def _has_group(self, size: int) -> bool:
         """Whether there is a group of voters in which each reaches `size` members, including itself."""
@@ -89,7 +91,9 @@ class Connectivity(Struct, frozen=True):
     def survives(self, failures: int) -> bool:
         if self._has_group(self.needed + failures):  # saves trying thousands of combinations
             return True
-        return all(self.without(failed).writes is Writes.CONTINUE for failed in combinations(self.live, failures))
+        return all(
+            self.without(failed).writes is WriteAvailability.CONTINUE for failed in combinations(self.live, failures)
+        )
 
 
 @lru_cache(maxsize=32)  # the console asks for every frame

@@ -8,8 +8,8 @@ from collections.abc import Collection, Iterable, Sequence
 from msgspec import Struct
 
 from swarmtui.health.faults import NODE_STATES, ActiveFault
-from swarmtui.health.quorum import Quorum, QuorumHealth
-from swarmtui.health.troubles import Kind, Trouble
+from swarmtui.health.quorum import QuorumHealth, QuorumState
+from swarmtui.health.troubles import Trouble, TroubleKind
 
 _FAULT_WORDS = {"partition": "PARTITIONED", "cut": "LINK CUT", "link": "BAD LINK", "pace": "SLOW MOTION"}
 
@@ -28,7 +28,7 @@ class Replicas(Struct, frozen=True):
         return not self.is_job and self.running + self.completed < self.wanted
 
 
-class Cause(enum.Enum):
+class HeadlineCause(enum.Enum):
     QUORUM = enum.auto()
     DISK = enum.auto()
     TROUBLE = enum.auto()
@@ -40,7 +40,7 @@ class Cause(enum.Enum):
 class Headline(Struct, frozen=True):
     """A summary such as `HEALTHY`, `web CRASHING` or `2 SERVICES INCOMPLETE`."""
 
-    cause: Cause
+    cause: HeadlineCause
     word: str
     subject: str = ""
 
@@ -49,31 +49,31 @@ class Headline(Struct, frozen=True):
 
 
 def headline(
-    quorum: Quorum, troubles: Sequence[Trouble], replicas: Iterable[Replicas], faults: Sequence[ActiveFault] = ()
+    quorum: QuorumState, troubles: Sequence[Trouble], replicas: Iterable[Replicas], faults: Sequence[ActiveFault] = ()
 ) -> Headline:
     """Summarise the worst problem: blocked writes, service troubles, missing managers, missing tasks, other faults."""
     if quorum.refuses_writes and quorum.health.takes_writes:
-        return Headline(Cause.DISK, "WRITES REFUSED")
+        return Headline(HeadlineCause.DISK, "WRITES REFUSED")
     if troubles and quorum.health.takes_writes:
         kind = troubles[0].kind
         names = {trouble.service for trouble in troubles if trouble.kind is kind}
-        cause = Cause.PAUSED_TASK if kind is Kind.TASK_PAUSED else Cause.TROUBLE
+        cause = HeadlineCause.PAUSED_TASK if kind is TroubleKind.TASK_PAUSED else HeadlineCause.TROUBLE
         return Headline(cause, kind.value.upper(), _name_or_count(names))
     if quorum.health is QuorumHealth.HEALTHY and (short := [one for one in replicas if one.lacks_tasks]):
         word = f"{short[0].running}/{short[0].wanted}" if len(short) == 1 else "INCOMPLETE"
-        return Headline(Cause.MISSING_TASKS, word, _name_or_count([one.service for one in short]))
+        return Headline(HeadlineCause.MISSING_TASKS, word, _name_or_count([one.service for one in short]))
     if quorum.health is QuorumHealth.HEALTHY and faults:
         return _fault_headline(faults)
-    return Headline(Cause.QUORUM, quorum.health_label)
+    return Headline(HeadlineCause.QUORUM, quorum.health_label)
 
 
 def _fault_headline(faults: Sequence[ActiveFault]) -> Headline:
     if len(faults) > 1:
-        return Headline(Cause.FAULT, f"{len(faults)} FAULTS")
+        return Headline(HeadlineCause.FAULT, f"{len(faults)} FAULTS")
     (fault,) = faults
     if fault.kind in NODE_STATES:
-        return Headline(Cause.FAULT, NODE_STATES[fault.kind].upper(), fault.task or " ".join(fault.nodes))
-    return Headline(Cause.FAULT, _FAULT_WORDS.get(fault.kind, "1 FAULT"))
+        return Headline(HeadlineCause.FAULT, NODE_STATES[fault.kind].upper(), fault.task or " ".join(fault.nodes))
+    return Headline(HeadlineCause.FAULT, _FAULT_WORDS.get(fault.kind, "1 FAULT"))
 
 
 def _name_or_count(names: Collection[str]) -> str:

@@ -7,7 +7,7 @@ from typing import Protocol
 
 from msgspec import Struct
 
-from swarmtui.health.troubles import Kind, Trouble
+from swarmtui.health.troubles import Trouble, TroubleKind
 from swarmtui.health.verdict import judge_service
 from swarmtui.objects.dependencies import RecordLookup, describe_waiting, make_lookup, unmet_dependencies
 from swarmtui.objects.records import Node, Service, Task
@@ -15,7 +15,7 @@ from swarmtui.objects.specs import Dependency
 from swarmtui.objects.states import TaskState
 
 
-class Records(Protocol):
+class ObstacleRecords(Protocol):
     @property
     def nodes(self) -> Sequence[Node]: ...
     @property
@@ -34,7 +34,7 @@ class Obstacle(Struct, frozen=True):
         return f"it {describe_waiting(self.unmet)} ({self.trouble.text})"
 
 
-def find_obstacle(service: Service, view: Records, now: float) -> Obstacle | None:
+def find_obstacle(service: Service, view: ObstacleRecords, now: float) -> Obstacle | None:
     """Return the dependency that keeps new tasks of the service from starting, unless it only needs more time."""
     lookup = make_lookup(view.services, view.tasks, view.nodes, now)
     for needed in unmet_services(service, lookup):
@@ -43,7 +43,7 @@ def find_obstacle(service: Service, view: Records, now: float) -> Obstacle | Non
     return None
 
 
-def is_coming_up(service: Service, view: Records, now: float) -> bool:
+def is_coming_up(service: Service, view: ObstacleRecords, now: float) -> bool:
     """Whether some of the service's tasks are not ready yet, and only need more time."""
     own = [task for task in view.tasks if task.service_id == service.id]
     if not any(task.desired_state <= TaskState.RUNNING and task.status.state < TaskState.RUNNING for task in own):
@@ -56,7 +56,7 @@ def diagnose_unmet(service: Service, lookup: RecordLookup, nodes: Sequence[Node]
     name = service.name
     if service.stopped:
         return Trouble(
-            name, Kind.FAILED, f"{name} is stopped and has not completed", f"run it with: swarmtui start {name}"
+            name, TroubleKind.FAILED, f"{name} is stopped and has not completed", f"run it with: swarmtui start {name}"
         )
     return judge_service(service, lookup.tasks(service.id), nodes).trouble(lookup.wall)
 

@@ -35,7 +35,7 @@ class QuorumHealth(enum.Enum):
         return not self.takes_writes and self is not QuorumHealth.UNKNOWN
 
 
-class Quorum(Struct, frozen=True):
+class QuorumState(Struct, frozen=True):
     """The state of the managers' quorum.
 
     `up` counts the voters that the leader reaches or, without a leader, the largest connected group. `held` is true if

@@ -13,8 +13,8 @@ from __future__ import annotations
 
 from msgspec import Struct
 
-from swarmtui.health.troubles import Kind, Trouble, explain_delay
-from swarmtui.health.verdict import Verdict
+from swarmtui.health.troubles import Trouble, TroubleKind, explain_delay
+from swarmtui.health.verdict import ServiceVerdict
 from swarmtui.objects.health import HEALTHY_AFTER_S, enabled_health_check, fails_health_check, is_paused, is_unhealthy
 from swarmtui.objects.jobs import run_progress
 from swarmtui.objects.records import Task
@@ -37,7 +37,7 @@ CHANGE = Policy(needs_health=False, needs_convergence=True, trusts_updates=True)
 TEST = Policy(needs_health=True, needs_convergence=True, trusts_updates=True)
 
 
-def why_not_ready(verdict: Verdict, policy: Policy, now: float, *, must_complete: bool = False) -> str:
+def why_not_ready(verdict: ServiceVerdict, policy: Policy, now: float, *, must_complete: bool = False) -> str:
     """Return why the wait must go on, or "". With `must_complete`, other services wait for this one to exit."""
     if policy.needs_health:
         return _why_unhealthy(verdict, now, must_complete)
@@ -51,19 +51,19 @@ def why_not_ready(verdict: Verdict, policy: Policy, now: float, *, must_complete
     return "" if is_ready else describe_progress(verdict, must_complete=must_complete)
 
 
-def is_fatal(trouble: Trouble, verdict: Verdict, policy: Policy, *, has_new_exit: bool) -> bool:
+def is_fatal(trouble: Trouble, verdict: ServiceVerdict, policy: Policy, *, has_new_exit: bool) -> bool:
     """Whether the trouble ends the wait at once. Exits from before the command do not, as it may have fixed them."""
     if policy.needs_health or (policy.trusts_updates and _is_left_to_update(verdict)):
         return False
-    if trouble.kind in (Kind.CRASHING, Kind.NOT_STARTING, Kind.FAILED):
+    if trouble.kind in (TroubleKind.CRASHING, TroubleKind.NOT_STARTING, TroubleKind.FAILED):
         return has_new_exit
-    if trouble.kind is Kind.UNHEALTHY:  # an unhealthy old task may be the very reason for the command
+    if trouble.kind is TroubleKind.UNHEALTHY:  # an unhealthy old task may be the very reason for the command
         is_sick = fails_health_check if policy.trusts_updates else is_unhealthy
         return any(is_runnable(task) and is_sick(task) for slot in verdict.slots for task in slot.attempts)
-    return trouble.kind is Kind.PAUSED
+    return trouble.kind is TroubleKind.PAUSED
 
 
-def _is_left_to_update(verdict: Verdict) -> bool:
+def _is_left_to_update(verdict: ServiceVerdict) -> bool:
     """Whether an open update will still act on a failure, or has slots left to try.
 
     An update that tolerates its failures may never end: with start-first, it keeps trying beside the old tasks.
@@ -84,7 +84,7 @@ def _has_failed_attempt(slot: SlotAccount) -> bool:
     return bool(slot.exits or slot.failure) or any(map(fails_health_check, slot.attempts))
 
 
-def describe_progress(verdict: Verdict, waits_for: str = "", *, must_complete: bool = False) -> str:
+def describe_progress(verdict: ServiceVerdict, waits_for: str = "", *, must_complete: bool = False) -> str:
     slots = verdict.convergence
     if must_complete and slots.running:
         return f"{slots.service} has not completed yet"
@@ -94,7 +94,7 @@ def describe_progress(verdict: Verdict, waits_for: str = "", *, must_complete: b
     return _with_reason(text, waits_for or explain_delay(verdict.service, slots))
 
 
-def _why_unhealthy(verdict: Verdict, now: float, must_complete: bool) -> str:
+def _why_unhealthy(verdict: ServiceVerdict, now: float, must_complete: bool) -> str:
     service = verdict.service
     name = service.name
     if service.stopped:
@@ -119,7 +119,7 @@ def _why_unhealthy(verdict: Verdict, now: float, must_complete: bool) -> str:
     return f"{name} has tasks that are still stopping" if running > wanted else ""
 
 
-def why_server_exited(verdict: Verdict) -> str:
+def why_server_exited(verdict: ServiceVerdict) -> str:
     """Describe a service that publishes a port but has exited with code 0 for good, or return ""."""
     service = verdict.service
     if service.is_job or not service.spec.endpoint_spec.ports or not verdict.completed_tasks:
@@ -128,7 +128,7 @@ def why_server_exited(verdict: Verdict) -> str:
     return f"{exited}, but it publishes a port; a server must stay in the foreground"
 
 
-def has_exited_before_healthy(verdict: Verdict) -> bool:
+def has_exited_before_healthy(verdict: ServiceVerdict) -> bool:
     """Whether it exited with code 0 without passing its health check, which a script may only have inherited."""
     if verdict.service.is_job or enabled_health_check(verdict.service.spec.task_template.container_spec) is None:
         return False
@@ -140,7 +140,7 @@ def _is_steady(task: Task, now: float) -> bool:
     return enabled_health_check(task.spec.container_spec) is not None or not is_younger(task, HEALTHY_AFTER_S, now)
 
 
-def describe_replaced_script(verdict: Verdict, since: float) -> str:
+def describe_replaced_script(verdict: ServiceVerdict, since: float) -> str:
     """Say so if tasks were running until the epoch time `since`, and the ones that replaced them have all ended."""
     if verdict.service.is_job or not verdict.has_completed:
         return ""
@@ -154,13 +154,13 @@ def is_younger(task: Task, age_s: float, now: float) -> bool:
     return 0 <= now - task.status.timestamp < age_s  # the clock may have been set back
 
 
-def _count_healthy(verdict: Verdict, now: float) -> int:
+def _count_healthy(verdict: ServiceVerdict, now: float) -> int:
     running = [slot.serving for slot in verdict.slots if slot.serving is not None and slot.is_updated]
     healthy = [task for task in running if _is_steady(task, now) and not is_paused(task) and not is_unhealthy(task)]
     return len(healthy) + verdict.convergence.ended - len(verdict.convergence.failures)
 
 
-def _last_error(verdict: Verdict) -> str:
+def _last_error(verdict: ServiceVerdict) -> str:
     errors = [(task.status.timestamp, task.status.error) for task in verdict.tasks if task.status.error]
     return max(errors, default=(0, ""))[1]
 

@@ -87,12 +87,12 @@ def service_status(
     return ServiceStatus(service.name, *counts, service.stopped, completed_slot_count(service, own))
 
 
-def quorum_from_status(status: ClusterStatus) -> quorum.Quorum:
+def quorum_from_status(status: ClusterStatus) -> quorum.QuorumState:
     counted = status.quorum
     has_candidate = any(node.state == "candidate" for node in status.nodes)
     refuses = any(node.refuses_writes for node in status.nodes if node.name == status.leader)
     connectivity = connectivity_from_status(status)
-    return quorum.Quorum(
+    return quorum.QuorumState(
         counted.voters, counted.reachable, counted.held, counted.known, has_candidate, refuses, connectivity
     )
 

@@ -33,7 +33,7 @@ from swarmtui.wire.host_calls import HostReport, PublishedPort
 _ENDS_WITH_TASK_ID = re.compile(r"of task \w{25}$")  # a Docker message that names a failed task but no cause
 
 
-class Kind(enum.Enum):
+class TroubleKind(enum.Enum):
     """The kinds of trouble, worst first."""
 
     PAUSED = "update paused"
@@ -51,7 +51,7 @@ class Trouble(Struct, frozen=True):
     """A problem with a service. `text` names the service, the problem and its cause; `see` suggests the next step."""
 
     service: str
-    kind: Kind
+    kind: TroubleKind
     text: str
     see: str
 
@@ -73,24 +73,26 @@ def diagnose_service(service: Service, tasks: Sequence[Task], convergence: Conve
         return paused_update_trouble(service, update.message, convergence)
     loop = find_crash_loop(convergence.accounts, now) if convergence.wanted else None
     if loop is not None and loop.last.failed:
-        kind = Kind.CRASHING if loop.last.ran else Kind.NOT_STARTING
+        kind = TroubleKind.CRASHING if loop.last.ran else TroubleKind.NOT_STARTING
         return Trouble(name, kind, f"{name} is {loop.text(now)}", failure_hint(service, convergence.accounts))
     if sick := _find_unhealthy_task(convergence.accounts):
-        return Trouble(name, Kind.UNHEALTHY, f"{name} is {sick.status.error}", f"see: swarmtui logs {name}")
+        return Trouble(name, TroubleKind.UNHEALTHY, f"{name} is {sick.status.error}", f"see: swarmtui logs {name}")
     if convergence.stuck:
-        return Trouble(name, Kind.STUCK, f"{name}: {'; '.join(convergence.stuck)}", stuck_advice(service, convergence))
+        return Trouble(
+            name, TroubleKind.STUCK, f"{name}: {'; '.join(convergence.stuck)}", stuck_advice(service, convergence)
+        )
     if convergence.failures:
         advice = f"its restart policy is no; use: swarmtui start {name}"
         if list_exits(convergence.accounts):
             advice = failure_hint(service, convergence.accounts)
-        return Trouble(name, Kind.FAILED, f"{name}: {convergence.failure_summary}", advice)
+        return Trouble(name, TroubleKind.FAILED, f"{name}: {convergence.failure_summary}", advice)
     if paused := [task for task in tasks if is_paused(task)]:
         text = (
             f"{name} is paused"
             if len(paused) >= convergence.wanted
             else f"{name}: {len(paused)} of {convergence.wanted} paused"
         )
-        return Trouble(name, Kind.TASK_PAUSED, text, f"resume it with: swarmtui resume {name}")
+        return Trouble(name, TroubleKind.TASK_PAUSED, text, f"resume it with: swarmtui resume {name}")
     return None
 
 
@@ -115,7 +117,7 @@ def stuck_advice(service: Service, convergence: Convergence) -> str:
 def paused_update_trouble(service: Service, message: str, convergence: Convergence) -> Trouble:
     cause = explain_delay(service, convergence) if _ENDS_WITH_TASK_ID.search(message) else ""
     text = ": ".join(filter(None, (service.name, message, cause)))
-    return Trouble(service.name, Kind.PAUSED, text, paused_update_advice(service, convergence))
+    return Trouble(service.name, TroubleKind.PAUSED, text, paused_update_advice(service, convergence))
 
 
 def paused_update_advice(service: Service, convergence: Convergence) -> str:
@@ -135,7 +137,7 @@ def find_rollback_since(service: Service, since: float) -> Trouble | None:
     if status is None or not is_automatic_rollback(status) or status.started_at < since:
         return None
     name = service.name
-    return Trouble(name, Kind.ROLLED_BACK, f"{name}: {status.message}", f"see: swarmtui logs {name}")
+    return Trouble(name, TroubleKind.ROLLED_BACK, f"{name}: {status.message}", f"see: swarmtui logs {name}")
 
 
 def explain_delay(service: Service, convergence: Convergence) -> str:
@@ -160,12 +162,12 @@ def port_troubles(report: HostReport, services: Iterable[Service]) -> list[Troub
     published = ((service.name, port) for service in services for port in service.spec.endpoint_spec.ports)
     forwarded = {(name, port.published_port) for name, port in published if port.protocol == "tcp"}
     return [
-        Trouble(one.service, Kind.UNREACHABLE, port_trouble_text(one), "free it, or publish another one")
+        Trouble(one.service, TroubleKind.UNREACHABLE, port_trouble_text(one), "free it, or publish another one")
         for one in report.published
         if one.trouble and not one.listening and (one.service, one.port) in forwarded
     ]
 
 
 def worst_first(troubles: Iterable[Trouble]) -> tuple[Trouble, ...]:
-    order = list(Kind)
+    order = list(TroubleKind)
     return tuple(sorted(troubles, key=lambda trouble: (order.index(trouble.kind), trouble.service)))

@@ -12,13 +12,13 @@ from collections.abc import Collection, Iterable, Sequence
 from msgspec import Struct
 
 from swarmtui.health.convergence import Convergence, compute_convergence
-from swarmtui.health.troubles import Kind, Trouble, diagnose_service, port_troubles, worst_first
+from swarmtui.health.troubles import Trouble, TroubleKind, diagnose_service, port_troubles, worst_first
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.slots.account import SlotAccount
 from swarmtui.wire.host_calls import HostReport
 
 
-class Verdict(Struct, frozen=True):
+class ServiceVerdict(Struct, frozen=True):
     service: Service
     tasks: Sequence[Task]
     nodes: Sequence[Node]
@@ -35,7 +35,7 @@ class Verdict(Struct, frozen=True):
         trouble = diagnose_service(self.service, self.tasks, self.convergence, now)
         if trouble is None and self.frozen:
             text = f"{self.frozen[0].name} was paused by another program"
-            return Trouble(name, Kind.TASK_PAUSED, text, f"resume it with: swarmtui resume {name}")
+            return Trouble(name, TroubleKind.TASK_PAUSED, text, f"resume it with: swarmtui resume {name}")
         return trouble
 
     @property
@@ -72,7 +72,7 @@ def judge_service(
     nodes: Sequence[Node],
     off: Collection[str] = (),
     frozen: Collection[str] = (),
-) -> Verdict:
+) -> ServiceVerdict:
     """Judge the service by the records, and by what the caller knows sooner than the managers do.
 
     `off` has the IDs of the nodes that do not run, and `frozen` those of the tasks that another program has paused.
@@ -80,17 +80,17 @@ def judge_service(
     own = [task for task in tasks if task.service_id == service.id]
     convergence = compute_convergence(service, own, nodes, off)
     own = [task for task in own if task.node_id not in off or task.status.state.is_terminal]
-    return Verdict(service, own, nodes, convergence, [task for task in own if task.id in frozen])
+    return ServiceVerdict(service, own, nodes, convergence, [task for task in own if task.id in frozen])
 
 
-def judge_services(services: Iterable[Service], tasks: Iterable[Task], nodes: Sequence[Node]) -> list[Verdict]:
+def judge_services(services: Iterable[Service], tasks: Iterable[Task], nodes: Sequence[Node]) -> list[ServiceVerdict]:
     by_service: defaultdict[str, list[Task]] = defaultdict(list)
     for task in tasks:
         by_service[task.service_id].append(task)
     return [judge_service(service, by_service[service.id], nodes) for service in services]
 
 
-def find_troubles(verdicts: Sequence[Verdict], host: HostReport | None, now: float) -> tuple[Trouble, ...]:
+def find_troubles(verdicts: Sequence[ServiceVerdict], host: HostReport | None, now: float) -> tuple[Trouble, ...]:
     """Return the troubles of all services, worst first. Those of their ports need the `host`."""
     troubles = [trouble for verdict in verdicts if (trouble := verdict.trouble(now))]
     if host is not None:

@@ -27,7 +27,7 @@ from swarmtui.wire.node_calls import Done, Observe
 from swarmtui.wire.rpc import CallRejected
 
 
-class Host(Protocol):
+class HostForAnswers(Protocol):
     """The parts of the host that the call handlers use."""
 
     power: NodeControl
@@ -49,7 +49,7 @@ class Host(Protocol):
 class CallHandlers:
     """Dispatches each incoming call to the part of the host that handles it."""
 
-    def __init__(self, host: Host) -> None:
+    def __init__(self, host: HostForAnswers) -> None:
         self._host = host
 
     def answer(self, call: Call, identity: Identity) -> Coroutine[Any, Any, Answer] | AsyncIterator[Answer]:

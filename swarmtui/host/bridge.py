@@ -19,8 +19,8 @@ from pathlib import Path
 import trio
 
 from swarmtui.engine.hosts_file import BRIDGE_NAME, NAMES_NAME, read_bridges, stack_file_path
-from swarmtui.host.feed import View
-from swarmtui.host.network.proxy import Connection, Proxy
+from swarmtui.host.feed import ManagerView
+from swarmtui.host.network.proxy import FaultProxy, ProxiedConnection
 from swarmtui.host.network.relay import BROKEN
 from swarmtui.host.ports import ACCEPT_RETRY_S, PublishedPorts
 from swarmtui.objects.records import Service, Task
@@ -47,7 +47,7 @@ def _stack_of_service(service: Service) -> str:
     return stack_of(service.spec.task_template.container_spec.labels)
 
 
-def _process_services(view: View, stack: str) -> list[Service]:
+def _process_services(view: ManagerView, stack: str) -> list[Service]:
     return [
         one
         for one in view.services.values()
@@ -55,7 +55,7 @@ def _process_services(view: View, stack: str) -> list[Service]:
     ]
 
 
-def process_ports(view: View, stack: str = "") -> set[int]:
+def process_ports(view: ManagerView, stack: str = "") -> set[int]:
     """Return the ports of a stack's process services.
 
     A target port is left out while one of its tasks is stopping, because the replacement may bind it on all addresses.
@@ -69,7 +69,7 @@ def process_ports(view: View, stack: str = "") -> set[int]:
     return found
 
 
-def _listening_tasks(view: View, port: int) -> list[Task]:
+def _listening_tasks(view: ManagerView, port: int) -> list[Task]:
     """Return the process tasks that may be listening on this fixed port, with started tasks first."""
     processes = (task for task in view.tasks.values() if not (task.spec.is_container or task.status.state.is_terminal))
     tasks = [task for task in processes if any(config.target_port == port for config in task.ports)]
@@ -85,11 +85,11 @@ class BridgePorts:
     def __init__(
         self,
         directory: Path,
-        view: Callable[[], View],
+        view: Callable[[], ManagerView],
         changed: Callable[[], trio.Event],
         save: Callable[[Callable[[], None]], None],
         ports: PublishedPorts,
-        proxy: Proxy,
+        proxy: FaultProxy,
     ) -> None:
         self._ports, self._proxy = ports, proxy
         self._directory, self._view, self._changed, self._save = directory, view, changed, save
@@ -183,7 +183,7 @@ class BridgePorts:
             self._proxy.arrivals.mark_routed(client)
             self._free_slots += 1
 
-    async def _forward_to_program(self, connection: Connection, address: str, port: int) -> None:
+    async def _forward_to_program(self, connection: ProxiedConnection, address: str, port: int) -> None:
         while True:
             await self._proxy.filter_reachable(connection, _listening_tasks(self._view(), port)[:1])
             if not connection.relay.is_cut:

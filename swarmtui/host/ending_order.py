@@ -14,7 +14,7 @@ from collections.abc import Awaitable, Callable, Iterable
 
 import trio
 
-from swarmtui.host.feed import View
+from swarmtui.host.feed import ManagerView
 from swarmtui.objects.dependencies import dependency_graph, topological_groups
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
@@ -26,7 +26,7 @@ StopTasks = Callable[[str, Iterable[str]], Awaitable[None]]
 """A callback that asks a node, given by ID, to stop some tasks. It skips an unreachable node."""
 
 
-def dependents_limit_s(view: View) -> float:
+def dependents_limit_s(view: ManagerView) -> float:
     """Return how long `stop_dependents` takes at most for the tasks that run now."""
     living = _running_tasks(view, lambda node_id: True)
     return sum(
@@ -36,7 +36,7 @@ def dependents_limit_s(view: View) -> float:
 
 
 async def stop_dependents(
-    view: Callable[[], View],
+    view: Callable[[], ManagerView],
     changed: Callable[[], trio.Event],
     is_node_running: Callable[[str], bool],
     stop: StopTasks,
@@ -76,7 +76,7 @@ async def stop_dependents(
     return overdue
 
 
-def _groups(view: View) -> list[list[str]]:
+def _groups(view: ManagerView) -> list[list[str]]:
     """Return the services in their starting order. A cycle forms one group, so that it cannot block the shutdown."""
     depends_on = dependency_graph(service.spec for service in view.services.values())
     return [list(names) for names in topological_groups(depends_on, depends_on)]
@@ -86,7 +86,7 @@ def _limit_s(task: Task) -> float:
     return time_to_stop_s(task.spec.container_spec) + EXIT_MARGIN_S
 
 
-def _running_tasks(view: View, is_node_running: Callable[[str], bool]) -> dict[str, list[Task]]:
+def _running_tasks(view: ManagerView, is_node_running: Callable[[str], bool]) -> dict[str, list[Task]]:
     found = defaultdict(list)
     for task in view.tasks.values():
         if _is_running(task) and is_node_running(task.node_id):

@@ -14,7 +14,7 @@ from typing import Any, Protocol
 import attrs
 import trio
 
-from swarmtui.host.supervisor import STOP_GRACE_S, NotReached
+from swarmtui.host.supervisor import STOP_GRACE_S, NodeCallFailed
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.objects.records import AnyRecord, Cluster, Node, Service, Task
 from swarmtui.objects.states import TaskState
@@ -34,7 +34,7 @@ class WatchCalls(Protocol):
 
 
 @attrs.define
-class View:
+class ManagerView:
     """The records received from one manager."""
 
     index: int = 0
@@ -92,13 +92,13 @@ class Feed:
         self._calls = calls
         self._changed = changed
         self._managers = tuple(managers)
-        self._views: dict[str, View] = {}
-        self._last = View()  # the most recent view, kept in case its manager is removed
+        self._views: dict[str, ManagerView] = {}
+        self._last = ManagerView()  # the most recent view, kept in case its manager is removed
         self._watches: dict[tuple[str, str], trio.CancelScope] = {}  # keyed by node ID and address
         self._managers_changed = trio.Event()
 
     @property
-    def best(self) -> View:
+    def best(self) -> ManagerView:
         return max([*self._views.values(), self._last], key=lambda view: view.index)
 
     def set_managers(self, managers: Iterable[NodeEntry]) -> None:
@@ -128,13 +128,13 @@ class Feed:
                 await self._managers_changed.wait()
 
     async def _watch_manager(self, node: NodeEntry, scope: trio.CancelScope) -> None:
-        view = self._views[node.id] = self._views.get(node.id) or View()
+        view = self._views[node.id] = self._views.get(node.id) or ManagerView()
         pause_s = FIRST_RETRY_S
         with scope:
             while True:
                 try:
                     await self._calls.watch(node, TABLES, partial(self._on_change, view))
-                except NotReached:
+                except NodeCallFailed:
                     pass  # the manager is down or still starting; its view is kept
                 await trio.sleep(pause_s)
                 pause_s = min(1.5 * pause_s, RETRY_S)
@@ -142,7 +142,7 @@ class Feed:
             self._last = self.best
             del self._views[node.id]
 
-    def _on_change(self, view: View, change: RecordsChanged) -> None:
+    def _on_change(self, view: ManagerView, change: RecordsChanged) -> None:
         before = self.best
         view.apply(change)
         if self.best is view or self.best is not before:

@@ -39,7 +39,7 @@ from swarmtui.host.forking.early_nodes import EarlyNodes
 from swarmtui.host.forking.spawning import ForkServer, Spawn
 from swarmtui.host.journal import HostJournal
 from swarmtui.host.leftovers import kill_leftovers, read_processes, write_processes
-from swarmtui.host.network.guard import Guard
+from swarmtui.host.network.guard import PortGuard
 from swarmtui.host.network.task_network import TaskNetwork
 from swarmtui.host.node_client import NodeClient
 from swarmtui.host.node_control import NodeControl
@@ -61,7 +61,7 @@ from swarmtui.storage.journal import Journal
 from swarmtui.util.errors import ErrorWithAdvice
 from swarmtui.util.threads import run_in_thread
 from swarmtui.version import __version__
-from swarmtui.wire.admission import Refusal
+from swarmtui.wire.admission import RefusedInput
 from swarmtui.wire.connection import Connection
 from swarmtui.wire.host_calls import HostReport
 from swarmtui.wire.listener import serve
@@ -111,7 +111,7 @@ class Host:
         )
         self.node_registry.set_dependencies(self.power, self._feed, self._node_client, self._start_supervisor)
         self.task_timers = TaskTimers(lambda: self._feed.best, lambda: self.manifest, self._node_client, events)
-        guard = Guard(manifest.id, project_directory(directory, manifest), events)
+        guard = PortGuard(manifest.id, project_directory(directory, manifest), events)
         self.ports = PublishedPorts(lambda: self._feed.best, self.power.power_state, events, self._network.proxy, guard)
         self._bridge = BridgePorts(
             directory, lambda: self._feed.best, lambda: self._records, self._try_write, self.ports, self._network.proxy
@@ -304,7 +304,7 @@ class Host:
             task_status=task_status,
         )
 
-    def _on_refused(self, refusal: Refusal) -> None:
+    def _on_refused(self, refusal: RefusedInput) -> None:
         self.events.emit("refused", str(refusal))
 
     async def _run_upkeep(self) -> None:

@@ -10,7 +10,7 @@ from pathlib import Path
 import trio
 
 from swarmtui.host.events import EventRing
-from swarmtui.host.feed import View
+from swarmtui.host.feed import ManagerView
 from swarmtui.objects.events import Event
 from swarmtui.objects.records import AnyRecord
 from swarmtui.objects.timed_lines import line_has_class
@@ -28,7 +28,11 @@ class HostJournal:
     """Appends new events, changed records and changed `facts`, such as the host's report, to the journal."""
 
     def __init__(
-        self, journal: Journal, events: EventRing, facts: Callable[[], tuple[object, ...]], view: Callable[[], View]
+        self,
+        journal: Journal,
+        events: EventRing,
+        facts: Callable[[], tuple[object, ...]],
+        view: Callable[[], ManagerView],
     ) -> None:
         self._journal = journal
         self._events = events

@@ -12,7 +12,7 @@ from typing import TypeVar
 
 import trio
 
-from swarmtui.host.supervisor import NotReached
+from swarmtui.host.supervisor import NodeCallFailed
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.objects.operations import Transaction
 from swarmtui.objects.records import Cluster, Service
@@ -100,7 +100,7 @@ class NodeClient:
             nursery.cancel_scope.cancel()
 
         async def ask(node: NodeEntry) -> None:
-            with suppress(NotReached):
+            with suppress(NodeCallFailed):
                 await self._call_over_new_connection(node, partial(send_if_first, node))
             head_start.cancel()
 
@@ -127,14 +127,14 @@ class NodeClient:
         try:
             connection = await dial(node.address, self._credentials, node.id, timeout_s=DIAL_TIMEOUT_S)
         except DialFailed as error:
-            raise NotReached(str(error)) from None
+            raise NodeCallFailed(str(error)) from None
         async with connection, open_unwrapping_nursery() as nursery:
             caller = Caller(connection)
             nursery.start_soon(caller.run)
             try:
                 result = await use(caller)
             except CallFailed as error:
-                raise NotReached(str(error)) from None
+                raise NodeCallFailed(str(error)) from None
             nursery.cancel_scope.cancel()
         return result
 
@@ -145,4 +145,4 @@ def _read_call(table: str) -> Call:
 
 def _raise_if_refused(answer: Answer) -> None:
     if isinstance(answer, node_calls.Done) and answer.refused:
-        raise NotReached(answer.refused)
+        raise NodeCallFailed(answer.refused)

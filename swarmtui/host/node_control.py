@@ -22,7 +22,7 @@ from swarmtui.host.fault_events import fault_events
 from swarmtui.host.faults import FAULTS_MAX, Fault, FaultKind, FaultTable, InvalidFault
 from swarmtui.host.network.task_network import TaskNetwork
 from swarmtui.host.pacing import Pacing
-from swarmtui.host.supervisor import STOP_GRACE_S, NodeSupervisor, NotReached, PowerRefused
+from swarmtui.host.supervisor import STOP_GRACE_S, NodeCallFailed, NodeSupervisor, PowerRefused
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.slow_motion import PACE_LIMIT_S, step_pace
 from swarmtui.objects.stopping import TRANSFER_TIMEOUTS
@@ -320,7 +320,7 @@ class NodeControl:
                     continue
                 try:
                     await self._calls.set_link_faults(supervisor.node, wanted)
-                except NotReached:
+                except NodeCallFailed:
                     await trio.sleep(PUSH_RETRY_S)
                     continue
                 self._confirmed[node.id] = wanted

@@ -5,7 +5,7 @@ from __future__ import annotations
 from contextlib import suppress
 
 from swarmtui.agent.processes.usage import pids_of_task
-from swarmtui.host.feed import View
+from swarmtui.host.feed import ManagerView
 from swarmtui.objects.fixed_ports import is_bound_directly
 from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.records import Task
@@ -16,7 +16,7 @@ from swarmtui.platforms.psutil_errors import UNREADABLE
 from swarmtui.util.threads import run_in_thread
 
 
-async def is_held_by_leaving_task(port: int, view: View) -> bool:
+async def is_held_by_leaving_task(port: int, view: ManagerView) -> bool:
     leaving = [task for task in view.tasks.values() if _is_leaving(task, view)]
     if any(config.published_port == port and is_bound_directly(config) for task in leaving for config in task.ports):
         return True
@@ -24,7 +24,7 @@ async def is_held_by_leaving_task(port: int, view: View) -> bool:
     return bool(pids) and await run_in_thread(_has_listener, port, pids)
 
 
-def _is_leaving(task: Task, view: View) -> bool:
+def _is_leaving(task: Task, view: ManagerView) -> bool:
     """Whether the task runs, but is being stopped or waits for its turn in an update."""
     if not TaskState.STARTING <= task.status.state <= TaskState.RUNNING:
         return False

@@ -16,7 +16,7 @@ from swarmtui.objects.states import TaskState
 from swarmtui.wire.host_calls import Power
 
 
-class Target(Struct, frozen=True):
+class PortTarget(Struct, frozen=True):
     """A task, and the local port at which it can be reached."""
 
     task: Task
@@ -33,16 +33,16 @@ def is_forwarded(config: PortConfig) -> bool:
     return bool(config.published_port) and config.protocol == "tcp" and not is_bound_directly(config)
 
 
-def select_targets(tasks: Iterable[Task], config: PortConfig) -> list[Target]:
+def select_targets(tasks: Iterable[Task], config: PortConfig) -> list[PortTarget]:
     """Return the healthy tasks in a stable order. If a Compose service has none, return its running containers.
 
     Compose does the same, because a health check may be broken, or may pass only after setup through this port.
     """
-    healthy, others = list[Target](), list[Target]()
+    healthy, others = list[PortTarget](), list[PortTarget]()
     for task in sorted(tasks, key=lambda task: (task.slot, task.id)):
         if task.desired_state > TaskState.RUNNING or not (port := _local_port_of_task(task, config)):
             continue
-        target = Target(task, port)
+        target = PortTarget(task, port)
         if task.status.state is TaskState.RUNNING and not is_unhealthy(task):
             healthy.append(target)
         elif is_compose_container(task.spec) and runs_without_health(task):
@@ -50,13 +50,13 @@ def select_targets(tasks: Iterable[Task], config: PortConfig) -> list[Target]:
     return healthy or others
 
 
-def select_unhealthy_targets(tasks: Iterable[Task], config: PortConfig) -> list[Target]:
+def select_unhealthy_targets(tasks: Iterable[Task], config: PortConfig) -> list[PortTarget]:
     """Return the tasks that are starting or unhealthy, except a stack's containers, which Docker does not serve."""
     targets = []
     for task in sorted(tasks, key=lambda task: (task.slot, task.id)):
         is_stack_container = task.spec.is_container and bool(stack_of(task.spec.container_spec.labels))
         if runs_without_health(task) and not is_stack_container and (port := _local_port_of_task(task, config)):
-            targets.append(Target(task, port))
+            targets.append(PortTarget(task, port))
     return targets
 
 

@@ -29,14 +29,14 @@ from msgspec import Struct, field
 
 from swarmtui.host.connection_counter import ConnectionCounter, Visit
 from swarmtui.host.events import EventRing
-from swarmtui.host.feed import View
-from swarmtui.host.network.guard import Guard
-from swarmtui.host.network.proxy import Connection, Proxy
+from swarmtui.host.feed import ManagerView
+from swarmtui.host.network.guard import PortGuard
+from swarmtui.host.network.proxy import FaultProxy, ProxiedConnection
 from swarmtui.host.network.relay import BROKEN
 from swarmtui.host.network.task_index import get_place
 from swarmtui.host.port_holder import is_held_by_leaving_task
 from swarmtui.host.port_targets import (
-    Target,
+    PortTarget,
     is_forwarded,
     is_usable,
     killed_tasks,
@@ -99,11 +99,11 @@ class PublishedPorts:
 
     def __init__(
         self,
-        view: Callable[[], View],
+        view: Callable[[], ManagerView],
         power: Callable[[str], Power | None],
         events: EventRing,
-        proxy: Proxy,
-        guard: Guard,
+        proxy: FaultProxy,
+        guard: PortGuard,
     ) -> None:
         self._proxy, self.guard = proxy, guard
         self._view = view
@@ -151,11 +151,11 @@ class PublishedPorts:
         own = (task for task in self._view().tasks.values() if task.service_id == published.service.id)
         return [task for task in own if self._usable(task.node_id) and (task.node_id, task.id) not in self._drained]
 
-    def _usable_targets(self, published: _Published) -> list[Target]:
+    def _usable_targets(self, published: _Published) -> list[PortTarget]:
         targets = select_targets(self._usable_tasks(published), published.config)
         return [target for target in targets if not (published.killed and target.is_starting)]
 
-    def _unhealthy_targets(self, published: _Published) -> list[Target]:
+    def _unhealthy_targets(self, published: _Published) -> list[PortTarget]:
         return select_unhealthy_targets(self._usable_tasks(published), published.config)
 
     def _opens_for_members_at(self, published: _Published) -> float:
@@ -336,7 +336,7 @@ class PublishedPorts:
 
     # ---------------------------------------------------------------------------------------------------- forwarding
 
-    async def forward_from_bridge(self, connection: Connection, port: int) -> bool:
+    async def forward_from_bridge(self, connection: ProxiedConnection, port: int) -> bool:
         """Forward a container's connection to a published port's tasks. Return False if the port is not served here."""
         published = self._published.get(port)
         if published is None or not (published.listening or self._is_closed(published)):
@@ -358,14 +358,14 @@ class PublishedPorts:
             self._free_slots += 1
             self._notify_closed()
 
-    async def _forward(self, connection: Connection, published: _Published) -> None:
+    async def _forward(self, connection: ProxiedConnection, published: _Published) -> None:
         visit = self.counter.begin(published.port, published.service.name)
         try:
             await self._forward_to_any(connection, published, visit)
         finally:
             self.counter.end(visit, is_broken=connection.relay.is_broken)
 
-    async def _forward_to_any(self, connection: Connection, published: _Published, visit: Visit) -> None:
+    async def _forward_to_any(self, connection: ProxiedConnection, published: _Published, visit: Visit) -> None:
         """Forward to the next task that accepts the connection, or give up after TARGET_TIMEOUT_S."""
         deadline = trio.current_time() + TARGET_TIMEOUT_S
         if self._is_draining(published.service):  # the new task may have to wait for the old one's drain
@@ -404,7 +404,9 @@ class PublishedPorts:
                 await changed.wait()
         self._report_not_listening(published)
 
-    async def _choose_targets(self, connection: Connection, published: _Published, *, is_overdue: bool) -> list[Target]:
+    async def _choose_targets(
+        self, connection: ProxiedConnection, published: _Published, *, is_overdue: bool
+    ) -> list[PortTarget]:
         """Return the tasks to try now. `is_overdue` says that the connection has waited as long as it may."""
         if usable := self._usable_targets(published):
             return [] if is_overdue else usable
@@ -421,14 +423,16 @@ class PublishedPorts:
             self._proxy.wake()  # its next attempt may be waiting already
         return unhealthy
 
-    async def _find_unhealthy_caller(self, connection: Connection) -> str:
+    async def _find_unhealthy_caller(self, connection: ProxiedConnection) -> str:
         """Return the ID of the task that opened the connection if that task is not healthy, or else ""."""
         place = await self._proxy.identify_caller(connection)
         view = self._view()
         tasks = (view.tasks[id] for id in self._unhealthy.task_ids if id in view.tasks)
         return next((task.id for task in tasks if get_place(task, view) == place), "")
 
-    async def _forward_to(self, target: Target, connection: Connection, published: _Published, visit: Visit) -> bool:
+    async def _forward_to(
+        self, target: PortTarget, connection: ProxiedConnection, published: _Published, visit: Visit
+    ) -> bool:
         """Relay until both sides finish or the task's node goes down. Return False if the task does not accept."""
         key, is_accepted = _task_key(target), False
         if key in self._drained or not self._usable(target.task.node_id):
@@ -449,7 +453,7 @@ class PublishedPorts:
                 self._notify_closed()
         return is_accepted
 
-    async def _is_listening(self, target: Target, backend: trio.SocketStream) -> bool:
+    async def _is_listening(self, target: PortTarget, backend: trio.SocketStream) -> bool:
         """Check that a starting container really listens, by waiting to see whether one connection stays open.
 
         An engine accepts connections for a container that does not listen yet, and then closes them. If the task has
@@ -490,11 +494,11 @@ class PublishedPorts:
         self._events.emit("host", text, about=published.service.id, data={"port": published.port})
 
 
-def _task_key(target: Target) -> _TaskKey:
+def _task_key(target: PortTarget) -> _TaskKey:
     return target.task.node_id, target.task.id
 
 
-def _not_listening_message(target: Target) -> str:
+def _not_listening_message(target: PortTarget) -> str:
     task = target.task
     hint = ", its $PORT" if target.port == task.status.port else ""
     return f"connections are closed because nothing listens on port {target.port} of {task.name}{hint}"

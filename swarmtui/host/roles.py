@@ -18,7 +18,7 @@ import trio
 from swarmtui.datadir.layout import Layout
 from swarmtui.host.events import EventRing
 from swarmtui.host.provision.node_directories import NodeChangeRefused, change_role
-from swarmtui.host.supervisor import NotReached
+from swarmtui.host.supervisor import NodeCallFailed
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.records import Node
 from swarmtui.wire.host_calls import Power
@@ -32,7 +32,7 @@ class RoleCalls(Protocol):
         """Have the node reload its certificate and role, and wait until it has. Raises NotReached."""
 
 
-class Roles(Protocol):
+class HostForRoles(Protocol):
     """The parts of the host that RoleKeeper uses."""
 
     layout: Layout
@@ -47,7 +47,9 @@ class Roles(Protocol):
 class RoleKeeper:
     """Keeps each local node's files and running role consistent with its record."""
 
-    def __init__(self, host: Roles, calls: RoleCalls, events: EventRing, get_lock: Callable[[], trio.Lock]) -> None:
+    def __init__(
+        self, host: HostForRoles, calls: RoleCalls, events: EventRing, get_lock: Callable[[], trio.Lock]
+    ) -> None:
         self._host = host
         self._calls = calls
         self._events = events
@@ -82,7 +84,7 @@ class RoleKeeper:
         if entry is not None and node_id in self._unnotified and self._host.power_state(node_id) is Power.RUNNING:
             try:
                 await self._calls.read_role(entry)
-            except NotReached:
+            except NodeCallFailed:
                 return  # the node is starting or unresponsive; `run` retries
             self._unnotified.discard(node_id)
 

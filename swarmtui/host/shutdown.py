@@ -22,11 +22,11 @@ from swarmtui.datadir.markers.synced_files import SYNCED_NAME
 from swarmtui.engine.leftovers import remove_all_containers, remove_exited_containers
 from swarmtui.host.ending_order import dependents_limit_s, stop_dependents
 from swarmtui.host.events import EventRing
-from swarmtui.host.feed import Feed, View
+from swarmtui.host.feed import Feed, ManagerView
 from swarmtui.host.node_client import NodeClient
 from swarmtui.host.node_control import NodeControl
 from swarmtui.host.node_registry import NodeRegistry
-from swarmtui.host.supervisor import NotReached
+from swarmtui.host.supervisor import NodeCallFailed
 from swarmtui.objects.jobs import has_finished
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.objects.operations import Transaction, Update
@@ -50,7 +50,7 @@ def without_stop(service: Service, tasks: Iterable[Task]) -> Service:
     return attrs.evolve(service, run_state=RunState.RUNNING) if has_finished(service, tasks) else apply_start(service)
 
 
-def _transactions_to_clear_stops(view: View) -> list[Transaction]:
+def _transactions_to_clear_stops(view: ManagerView) -> list[Transaction]:
     stopped = (service for service in view.services.values() if service.run_state is RunState.STOPPED)
     started = (without_stop(service, view.tasks.values()) for service in stopped)
     return [Transaction((Update(service, version=service.version),)) for service in started]
@@ -125,7 +125,7 @@ class Shutdown:
     async def _stop_tasks(self, node_id: str, task_ids: Iterable[str]) -> None:
         node = next((node for node in self._registry.manifest.nodes if node.id == node_id), None)
         if node is not None and self._usable(node_id):
-            with contextlib.suppress(NotReached):
+            with contextlib.suppress(NodeCallFailed):
                 await self._node_client.stop_tasks(node, task_ids)
 
     async def _commit_shutdown_flag(self) -> bool:

@@ -55,7 +55,7 @@ class PowerRefused(ErrorWithAdvice):
     """The node cannot be started, paused or resumed. The message tells the user what to do."""
 
 
-class NotReached(Exception):
+class NodeCallFailed(Exception):
     """A call to a node failed. The message says why."""
 
 
@@ -292,7 +292,7 @@ class NodeSupervisor:
                 try:
                     await self._calls.stop_node(self.node, StopNode(), grace_s)
                     await run.ended.wait()
-                except NotReached as error:
+                except NodeCallFailed as error:
                     # The node is not listening yet, or it exited before its response arrived.
                     if trio.current_time() >= give_up:
                         return f"killed because it could not be stopped gracefully: {error}"

@@ -16,9 +16,9 @@ import trio
 
 from swarmtui.host.events import EventRing
 from swarmtui.host.faults import InvalidFault
-from swarmtui.host.feed import View
+from swarmtui.host.feed import ManagerView
 from swarmtui.host.node_client import CALL_TIMEOUT_S, NodeClient
-from swarmtui.host.supervisor import NotReached
+from swarmtui.host.supervisor import NodeCallFailed
 from swarmtui.objects.killed_tasks import killed_for_good
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.matching import with_slots_revived
@@ -42,7 +42,7 @@ class TaskTimers:
     """Keeps at most one timer for each task. `run` undoes the faults."""
 
     def __init__(
-        self, view: Callable[[], View], manifest: Callable[[], Manifest], nodes: NodeClient, events: EventRing
+        self, view: Callable[[], ManagerView], manifest: Callable[[], Manifest], nodes: NodeClient, events: EventRing
     ) -> None:
         self._view = view
         self._manifest = manifest
@@ -89,7 +89,7 @@ class TaskTimers:
         node = self._manifest().node(task.node_id)
         if node is None:
             return True
-        with suppress(NotReached):
+        with suppress(NodeCallFailed):
             await self._nodes.request(node, SignalTask(task.id, "resume"), CALL_TIMEOUT_S)
             return True
         return False

@@ -12,7 +12,7 @@ from __future__ import annotations
 import math
 from collections.abc import Iterable, Sequence
 
-from swarmtui.host.port_targets import Target, runs_without_health
+from swarmtui.host.port_targets import PortTarget, runs_without_health
 from swarmtui.objects.records import Task
 
 
@@ -31,13 +31,13 @@ class UnhealthyCallers:
     def task_ids(self) -> Iterable[str]:
         return self._since.keys()
 
-    def note_given_up(self, caller: str, targets: Sequence[Target]) -> None:
+    def note_given_up(self, caller: str, targets: Sequence[PortTarget]) -> None:
         self._given_up.update((caller, target.task.id) for target in targets)
 
-    def given_up_on(self, caller: str, targets: Sequence[Target]) -> list[Target]:
+    def given_up_on(self, caller: str, targets: Sequence[PortTarget]) -> list[PortTarget]:
         return [target for target in targets if (caller, target.task.id) in self._given_up]
 
-    def waiting_since(self, targets: Sequence[Target]) -> float:
+    def waiting_since(self, targets: Sequence[PortTarget]) -> float:
         """Return since when both one of the targets and another task have not been healthy, or infinity."""
         target_ids = {target.task.id for target in targets}
         own = min((since for id, since in self._since.items() if id in target_ids), default=math.inf)

@@ -16,7 +16,7 @@ import trio
 from swarmtui.client import Cluster, NoCluster
 from swarmtui.commands.framework.command import Arguments, Command, Context, DockerTarget, Place
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.framework.output import Item, Note, Output, Progress, Recorder
+from swarmtui.commands.framework.output import CollectedOutput, Item, Note, Output, WaitProgress
 from swarmtui.commands.framework.request_log import RequestLog
 from swarmtui.commands.machine.machine import ThisMachine
 from swarmtui.commands.registry import REGISTRY
@@ -42,7 +42,7 @@ class WithoutProgress(Terminal):
     """A terminal that drops progress items, since the console already shows the tasks starting."""
 
     def show(self, item: Item) -> None:
-        is_progress = isinstance(item, Progress) or (isinstance(item, Note) and item.is_progress)
+        is_progress = isinstance(item, WaitProgress) or (isinstance(item, Note) and item.is_progress)
         if not is_progress:
             super().show(item)
 
@@ -68,7 +68,7 @@ def _selects_no_other_cluster(parsed: Parsed, directory: Path | None) -> bool:
     if not place.selector and not place.project.paths:
         return True
     try:
-        selected = select(Context(out=Recorder(), place=place, machine=ThisMachine()), Scope.OWN_CLUSTER)
+        selected = select(Context(out=CollectedOutput(), place=place, machine=ThisMachine()), Scope.OWN_CLUSTER)
     except (CommandFailed, NoCluster):
         return False
     return directory is not None and is_same_directory(selected.directory, directory)
@@ -83,7 +83,9 @@ async def run_captured(
 
     async def run(command: Command, arguments: Arguments, out: Output) -> None:
         place = Place(selector=None, start=cluster.directory.parent, environment=os.environ)
-        context = Context(out=out, place=place, machine=ThisMachine(), found=cluster, stays_connected=stays_connected)
+        context = Context(
+            out=out, place=place, machine=ThisMachine(), connected_cluster=cluster, stays_connected=stays_connected
+        )
         if request_log is not None:
             context.request_log = request_log
         await run_with_prompt(command, context, arguments)
@@ -109,7 +111,7 @@ async def run_captured_on_docker(swarm: DockerSwarm, words: Sequence[str], confi
     async def run(command: Command, arguments: Arguments, out: Output) -> None:
         place = Place(None, Path(), os.environ, docker=DockerTarget(swarm.context, swarm.write))
         context = Context(
-            out=out, place=place, machine=ThisMachine(), found_swarm=swarm, confirm=confirm, stays_connected=True
+            out=out, place=place, machine=ThisMachine(), connected_swarm=swarm, confirm=confirm, stays_connected=True
         )
         await run_on_docker(command, context, arguments)
 

@@ -14,7 +14,7 @@ from contextlib import suppress
 from itertools import accumulate
 from typing import IO
 
-from swarmtui.commands.framework.output import Progress, ProgressLine, ProjectProgress
+from swarmtui.commands.framework.output import ProgressLine, ProjectProgress, WaitProgress
 from swarmtui.health.slot_progress import SlotMark
 from swarmtui.interpreter.formats import table_lines
 from swarmtui.util.screen_text import one_line
@@ -47,7 +47,7 @@ class PlainProgress:
         self._summaries: dict[str, str] = {}  # by title, because several services may be awaited at once
         self._states: dict[str, str] = {}
 
-    def show(self, progress: Progress | ProjectProgress) -> None:
+    def show(self, progress: WaitProgress | ProjectProgress) -> None:
         if isinstance(progress, ProjectProgress):
             for line in progress.lines:
                 if self._states.get(line.name) != line.state:
@@ -87,7 +87,7 @@ class LiveProgress:
         self._began = 0.0
         self._took_s: dict[str, float] = {}  # duration of each finished line, by name
 
-    def show(self, progress: Progress | ProjectProgress) -> None:
+    def show(self, progress: WaitProgress | ProjectProgress) -> None:
         size = self._size()
         if isinstance(progress, ProjectProgress):
             self._record_durations(progress)
@@ -167,7 +167,7 @@ class LiveProgress:
         self._stream.flush()
 
 
-def _slot_rows(progress: Progress, height: int) -> list[_Row]:
+def _slot_rows(progress: WaitProgress, height: int) -> list[_Row]:
     total = f"overall progress: {progress.running} out of {progress.wanted} {progress.unit}"
     rows: list[_Row] = [(total + _in_parentheses(one_line(progress.text)), None)]
     if len(progress.slots) <= min(SLOTS_SHOWN_MAX, height - 2):

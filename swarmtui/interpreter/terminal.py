@@ -27,8 +27,8 @@ from swarmtui.commands.framework.output import (
     Line,
     Listing,
     Note,
-    Progress,
     ProjectProgress,
+    WaitProgress,
 )
 from swarmtui.interpreter.formats import Format, Style, escape_non_ascii, listing_lines, render_template, to_json
 from swarmtui.interpreter.progress import LiveProgress, PlainProgress
@@ -75,7 +75,7 @@ class Terminal:
             raise OutputLost.of(error) from error
 
     def _show(self, item: Item) -> None:
-        if isinstance(item, Progress | ProjectProgress):
+        if isinstance(item, WaitProgress | ProjectProgress):
             if self.redraws:
                 self._live.show(item)
             elif self.form.style is not Style.JSON:

@@ -8,11 +8,11 @@ import math
 import attrs
 
 from swarmtui.lab.node import INITIAL_VALUE
-from swarmtui.sim.checkers.history import Ending, Kind, Operation
-from swarmtui.sim.checkers.linearizability import Verdict, check_key_history
+from swarmtui.sim.checkers.history import Operation, OperationEnding, OperationKind
+from swarmtui.sim.checkers.linearizability import LinearizabilityVerdict, check_key_history
 
 
-class Outcome(enum.StrEnum):
+class RequestOutcome(enum.StrEnum):
     PENDING = "pending"
     ACKNOWLEDGED = "acknowledged"
     ANSWERED = "answered"
@@ -21,7 +21,7 @@ class Outcome(enum.StrEnum):
 
 
 @attrs.define
-class Request:
+class LabRequest:
     """A client's write or read, and its outcome.
 
     For a write, `index` and `term` identify its log entry. A read is stale if it returns a write from before index
@@ -32,7 +32,7 @@ class Request:
     node: str
     is_write: bool
     value: str = ""
-    outcome: Outcome = Outcome.PENDING
+    outcome: RequestOutcome = RequestOutcome.PENDING
     index: int = 0
     term: int = 0
     floor: int = 0
@@ -46,46 +46,48 @@ class Request:
 
     @property
     def result(self) -> str:
-        return f"x={self.value}" if self.outcome is Outcome.ANSWERED else self.outcome.value
+        return f"x={self.value}" if self.outcome is RequestOutcome.ANSWERED else self.outcome.value
 
     @property
     def operation(self) -> Operation:
         return Operation(
             client=self.node,
             key="x",
-            kind=Kind.PUT if self.is_write else Kind.GET,
+            kind=OperationKind.PUT if self.is_write else OperationKind.GET,
             began=self.began,
             ended=self.ended,
-            ending=Ending.UNKNOWN if self.ended == math.inf else Ending.DONE,
+            ending=OperationEnding.UNKNOWN if self.ended == math.inf else OperationEnding.DONE,
             value=self.value.encode(),
         )
 
 
-class Client:
+class LabClient:
     """The list of requests. A request's ticket is its position in `requests`."""
 
     def __init__(self) -> None:
-        self.requests: list[Request] = []
-        self.last_acknowledged: Request | None = None
+        self.requests: list[LabRequest] = []
+        self.last_acknowledged: LabRequest | None = None
         self._writes = self._clock = 0
-        self._appended: dict[tuple[str, int], list[Request]] = {}  # by node and index
+        self._appended: dict[tuple[str, int], list[LabRequest]] = {}  # by node and index
 
-    def add(self, request: Request) -> int:
+    def add(self, request: LabRequest) -> int:
         self._clock += 1
         request.began = self._clock
         self.requests.append(request)
         self._writes += request.is_write
         return len(self.requests) - 1
 
-    def record_response(self, request: Request, outcome: Outcome) -> None:
+    def record_response(self, request: LabRequest, outcome: RequestOutcome) -> None:
         self._clock += 1
         request.outcome, request.ended = outcome, self._clock
 
     def saw_impossible_values(self) -> bool:
         """Whether no order of the requests explains the values that were read: the history is not linearizable."""
-        initial = Request("", True, INITIAL_VALUE, Outcome.ACKNOWLEDGED, began=-1, ended=0)
-        history = [request.operation for request in (initial, *self.requests) if request.outcome is not Outcome.REFUSED]
-        return check_key_history(history).verdict is Verdict.VIOLATED
+        initial = LabRequest("", True, INITIAL_VALUE, RequestOutcome.ACKNOWLEDGED, began=-1, ended=0)
+        history = [
+            request.operation for request in (initial, *self.requests) if request.outcome is not RequestOutcome.REFUSED
+        ]
+        return check_key_history(history).verdict is LinearizabilityVerdict.VIOLATED
 
     def next_value(self) -> str:
         return str(1 + self._writes)
@@ -95,12 +97,12 @@ class Client:
         write.index, write.term = index, term
         self._appended.setdefault((write.node, index), []).append(write)
 
-    def pop_pending_writes(self, node: str, index: int) -> list[Request]:
+    def pop_pending_writes(self, node: str, index: int) -> list[LabRequest]:
         """Remove and return the pending writes that `node` appended at `index`."""
-        return [write for write in self._appended.pop((node, index), ()) if write.outcome is Outcome.PENDING]
+        return [write for write in self._appended.pop((node, index), ()) if write.outcome is RequestOutcome.PENDING]
 
-    def requests_with_outcome(self, outcome: Outcome) -> list[Request]:
+    def requests_with_outcome(self, outcome: RequestOutcome) -> list[LabRequest]:
         return [request for request in self.requests if request.outcome is outcome]
 
-    def pending_requests(self, node: str) -> list[Request]:
-        return [request for request in self.requests_with_outcome(Outcome.PENDING) if request.node == node]
+    def pending_requests(self, node: str) -> list[LabRequest]:
+        return [request for request in self.requests_with_outcome(RequestOutcome.PENDING) if request.node == node]

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from swarmtui.lab.client import Client, Outcome, Request
+from swarmtui.lab.client import LabClient, LabRequest, RequestOutcome
 from swarmtui.lab.judge import Judge
-from swarmtui.lab.narration import Event, Kind, Receipt, name_and_fields
-from swarmtui.lab.node import Node
+from swarmtui.lab.narration import LabEvent, LabEventKind, Receipt, name_and_fields
+from swarmtui.lab.node import LabNode
 from swarmtui.lab.rules import RULES, LabCore
 from swarmtui.raft.configuration import Configuration, Member
 from swarmtui.raft.effects import (
@@ -26,24 +26,24 @@ from swarmtui.raft.inputs import Applied, Input, Received
 from swarmtui.raft.messages import AnyMessage
 
 
-class Cluster:
+class LabCluster:
     """The nodes and network. `in_flight` has the messages by number. `separated` has the nodes that are split off."""
 
     def __init__(self, size: int, without: str = "") -> None:
         ids = [f"n{number}" for number in range(1, size + 1)]
         members = Configuration(tuple(Member(id, id, id) for id in ids))
-        self.nodes = {id: Node(id, members, RULES[without].core_without if without else LabCore) for id in ids}
-        self.client = Client()
+        self.nodes = {id: LabNode(id, members, RULES[without].core_without if without else LabCore) for id in ids}
+        self.client = LabClient()
         self.judge = Judge(self.nodes, self.client)
         self.in_flight: dict[int, AnyMessage] = {}
         self.separated: set[str] = set()
-        self.events: list[Event] = []
+        self.events: list[LabEvent] = []
         self._sent = 0
         for node in self.nodes.values():
             self.run_node_until_idle(node)
 
-    def record_event(self, kind: Kind, node: str, text: str) -> None:
-        self.events.append(Event(kind, node, text))
+    def record_event(self, kind: LabEventKind, node: str, text: str) -> None:
+        self.events.append(LabEvent(kind, node, text))
 
     def state_summary(self) -> str:
         """Return a summary of the nodes and the number of messages in flight, for comparing two runs."""
@@ -60,7 +60,7 @@ class Cluster:
         return self._sent
 
     def drop_message(self, message: AnyMessage, cause: str) -> str:
-        self.events.append(Event(Kind.LOST, text=cause, message=message))
+        self.events.append(LabEvent(LabEventKind.LOST, text=cause, message=message))
         return f"The {name_and_fields(message)[0]} from {message.source} never reaches {message.target} ({cause})."
 
     def deliver(self, number: int) -> str:
@@ -68,19 +68,19 @@ class Cluster:
         message = self.in_flight.pop(number)
         if cause := self.why_undeliverable(message.source, message.target):
             return self.drop_message(message, cause)
-        self.events.append(Event(Kind.DELIVERED, message=message))
+        self.events.append(LabEvent(LabEventKind.DELIVERED, message=message))
         node = self.nodes[message.target]
         receipt = Receipt(node.running_core, message)
         effects = self.run_node_until_idle(node, Received(message))
         return receipt.explain(effects, node.disk.last_index) if node.core else f"{node.id} {self.events[-1].text}."
 
-    def crash(self, node: Node, text: str) -> None:
+    def crash(self, node: LabNode, text: str) -> None:
         node.crash()
         for request in self.client.pending_requests(node.id):
-            request.outcome = Outcome.UNKNOWN
-        self.record_event(Kind.FAULT, node.id, text)
+            request.outcome = RequestOutcome.UNKNOWN
+        self.record_event(LabEventKind.FAULT, node.id, text)
 
-    def run_node_until_idle(self, node: Node, event: Input | None = None) -> list[Effect]:
+    def run_node_until_idle(self, node: LabNode, event: Input | None = None) -> list[Effect]:
         """Feed a node an input, carry out its effects until there are no more, and return them."""
         done: list[Effect] = []
         try:
@@ -95,7 +95,7 @@ class Cluster:
             self.crash(node, f"stops, because its check '{error.rule}' failed")
         return done
 
-    def _perform_effect(self, node: Node, effect: Effect) -> None:
+    def _perform_effect(self, node: LabNode, effect: Effect) -> None:
         match effect:
             case Send(message):
                 if cause := self.why_undeliverable(message.source, message.target):
@@ -110,21 +110,21 @@ class Cluster:
                 self._apply(node, entries)
             case RoleChanged(role=Role.LEADER):
                 node.elected_by = effect.votes
-                self.record_event(Kind.ELECTED, node.id, f"leads term {effect.term}")
+                self.record_event(LabEventKind.ELECTED, node.id, f"leads term {effect.term}")
                 with self.judge.recording_violations(node) as observer:
                     observer.check_new_leader(node, effect.term)
             case Accepted(ticket):
                 self.client.record_log_entry(ticket, effect.first_index, effect.term)
             case Refused(ticket) | ReadRefused(ticket):
-                self._answer_request(self.client.requests[ticket], Outcome.REFUSED)
+                self._answer_request(self.client.requests[ticket], RequestOutcome.REFUSED)
             case ReadReady(ticket):
                 request = self.client.requests[ticket]
                 request.value = node.value
-                self._answer_request(request, Outcome.ANSWERED)
+                self._answer_request(request, RequestOutcome.ANSWERED)
                 with self.judge.recording_violations(node, request) as observer:
                     observer.check_read(node, request.floor, node.value_index)
 
-    def _apply(self, node: Node, entries: tuple[Entry, ...]) -> None:
+    def _apply(self, node: LabNode, entries: tuple[Entry, ...]) -> None:
         observer = self.judge.observer
         for entry in entries:
             node.apply(entry)
@@ -136,15 +136,15 @@ class Cluster:
                 if write.term == entry.term:
                     observer.acknowledged = max(observer.acknowledged, entry.index)
                     self.client.last_acknowledged = write
-                    self._answer_request(write, Outcome.ACKNOWLEDGED)
+                    self._answer_request(write, RequestOutcome.ACKNOWLEDGED)
                 else:
-                    self._answer_request(write, Outcome.REFUSED)
+                    self._answer_request(write, RequestOutcome.REFUSED)
         node.feed(Applied(node.machine.index))
 
-    def _answer_request(self, request: Request, outcome: Outcome) -> None:
+    def _answer_request(self, request: LabRequest, outcome: RequestOutcome) -> None:
         self.client.record_response(request, outcome)
-        if outcome is Outcome.REFUSED:
+        if outcome is RequestOutcome.REFUSED:
             text = f"refuses x={request.value}" if request.is_write else "refuses the read"
         else:
             text = f"{'acknowledges' if request.is_write else 'answers'} x={request.value}"
-        self.record_event(Kind.ANSWER, request.node, text)
+        self.record_event(LabEventKind.ANSWER, request.node, text)

@@ -12,8 +12,8 @@ from contextlib import contextmanager
 
 import attrs
 
-from swarmtui.lab.client import Client, Outcome, Request
-from swarmtui.lab.node import Node
+from swarmtui.lab.client import LabClient, LabRequest, RequestOutcome
+from swarmtui.lab.node import LabNode
 from swarmtui.raft.errors import InvariantViolation
 from swarmtui.sim.nodes.invariants import Observer
 
@@ -40,13 +40,13 @@ class Violation:
 class Judge:
     """Checks the invariants. `violations` holds the first violation of each kind, in order of occurrence."""
 
-    def __init__(self, nodes: Mapping[str, Node], client: Client) -> None:
+    def __init__(self, nodes: Mapping[str, LabNode], client: LabClient) -> None:
         self.observer = Observer(nodes)
         self.violations: dict[Harm, Violation] = {}
         self._nodes, self._client = nodes, client
 
     @contextmanager
-    def recording_violations(self, node: Node, read: Request | None = None) -> Iterator[Observer]:
+    def recording_violations(self, node: LabNode, read: LabRequest | None = None) -> Iterator[Observer]:
         """Record a violation that the block raises. The run continues, so that its consequences can be seen."""
         try:
             yield self.observer
@@ -68,14 +68,14 @@ class Judge:
             detail = f"No node has the acknowledged write x={write.value} any longer, in memory or on disk."
             self.violations.setdefault(Harm.WRITE_LOST, Violation(Harm.WRITE_LOST, detail))
 
-    def record(self, error: InvariantViolation, node: Node) -> None:
+    def record(self, error: InvariantViolation, node: LabNode) -> None:
         violation = self._to_violation(error, node)
         if violation.harm is Harm.ENTRY_LOST and Harm.WRITE_LOST in self.violations:
             return  # a lost write is not reported again as a lost entry
         if violation.harm is not Harm.OTHER or not self.violations:  # ignore mere consequences of earlier violations
             self.violations.setdefault(violation.harm, violation)
 
-    def _to_violation(self, error: InvariantViolation, node: Node) -> Violation:
+    def _to_violation(self, error: InvariantViolation, node: LabNode) -> Violation:
         match error.rule, error.operands:
             case "one leader in a term", {"term": term, "one": one, "other": other}:
                 return Violation(Harm.TWO_LEADERS, f"{one} and {other} both won the election (Election Safety).", term)
@@ -90,9 +90,9 @@ class Judge:
                 return Violation(Harm.STALE_READ, f"{node.id} answered x={node.value}, but {newer} (linearizability).")
         return Violation(Harm.OTHER, f"{node.id} failed the check '{error.rule}'.")
 
-    def _describe_loss(self, node: Node, index: int) -> tuple[Harm, str]:
+    def _describe_loss(self, node: LabNode, index: int) -> tuple[Harm, str]:
         """Describe the node's data loss: a missing acknowledged write if there is one, or else the entry at `index`."""
-        for write in self._client.requests_with_outcome(Outcome.ACKNOWLEDGED):
+        for write in self._client.requests_with_outcome(RequestOutcome.ACKNOWLEDGED):
             held = [(entry.term, entry.data) for entry in node.running_core.entries(write.index, write.index)]
             if write.index <= index and held != [(write.term, write.value.encode())]:
                 write.harm = "but lost"

@@ -6,10 +6,10 @@ import re
 from collections.abc import Callable, Mapping
 
 from swarmtui.commands.framework.docker_text import counted
-from swarmtui.lab.client import Outcome, Request
-from swarmtui.lab.cluster import Cluster
-from swarmtui.lab.narration import Kind
-from swarmtui.lab.node import Node
+from swarmtui.lab.client import LabRequest, RequestOutcome
+from swarmtui.lab.cluster import LabCluster
+from swarmtui.lab.narration import LabEventKind
+from swarmtui.lab.node import LabNode
 from swarmtui.parsing.suggestions import did_you_mean
 from swarmtui.raft.effects import ReadRefused, Refused
 from swarmtui.raft.inputs import Proposed, ReadAsked
@@ -24,7 +24,7 @@ class InvalidMove(Exception):
     """The move is malformed, or impossible in the current state."""
 
 
-def perform(cluster: Cluster, move: str) -> str:
+def perform(cluster: LabCluster, move: str) -> str:
     name, *words = move.split()
     if name not in MOVES:
         raise InvalidMove(f"unknown move {name!r}; {did_you_mean(name, MOVES) or 'use one of ' + ', '.join(MOVES)}")
@@ -38,7 +38,7 @@ def perform(cluster: Cluster, move: str) -> str:
     return sentence
 
 
-def default_next_move(cluster: Cluster) -> str:
+def default_next_move(cluster: LabCluster) -> str:
     """Return the move that would happen next without interference, or "" if it would change nothing."""
     if cluster.in_flight:
         return f"deliver {message_name(cluster, next(iter(cluster.in_flight)))}"
@@ -55,26 +55,26 @@ def default_next_move(cluster: Cluster) -> str:
     return ""
 
 
-def _lags_behind(peer: Node, leader: Node) -> bool:
+def _lags_behind(peer: LabNode, leader: LabNode) -> bool:
     log, core = leader.running_core.log, peer.running_core
     is_behind = core.role.leader != leader.id or core.log.commit < log.commit
     return is_behind or leader.running_core.progress[peer.id].match < log.last
 
 
-def _find_node(cluster: Cluster, id: str) -> Node:
+def _find_node(cluster: LabCluster, id: str) -> LabNode:
     if id not in cluster.nodes:
         raise InvalidMove(f"unknown node {id!r}; the nodes are {', '.join(cluster.nodes)}")
     return cluster.nodes[id]
 
 
-def _find_running_node(cluster: Cluster, id: str) -> Node:
+def _find_running_node(cluster: LabCluster, id: str) -> LabNode:
     node = _find_node(cluster, id)
     if node.core is None:
         raise InvalidMove(f"{id} is down")
     return node
 
 
-def _find_message(cluster: Cluster, selector: str) -> int:
+def _find_message(cluster: LabCluster, selector: str) -> int:
     """Find a message by its number, or the oldest one on a path such as n1>n2."""
     for number, message in cluster.in_flight.items():
         if selector in (str(number), f"{message.source}>{message.target}"):
@@ -82,18 +82,18 @@ def _find_message(cluster: Cluster, selector: str) -> int:
     raise InvalidMove(f"no message {selector!r} is in flight")
 
 
-def message_name(cluster: Cluster, number: int) -> str:
+def message_name(cluster: LabCluster, number: int) -> str:
     """Name a message by its path if that identifies it, because a path is easier to read in a script."""
     message = cluster.in_flight[number]
     path = f"{message.source}>{message.target}"
     return path if _find_message(cluster, path) == number else str(number)
 
 
-def _deliver(cluster: Cluster, selector: str) -> str:
+def _deliver(cluster: LabCluster, selector: str) -> str:
     return cluster.deliver(_find_message(cluster, selector))
 
 
-def _drop(cluster: Cluster, selector: str) -> str:
+def _drop(cluster: LabCluster, selector: str) -> str:
     if selector != "all":
         return cluster.drop_message(cluster.in_flight.pop(_find_message(cluster, selector)), "dropped")
     messages, cluster.in_flight = cluster.in_flight, {}
@@ -102,40 +102,42 @@ def _drop(cluster: Cluster, selector: str) -> str:
     return f"Dropped {counted(len(messages), 'message')}."
 
 
-def _duplicate(cluster: Cluster, selector: str) -> str:
+def _duplicate(cluster: LabCluster, selector: str) -> str:
     number = _find_message(cluster, selector)
     return f"Message {cluster.enqueue(cluster.in_flight[number])} is a copy of message {number}."
 
 
-def _deliver_all_messages(cluster: Cluster) -> str:
+def _deliver_all_messages(cluster: LabCluster) -> str:
     count, last = 0, "No messages are in flight."
     while cluster.in_flight and count < SETTLE_MESSAGES_MAX:
         last = cluster.deliver(next(iter(cluster.in_flight)))
         count += 1
     if count <= 1:
         return last
-    results = [f"{one.node} {one.text}." for one in cluster.events if one.kind in (Kind.ELECTED, Kind.ANSWER)]
+    results = [
+        f"{one.node} {one.text}." for one in cluster.events if one.kind in (LabEventKind.ELECTED, LabEventKind.ANSWER)
+    ]
     return " ".join([f"Delivered {count} messages.", *results[-SETTLE_RESULTS_MAX:]])
 
 
-def _expire_timer(cluster: Cluster, id: str) -> str:
+def _expire_timer(cluster: LabCluster, id: str) -> str:
     node = _find_running_node(cluster, id)
     if node.is_leader:
         timer, result = "heartbeat", "sends an empty AppendEntries to every other node"
     else:
         timer, result = "election", f"starts term {node.running_core.term + 1} as a candidate and votes for itself"
-    cluster.record_event(Kind.ACTION, id, f"{timer} timeout")
+    cluster.record_event(LabEventKind.ACTION, id, f"{timer} timeout")
     node.expire_timer()
     cluster.run_node_until_idle(node)
     return f"{id}'s {timer} timer expires, so it {result}."
 
 
-def _write(cluster: Cluster, id: str, value: str = "") -> str:
+def _write(cluster: LabCluster, id: str, value: str = "") -> str:
     node = _find_running_node(cluster, id)
     if not re.fullmatch("[A-Za-z0-9]*", value) or len(value) > VALUE_LETTERS_MAX:
         raise InvalidMove(f"invalid value {value!r}: use at most {VALUE_LETTERS_MAX} letters or digits")
-    request = Request(id, is_write=True, value=value or cluster.client.next_value())
-    cluster.record_event(Kind.ACTION, id, f"client writes x={request.value}")
+    request = LabRequest(id, is_write=True, value=value or cluster.client.next_value())
+    cluster.record_event(LabEventKind.ACTION, id, f"client writes x={request.value}")
     proposal = Proposed(cluster.client.add(request), node.running_core.term, (request.value.encode(),))
     for effect in cluster.run_node_until_idle(node, proposal):
         if isinstance(effect, Refused):
@@ -145,14 +147,14 @@ def _write(cluster: Cluster, id: str, value: str = "") -> str:
     )
 
 
-def _read(cluster: Cluster, id: str) -> str:
+def _read(cluster: LabCluster, id: str) -> str:
     node = _find_running_node(cluster, id)
-    request = Request(id, is_write=False, floor=cluster.judge.observer.acknowledged)
-    cluster.record_event(Kind.ACTION, id, "client reads x")
+    request = LabRequest(id, is_write=False, floor=cluster.judge.observer.acknowledged)
+    cluster.record_event(LabEventKind.ACTION, id, "client reads x")
     for effect in cluster.run_node_until_idle(node, ReadAsked(cluster.client.add(request))):
         if isinstance(effect, ReadRefused):
             return f"The read is refused: {effect.why}."
-    if request.outcome is Outcome.ANSWERED:
+    if request.outcome is RequestOutcome.ANSWERED:
         return f"{id} answers x={request.value} without waiting for any other node."
     if isinstance(role := node.running_core.role, Leader) and not role.may_read:
         return f"{id} holds the read: until its no-op entry is committed, its commitIndex may be out of date."
@@ -161,7 +163,7 @@ def _read(cluster: Cluster, id: str) -> str:
     return f"{id} asks the leader which index it must apply before it answers."
 
 
-def _crash(cluster: Cluster, id: str) -> str:
+def _crash(cluster: LabCluster, id: str) -> str:
     node = _find_running_node(cluster, id)
     vote = node.running_core.vote
     cluster.crash(node, "crashes")
@@ -169,12 +171,12 @@ def _crash(cluster: Cluster, id: str) -> str:
     return f"{id} loses power, and with it everything that is not synced to its disk{lost_vote}."
 
 
-def _restart(cluster: Cluster, id: str) -> str:
+def _restart(cluster: LabCluster, id: str) -> str:
     node = _find_node(cluster, id)
     if node.core is not None:
         raise InvalidMove(f"{id} is already running")
     node.start()
-    cluster.record_event(Kind.ACTION, id, "restarts")
+    cluster.record_event(LabEventKind.ACTION, id, "restarts")
     core = node.running_core
     cluster.run_node_until_idle(node)
     vote = f"a vote for {core.vote}" if core.vote else "no vote"
@@ -183,34 +185,34 @@ def _restart(cluster: Cluster, id: str) -> str:
     return f"{id} restarts as a follower; its disk has {disk}."
 
 
-def _partition(cluster: Cluster, *ids: str) -> str:
+def _partition(cluster: LabCluster, *ids: str) -> str:
     side = {_find_node(cluster, id).id for id in ids}
     if len(side) == len(cluster.nodes):
         raise InvalidMove("a partition needs a node on each side")
     cluster.separated = side
     sides = f"{' '.join(sorted(side))} | {' '.join(sorted(cluster.nodes.keys() - side))}"
-    cluster.record_event(Kind.FAULT, "", f"cut off {' '.join(sorted(side))}")
+    cluster.record_event(LabEventKind.FAULT, "", f"cut off {' '.join(sorted(side))}")
     return f"The network is split into {sides}; messages between the sides are lost."
 
 
-def _heal_partition(cluster: Cluster) -> str:
+def _heal_partition(cluster: LabCluster) -> str:
     if not cluster.separated:
         raise InvalidMove("there is no partition")
     cluster.separated = set()
-    cluster.record_event(Kind.ACTION, "", "partition healed")
+    cluster.record_event(LabEventKind.ACTION, "", "partition healed")
     return "The partition is healed."
 
 
-def _stall_disk(cluster: Cluster, id: str) -> str:
+def _stall_disk(cluster: LabCluster, id: str) -> str:
     _find_running_node(cluster, id).is_stalled = True
-    cluster.record_event(Kind.FAULT, id, "disk stalls")
+    cluster.record_event(LabEventKind.FAULT, id, "disk stalls")
     return f"{id}'s disk stalls: what it writes from now on stays in memory until it syncs."
 
 
-def _sync_disk(cluster: Cluster, id: str) -> str:
+def _sync_disk(cluster: LabCluster, id: str) -> str:
     node = _find_running_node(cluster, id)
     node.is_stalled = False
-    cluster.record_event(Kind.ACTION, id, "disk syncs")
+    cluster.record_event(LabEventKind.ACTION, id, "disk syncs")
     cluster.run_node_until_idle(node)
     return f"{id}'s disk syncs its pending writes and works normally again."
 

@@ -15,7 +15,7 @@ from swarmtui.raft.messages import AnyMessage, Append, AppendReply, ReadReply, R
 from swarmtui.raft.reasons import Why
 
 
-class Kind(enum.Enum):
+class LabEventKind(enum.Enum):
     DELIVERED = enum.auto()
     LOST = enum.auto()
     ACTION = enum.auto()
@@ -25,10 +25,10 @@ class Kind(enum.Enum):
 
 
 @attrs.frozen
-class Event:
+class LabEvent:
     """A row of the sequence diagram: something that happened to `message`, or at `node`."""
 
-    kind: Kind
+    kind: LabEventKind
     node: str = ""
     text: str = ""
     message: AnyMessage | None = None

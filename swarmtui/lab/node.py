@@ -22,7 +22,7 @@ OPTIONS = RaftOptions(
 )
 
 
-class Node:
+class LabNode:
     """A lab node. `core` is None while it is down. `value_index` is the index of the entry that set `value`."""
 
     def __init__(self, id: str, members: Configuration, core_class: type[RaftCore]) -> None:

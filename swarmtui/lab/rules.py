@@ -73,7 +73,7 @@ class ReadsWithoutQuorum(LabCore):
 
 
 @attrs.frozen
-class Rule:
+class SafetyRule:
     """A safety rule. `source` is its place in the extended Raft paper, and `scene` shows why it exists."""
 
     summary: str
@@ -82,13 +82,15 @@ class Rule:
     core_without: type[RaftCore]
 
 
-RULES: Mapping[str, Rule] = {
-    "vote-once": Rule("Vote for at most one candidate in a term", "section 5.2", "double-vote", VotesTwice),
-    "persist-vote": Rule("Keep votedFor on disk", "Figure 2", "forgotten-vote", ForgetsVote),
-    "up-to-date-log": Rule(
+RULES: Mapping[str, SafetyRule] = {
+    "vote-once": SafetyRule("Vote for at most one candidate in a term", "section 5.2", "double-vote", VotesTwice),
+    "persist-vote": SafetyRule("Keep votedFor on disk", "Figure 2", "forgotten-vote", ForgetsVote),
+    "up-to-date-log": SafetyRule(
         "Compare logs by last term, then by length", "section 5.4.1", "longest-log", PrefersLongerLog
     ),
-    "commit-own-term": Rule("Never commit old-term entries by counting", "section 5.4.2", "figure-8", CommitsOldTerms),
-    "sync-before-reply": Rule("Sync to disk before replying", "Figure 2", "power-cut", RepliesBeforeSync),
-    "read-quorum": Rule("Check with a majority before each read", "section 8", "stale-read", ReadsWithoutQuorum),
+    "commit-own-term": SafetyRule(
+        "Never commit old-term entries by counting", "section 5.4.2", "figure-8", CommitsOldTerms
+    ),
+    "sync-before-reply": SafetyRule("Sync to disk before replying", "Figure 2", "power-cut", RepliesBeforeSync),
+    "read-quorum": SafetyRule("Check with a majority before each read", "section 8", "stale-read", ReadsWithoutQuorum),
 }

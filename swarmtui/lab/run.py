@@ -9,11 +9,11 @@ from contextlib import suppress
 import attrs
 
 from swarmtui.lab.challenges import CHALLENGES
-from swarmtui.lab.cluster import Cluster
+from swarmtui.lab.cluster import LabCluster
 from swarmtui.lab.judge import Violation
 from swarmtui.lab.moves import InvalidMove, perform
-from swarmtui.lab.narration import Event, Kind
-from swarmtui.lab.script import InvalidScript, Script, Step
+from swarmtui.lab.narration import LabEvent, LabEventKind
+from swarmtui.lab.script import InvalidScript, Script, ScriptStep
 
 MOVES_MAX = 10_000
 MARKS_MAX = 100  # limit on `mark` moves, because each keeps a copy of the cluster
@@ -24,15 +24,15 @@ NEAR_MOVES = 50
 
 @attrs.frozen
 class Played:
-    """The result of a move. `violations` includes those of earlier moves. `state` is a `Cluster.state_summary`."""
+    """The result of a move. `violations` includes those of earlier moves. `state` is a `LabCluster.state_summary`."""
 
     sentence: str
-    events: tuple[Event, ...]
+    events: tuple[LabEvent, ...]
     violations: tuple[Violation, ...]
     state: str
 
 
-class Run:
+class LabRun:
     """A run that can be replayed. `steps` follows the script until the user makes a move of their own."""
 
     def __init__(self, script: Script) -> None:
@@ -42,7 +42,7 @@ class Run:
         self._reset()
 
     def _reset(self) -> None:
-        self.cluster = Cluster(self.script.nodes, self.script.without)
+        self.cluster = LabCluster(self.script.nodes, self.script.without)
         self.played: list[Played] = []
         # Pickled clusters by position. Pickling is much faster than deepcopy, and the bytes never leave this process.
         self._checkpoints = {0: pickle.dumps(self.cluster)}
@@ -71,7 +71,7 @@ class Run:
     def make_move(self, move: str) -> None:
         """Make a move, discarding any moves that were undone."""
         self._play(move, self.position + 1)
-        self.steps[self.position - 1 :] = [Step(move)]
+        self.steps[self.position - 1 :] = [ScriptStep(move)]
 
     def go_to(self, position: int) -> None:
         """Step back or forward to `position`. Stops and raises InvalidMove at a move that cannot be made."""
@@ -84,7 +84,7 @@ class Run:
         while self.position < position:
             self._play(self.steps[self.position].move, position)
 
-    def cluster_at(self, position: int) -> Cluster:
+    def cluster_at(self, position: int) -> LabCluster:
         """Return the cluster as it was at `position`, without changing the run."""
         earlier = copy.copy(self)
         earlier.played = list(self.played)
@@ -143,7 +143,7 @@ class Run:
         if mark is None:
             raise InvalidMove("rewind needs an earlier mark")
         self.cluster = pickle.loads(self._checkpoints[mark])
-        self.cluster.record_event(Kind.ACTION, "", f"back to move {mark}")
+        self.cluster.record_event(LabEventKind.ACTION, "", f"back to move {mark}")
         return f"Everything is as it was after move {mark}."
 
     # ---- pages ----

@@ -35,7 +35,7 @@ class InvalidScript(WrongUsage):
 
 
 @attrs.frozen
-class Step:
+class ScriptStep:
     move: str
     caption: str = ""
     line: int = attrs.field(default=0, eq=False)
@@ -51,7 +51,7 @@ class Script:
     without: str = ""
     challenge: str = ""
     introduction: str = ""
-    steps: tuple[Step, ...] = ()
+    steps: tuple[ScriptStep, ...] = ()
 
     def with_setting(self, key: str, value: str) -> Script:
         if value not in SETTINGS[key]:
@@ -88,7 +88,7 @@ def parse_script(name: str, text: str) -> Script:
     if problem := invalid_utf8_message(text):
         raise InvalidScript(f"{name}: {problem}")
     script = Script(name)
-    steps: list[Step] = []
+    steps: list[ScriptStep] = []
     comments: list[str] = []
     for number, line in enumerate(text.split("\n"), 1):
         command, _, comment = line.partition("#")
@@ -100,7 +100,7 @@ def parse_script(name: str, text: str) -> Script:
                 comments += comment.strip().splitlines()
                 continue
             if words[0] not in SETTINGS:
-                steps.append(Step(" ".join(words), "\n".join(comments), number))
+                steps.append(ScriptStep(" ".join(words), "\n".join(comments), number))
             elif steps:
                 raise InvalidScript(f"'{words[0]}' must come before the first move")
             else:

@@ -7,7 +7,7 @@ from itertools import zip_longest
 
 import attrs
 
-from swarmtui.lessons.lesson import Lesson, Step
+from swarmtui.lessons.lesson import Lesson, LessonStep
 from swarmtui.lessons.variables import NONE, Variables, fill_placeholders
 
 
@@ -24,11 +24,11 @@ class Page:
     notes: str = ""
     pane: str = ""
     asks: str = ""
-    plays: Step | None = None
+    plays: LessonStep | None = None
     verdict: str = ""
     is_good: bool = True
     is_last: bool = False
-    leads_to: Step | None = None
+    leads_to: LessonStep | None = None
     filter: str = ""
     commands: str = ""  # the commands that run when the page is turned, with placeholders filled in
 
@@ -37,11 +37,11 @@ class Page:
         return self.is_last and not self.is_good
 
     @property
-    def steps(self) -> list[Step]:
+    def steps(self) -> list[LessonStep]:
         """The steps that must succeed before the next page is shown."""
         steps = [] if self.plays is None else [self.plays]
         if self.leads_to is not None and self.leads_to.requires:
-            steps.append(Step(requires=self.leads_to.requires, line=self.leads_to.line))
+            steps.append(LessonStep(requires=self.leads_to.requires, line=self.leads_to.line))
         return steps
 
 
@@ -88,7 +88,7 @@ class Course:
 
     def _fill_in_placeholders(self, page: Page) -> Page:
         text, notes, words = (fill_placeholders(text, self._variables) for text in (page.text, page.notes, page.filter))
-        step = page.plays or Step()
+        step = page.plays or LessonStep()
         remembered = {name: self._variables.get(variable, NONE) for name, variable in step.remember}
         commands = fill_placeholders("; ".join(step.run), {**self._variables, **remembered})
         return attrs.evolve(page, text=text, notes=notes, filter=words, commands=commands)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import attrs
 
-from swarmtui.lessons.variables import Condition
+from swarmtui.lessons.variables import LessonCondition
 from swarmtui.project.cluster_file import ClusterFile
 
 PANES = ("raft", "services", "tasks", "output", "events")  # in the console's order, numbered from 1
@@ -12,7 +12,7 @@ WITHIN_S = 30.0
 
 
 @attrs.frozen(kw_only=True)
-class Step:
+class LessonStep:
     """One step of a lesson. The lesson ends early if the conditions in `requires` do not hold.
 
     A step shows `text`, saves the variables in `remember`, runs the commands in `run`, waits for the conditions in
@@ -20,10 +20,10 @@ class Step:
     """
 
     text: str = ""
-    requires: tuple[Condition, ...] = ()
+    requires: tuple[LessonCondition, ...] = ()
     remember: tuple[tuple[str, str], ...] = ()  # (new name, variable whose value is saved)
     run: tuple[str, ...] = ()
-    until: tuple[Condition, ...] = ()
+    until: tuple[LessonCondition, ...] = ()
     within_s: float = WITHIN_S
     then: str = ""
     read: str = ""
@@ -50,10 +50,10 @@ class Lesson:
     goal: str
     notes: str
     cluster: ClusterFile
-    setup: Step
+    setup: LessonStep
     prediction: Prediction
-    steps: tuple[Step, ...]
-    reset: Step
+    steps: tuple[LessonStep, ...]
+    reset: LessonStep
     alarms: bool = True  # whether the screen shows warnings about the cluster's health
     number: int = 0  # position among the built-in lessons
     noun: str = "lesson"  # what messages call this lesson, such as "tour"

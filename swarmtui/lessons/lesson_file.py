@@ -9,13 +9,13 @@ from typing import Any, TypeVar
 
 import tomli_w
 
-from swarmtui.lessons.lesson import PANES, WITHIN_S, Lesson, Prediction, Step
-from swarmtui.lessons.variables import KEYS, PLACEHOLDER, Condition, variable_names
+from swarmtui.lessons.lesson import PANES, WITHIN_S, Lesson, LessonStep, Prediction
+from swarmtui.lessons.variables import KEYS, PLACEHOLDER, LessonCondition, variable_names
 from swarmtui.objects.quantities import parse_duration_s
 from swarmtui.parsing.tables import (
+    FileTable,
     InvalidClusterFile,
     Problems,
-    Table,
     as_flag,
     as_pairs,
     as_scalar_text,
@@ -60,9 +60,9 @@ def parse_lesson(text: str, name: str, check_command: CheckCommand) -> Lesson:
     lines = key_lines(_STEP_HEADER.sub(lambda _: f"[step.{next(numbers)}]", text))  # each step gets its own key
     lesson = None
     with problems.collecting():
-        top = Table(values, "", LESSON_KEYS, problems)
-        lesson = _Reader(_read_cluster(top), lines, check_command).read_lesson(top, name)
-    if lesson is not None and not problems.found:
+        top = FileTable(values, "", LESSON_KEYS, problems)
+        lesson = _LessonReader(_read_cluster(top), lines, check_command).read_lesson(top, name)
+    if lesson is not None and not problems.errors:
         return lesson
     placed = [
         InvalidClusterFile(one.key, one.message, one.valid, line=line_of(lines, one.key))
@@ -74,7 +74,7 @@ def parse_lesson(text: str, name: str, check_command: CheckCommand) -> Lesson:
     raise first
 
 
-def _read_cluster(document: Table) -> ClusterFile:
+def _read_cluster(document: FileTable) -> ClusterFile:
     """Parse the lesson's cluster tables. The profile defaults to `classroom`."""
     tables = {key: document.raw(key) for key in CLUSTER_KEYS if key in document}
     if isinstance(own := tables.get("cluster", {}), dict):
@@ -82,7 +82,7 @@ def _read_cluster(document: Table) -> ClusterFile:
     return parse_cluster_file(tomli_w.dumps(tables), environment={}, name="lesson")
 
 
-class _Reader:
+class _LessonReader:
     """Reads a lesson, tracking which names are defined at each step."""
 
     def __init__(self, cluster: ClusterFile, lines: Mapping[tuple[str, ...], int], check_command: CheckCommand) -> None:
@@ -90,7 +90,7 @@ class _Reader:
         self._names = variable_names(cluster)
         self._has_grown = False  # whether a `swarm join` has added nodes that the file does not list
 
-    def read_lesson(self, document: Table, name: str) -> Lesson:
+    def read_lesson(self, document: FileTable, name: str) -> Lesson:
         asked = document.table("prediction", ("question", "answer", "because"))
         _require_keys(document, "title", "goal")
         _require_keys(asked, "question", "answer", "because")
@@ -111,22 +111,25 @@ class _Reader:
             reset=self._read_commands(document, "reset", ("heal",)),
         )
 
-    def _read_commands(self, document: Table, key: str, default: tuple[str, ...]) -> Step:
-        return Step(run=document.read(key, _list_reader(self._read_command), default), line=line_of(self._lines, key))
+    def _read_commands(self, document: FileTable, key: str, default: tuple[str, ...]) -> LessonStep:
+        return LessonStep(
+            run=document.read(key, _list_reader(self._read_command), default), line=line_of(self._lines, key)
+        )
 
-    def _read_steps(self, document: Table) -> tuple[Step, ...]:
+    def _read_steps(self, document: FileTable) -> tuple[LessonStep, ...]:
         steps = document.raw("step")
         if not isinstance(steps, list) or not 1 <= len(steps) <= STEPS_MAX:
             raise InvalidClusterFile("step", f"expected 1 to {STEPS_MAX} steps, each under [[step]]")
         return tuple(
-            self._read_step(Table(one, f"step.{at}", STEP_KEYS, document.problems)) for at, one in enumerate(steps, 1)
+            self._read_step(FileTable(one, f"step.{at}", STEP_KEYS, document.problems))
+            for at, one in enumerate(steps, 1)
         )
 
-    def _read_step(self, table: Table) -> Step:
+    def _read_step(self, table: FileTable) -> LessonStep:
         _require_keys(table, "text")
         if "read" in table and ("run" in table or "until" in table):
             table.refuse("read", "a step that asks for a number cannot have run or until; use a separate step")
-        return Step(
+        return LessonStep(
             text=table.read("text", self._check_text, ""),
             notes=table.read("notes", self._check_text, ""),
             requires=table.read("requires", _list_reader(self._read_condition), ()),
@@ -165,8 +168,8 @@ class _Reader:
             self._names.append(name)
         return pairs
 
-    def _read_condition(self, text: str) -> Condition:
-        condition = Condition.parse(self._check_text(text))
+    def _read_condition(self, text: str) -> LessonCondition:
+        condition = LessonCondition.parse(self._check_text(text))
         self._check_variable_name(condition.variable)
         return condition
 
@@ -189,7 +192,7 @@ class _Reader:
                 raise ValueError(f"the lesson has no node {word}; {typo_hint(word, nodes)}")
 
 
-def _require_keys(table: Table, *keys: str) -> None:
+def _require_keys(table: FileTable, *keys: str) -> None:
     for key in keys:
         if table.raw(key) in (None, "", []):
             table.refuse(key, "is missing")

@@ -75,13 +75,13 @@ def fill_placeholders(text: str, variables: Variables) -> str:
 
 
 @attrs.frozen
-class Condition:
+class LessonCondition:
     variable: str
     sign: str
     value: str
 
     @classmethod
-    def parse(cls, text: str) -> Condition:
+    def parse(cls, text: str) -> LessonCondition:
         """Parse a condition such as `term > 2`. Raises ValueError."""
         words = text.split(maxsplit=2)
         if len(words) != 3 or words[1] not in ("==", "!=", *_COMPARISONS):

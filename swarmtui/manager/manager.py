@@ -15,11 +15,11 @@ from collections.abc import Callable, Iterator
 from swarmtui.manager.allocator import Allocator
 from swarmtui.manager.dispatcher.dispatcher import Dispatcher, Effect
 from swarmtui.manager.dispatcher.node_health import NodeHealthMonitor
-from swarmtui.manager.dispatcher.reports import Reports
+from swarmtui.manager.dispatcher.reports import ReportWriter
 from swarmtui.manager.driver import Batch, Driver
 from swarmtui.manager.leadership import SessionBroken, SessionKey
 from swarmtui.manager.leases import LeaseKeeper
-from swarmtui.manager.membership import MembershipRequest, MembersView, Refusal
+from swarmtui.manager.membership import MembershipRefusal, MembershipRequest, MembersView
 from swarmtui.manager.nodes import Orphaner
 from swarmtui.manager.orchestrator.enforcer import Enforcer
 from swarmtui.manager.orchestrator.global_ import GlobalOrchestrator
@@ -56,7 +56,7 @@ class Manager:
         members: MembersView | None = None,
     ) -> None:
         self.health = NodeHealthMonitor(store, moment, trust_refusals_from=trust_refusals_from)
-        self._reports = Reports(store)
+        self._reports = ReportWriter(store)
         self._leases = LeaseKeeper(store, new_id)
         self.dispatcher = Dispatcher(store, term, self.health, self._reports)
         self.roles = RoleManager(store, new_id, members) if members is not None else None
@@ -139,7 +139,7 @@ class Manager:
         """Return and clear the membership changes to request from Raft. Pass each result to `on_membership_result`."""
         return self.roles.take_membership_requests() if self.roles is not None else []
 
-    def on_membership_result(self, refusal: Refusal | None, moment: Moment) -> None:
+    def on_membership_result(self, refusal: MembershipRefusal | None, moment: Moment) -> None:
         """Handle the result of the last membership request; `refusal` is None if Raft accepted it."""
         if self.roles is not None:
             self.roles.on_membership_result(refusal, moment)

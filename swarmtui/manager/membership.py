@@ -76,7 +76,7 @@ MembershipRequest = AddMember | RemoveMember | MoveMember
 
 
 @attrs.frozen
-class Refusal:
+class MembershipRefusal:
     """Why Raft refused a request. `rule` is a code such as "quorum", and `reason` has the details."""
 
     rule: str
@@ -102,6 +102,6 @@ class MembershipPort(MembersView, Protocol):
         """Set the function to call when the membership or a node's readiness may have changed. None removes it."""
         ...
 
-    async def change(self, request: MembershipRequest) -> Refusal | None:
+    async def change(self, request: MembershipRequest) -> MembershipRefusal | None:
         """Request a change. Return None once it has begun; its progress then shows in `memberships`."""
         ...

@@ -24,10 +24,10 @@ import attrs
 from swarmtui.manager.membership import (
     AddMember,
     Membership,
+    MembershipRefusal,
     MembershipRequest,
     MembersView,
     MoveMember,
-    Refusal,
     RemoveMember,
 )
 from swarmtui.manager.reconciler import Decision, Moment, Narration, Reconciler, get_cluster
@@ -88,7 +88,7 @@ class RoleManager(Reconciler):
         unsent, self._unsent = self._unsent, []
         return unsent
 
-    def on_membership_result(self, refusal: Refusal | None, moment: Moment) -> None:
+    def on_membership_result(self, refusal: MembershipRefusal | None, moment: Moment) -> None:
         """Handle the result of the last request; `refusal` is None if Raft accepted it."""
         if self._in_flight is None:
             return
@@ -103,7 +103,7 @@ class RoleManager(Reconciler):
         self.rescan(moment)  # other nodes may be waiting for their turn
         self.requeue_at(key, moment.now + POLL_INTERVAL_S)
 
-    def _on_refusal(self, key: str, request: MembershipRequest, refusal: Refusal, moment: Moment) -> None:
+    def _on_refusal(self, key: str, request: MembershipRequest, refusal: MembershipRefusal, moment: Moment) -> None:
         refused = self._refused.setdefault(key, _RefusalHistory(""))
         if refusal.rule == "leader-leaves":
             refused.handovers += 1
@@ -119,7 +119,9 @@ class RoleManager(Reconciler):
         refused.times = 0 if refusal.rule in TRANSIENT_RULES else refused.times + 1
         self._retry_after(key, min(RETRY_FIRST_S * 2 ** min(refused.times, 10), RETRY_MAX_S), moment)
 
-    def _postpone_transfer(self, key: str, request: MembershipRequest, refusal: Refusal, moment: Moment) -> None:
+    def _postpone_transfer(
+        self, key: str, request: MembershipRequest, refusal: MembershipRefusal, moment: Moment
+    ) -> None:
         handovers = self._refused[key].handovers
         wait_s = min(HANDOVER_PAUSE_FIRST_S * 2 ** min(handovers - 2, 10), HANDOVER_PAUSE_MAX_S)
         text = f"postponed: {request}: {refusal.reason}; no manager has taken over yet, retrying in {wait_s:g} s"

@@ -10,7 +10,7 @@ from collections.abc import Awaitable, Callable
 
 import trio
 
-from swarmtui.manager.dispatcher.dispatcher import Confirm, Effect, Probe, Send
+from swarmtui.manager.dispatcher.dispatcher import ConfirmLeadership, Effect, Probe, SendToAgent
 from swarmtui.manager.driver import Batch
 from swarmtui.manager.genesis import genesis
 from swarmtui.manager.leadership import Leadership, OutcomeUnknown, ProposalRefused, SessionKey, SessionPort
@@ -166,9 +166,9 @@ class _ManagerRunner:
 
     def _perform(self, effect: Effect, nursery: trio.Nursery) -> None:
         match effect:
-            case Send(key, message):
+            case SendToAgent(key, message):
                 self._sessions.send(key, message)
-            case Confirm(keys):
+            case ConfirmLeadership(keys):
                 nursery.start_soon(self._confirm_leadership, keys)
             case Probe(node_id, address):
                 nursery.start_soon(self._probe, node_id, address)

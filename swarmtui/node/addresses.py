@@ -21,7 +21,7 @@ from swarmtui.objects.states import NodeState
 from swarmtui.store import Store
 
 
-class Members(Protocol):
+class MemberView(Protocol):
     """A manager's view of the Raft membership."""
 
     @property
@@ -51,7 +51,7 @@ class ManagerAddresses:
         term, index = self._announced_at
         return SessionEnded(session, reason, term=term, index=index, managers=self._announced)
 
-    def addresses_to_dial(self, membership: Members | None) -> dict[str, str]:
+    def addresses_to_dial(self, membership: MemberView | None) -> dict[str, str]:
         """Return addresses by node ID. A Raft member dials the other members; any other node, all known managers."""
         if membership is None:
             return dict(self._announced)

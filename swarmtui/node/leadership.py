@@ -14,7 +14,7 @@ from typing import Any
 import trio
 
 from swarmtui.manager.leadership import LeadershipLost, OutcomeUnknown, ProposalRefused
-from swarmtui.manager.membership import MembershipRequest, Memberships, Refusal
+from swarmtui.manager.membership import MembershipRefusal, MembershipRequest, Memberships
 from swarmtui.node.members import current_memberships, to_raft_change
 from swarmtui.node.replication.consensus import Consensus
 from swarmtui.node.reporting.events import Events
@@ -119,9 +119,9 @@ class ConsensusMembers:
         if self._on_change is not None:
             self._on_change()
 
-    async def change(self, request: MembershipRequest) -> Refusal | None:
+    async def change(self, request: MembershipRequest) -> MembershipRefusal | None:
         refused = await self._consensus.change_members((to_raft_change(request),))
-        return None if refused is None else Refusal(refused.rule, refused.reason)
+        return None if refused is None else MembershipRefusal(refused.rule, refused.reason)
 
     def why_not_removable(self, node_id: str) -> str:
         """Return the reason why the node cannot be removed from Raft now, or "" if it can or is not a member."""

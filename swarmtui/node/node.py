@@ -20,7 +20,7 @@ from swarmtui.node.answers import Answers
 from swarmtui.node.manager_side import ManagerSide, MembershipCallbacks
 from swarmtui.node.power_pipe import Handover
 from swarmtui.node.replication.peers import PeerEvents, Peers
-from swarmtui.node.replication.writes import Lost, NotSent
+from swarmtui.node.replication.writes import Lost, WriteNotSent
 from swarmtui.node.reporting.events import Events
 from swarmtui.node.reporting.observers import Observers
 from swarmtui.node.reporting.refusals import Refusals
@@ -78,7 +78,7 @@ class CannotListen(ErrorWithAdvice):
 MakeAgent = Callable[[AgentConnector], Agent]
 
 
-class Node:
+class RunningNode:
     """One node: builds its parts, and routes messages between them and the network."""
 
     def __init__(
@@ -306,15 +306,15 @@ class Node:
     async def _forward(self, node_id: str, call: Propose, timeout_s: float) -> Proposed:
         caller = self._callers.get(node_id)
         if caller is None:
-            raise NotSent("there is no connection to the leader")
+            raise WriteNotSent("there is no connection to the leader")
         try:
             answer = await caller.call(call, timeout_s)
         except rpc.NotSent as error:
-            raise NotSent(str(error)) from None
+            raise WriteNotSent(str(error)) from None
         except rpc.CallRefused as error:
             if error.rule in rpc.FAILED_RULES:
                 raise Lost(error.reason) from None
-            raise NotSent(error.reason) from None
+            raise WriteNotSent(error.reason) from None
         except rpc.Broken as error:
             raise Lost(str(error)) from None
         if not isinstance(answer, Proposed):

@@ -18,7 +18,7 @@ from swarmtui.agent.task_executor import TaskExecutor
 from swarmtui.datadir.output_directory import journal_directory
 from swarmtui.node.agent_session import AgentConnector
 from swarmtui.node.journal import NodeJournal
-from swarmtui.node.node import CannotListen, Node
+from swarmtui.node.node import CannotListen, RunningNode
 from swarmtui.node.power_pipe import BadHandover, Handover, die_when_pipe_closes, read_handover
 from swarmtui.node.reporting.events import Events
 from swarmtui.objects.codec import converter
@@ -77,7 +77,7 @@ def run(directory: Path, launcher: LauncherLink) -> None:
         raise
 
 
-async def _stop_on_signals(node: Node) -> None:
+async def _stop_on_signals(node: RunningNode) -> None:
     """Shut down cleanly on a termination signal, as at logout, so that the tasks get their grace period."""
     with trio.open_signal_receiver(signal.SIGTERM, signal.SIGINT, signal.SIGHUP) as received:
         async for _ in received:
@@ -99,7 +99,7 @@ def build_node(
     launcher: LauncherLink,
     variables: Mapping[str, str],
     open_worker: OpenDiskWorker,
-) -> tuple[Node, NodeJournal]:
+) -> tuple[RunningNode, NodeJournal]:
     """Build a node and its journal. `variables` is the environment of its process."""
     manifest, entry = opened.birth.manifest, opened.node
     events = Events(entry.name)
@@ -116,12 +116,12 @@ def build_node(
             launcher=launcher,
         )
 
-    node = Node(opened, handover, events, make_agent, open_worker)
+    node = RunningNode(opened, handover, events, make_agent, open_worker)
     journal = Journal(journal_directory(env.state_directory, entry.name), manifest.raft.disk_reserve_bytes)
     return node, NodeJournal(journal, events, node.answers)
 
 
-async def run_with_journal(node: Node, journal: NodeJournal) -> None:
+async def run_with_journal(node: RunningNode, journal: NodeJournal) -> None:
     """Run the node until it has shut down, and write its journal up to the last event."""
     async with trio.open_nursery() as nursery:
         nursery.start_soon(journal.run)

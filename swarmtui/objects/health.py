@@ -23,7 +23,7 @@ UNHEALTHY = "unhealthy: "
 CHECK_FAILED = "is unhealthy"  # the `message` of a task that keeps running although its health check fails
 
 
-class Kind(enum.StrEnum):
+class CheckKind(enum.StrEnum):
     """The kind of a health check, which is the first element of its `test`."""
 
     NONE = "NONE"
@@ -61,7 +61,7 @@ def enabled_health_check(container: ContainerSpec) -> HealthConfig | None:
 
 
 def _if_enabled(health: HealthConfig | None) -> HealthConfig | None:
-    return health if health is not None and health.test and health.test[0] != Kind.NONE else None
+    return health if health is not None and health.test and health.test[0] != CheckKind.NONE else None
 
 
 def merge_health_checks(of_service: HealthConfig | None, of_image: HealthConfig | None) -> HealthConfig | None:
@@ -92,9 +92,9 @@ def fails_health_check(task: Task) -> bool:
 
 def checks_task_port(health: HealthConfig | None) -> bool:
     match health.test if health is not None else ():
-        case (Kind.TCP,):
+        case (CheckKind.TCP,):
             return True
-        case (Kind.TCP | Kind.HTTP, address):
+        case (CheckKind.TCP | CheckKind.HTTP, address):
             return address.startswith("/") or "Task.Port" in address
     return False
 

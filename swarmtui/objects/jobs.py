@@ -45,7 +45,7 @@ def is_of_current_run(task: Task, service: Service) -> bool:
 
 
 @attrs.frozen
-class Run:
+class JobRun:
     """The progress of a job's current or last run, counted in slots.
 
     `error` is the first failed task's error, and `active` are the tasks that are running or about to run.
@@ -75,13 +75,13 @@ class Run:
         return f"{self.completed}/{self.total} completed" + (f", {self.failed} failed" if self.failed else "")
 
 
-def run_progress(service: Service, tasks: Iterable[Task]) -> Run:
+def run_progress(service: Service, tasks: Iterable[Task]) -> JobRun:
     """Return the progress of the job's current or last run. `tasks` may include other services and earlier runs."""
     status, replicas = job_status_of(service), replicas_of(service.mode)
     if is_run_requested(service):
-        return Run(replicas or 0)
+        return JobRun(replicas or 0)
     if not status.is_running:
-        return Run(status.total, status.completed, status.failed, status.error, is_over=True)
+        return JobRun(status.total, status.completed, status.failed, status.error, is_over=True)
     own = (task for task in tasks if task.service_id == service.id and task.job_iteration == status.iteration)
     by_age = sorted(own, key=lambda task: task.spec_version)
     newest = {task.slot or task.node_id: task for task in by_age if task.desired_state < TaskState.REMOVE}
@@ -91,7 +91,7 @@ def run_progress(service: Service, tasks: Iterable[Task]) -> Run:
     completed = len(newest) - len(unfinished)
     error = (failed[0].status.error or "its node went down or was drained") if failed else ""
     total = completed + len(failed) + len(active) if replicas is None else replicas
-    return Run(total, completed, len(failed), error, active)
+    return JobRun(total, completed, len(failed), error, active)
 
 
 def _lost_its_node(task: Task) -> bool:
@@ -112,14 +112,14 @@ def has_finished(service: Service, tasks: Iterable[Task]) -> bool:
     return max(own, key=lambda status: status.timestamp).state in (TaskState.COMPLETE, TaskState.FAILED)
 
 
-def desired_task_count(service: Service, run: Run) -> int:
+def desired_task_count(service: Service, run: JobRun) -> int:
     if run.is_over or service.stopped:
         return 0
     left = max(0, run.total - run.completed - run.failed)
     return min(left, service.mode.at_once) if isinstance(service.mode, ReplicatedJobMode) else left
 
 
-def describe_job(service: Service, run: Run) -> str:
+def describe_job(service: Service, run: JobRun) -> str:
     """Describe a job's progress, as in `3/5 completed` or `1/1 completed, next 2026-03-01 03:00`."""
     status = job_status_of(service)
     if not service.schedule or not run.is_over:

@@ -12,7 +12,7 @@ from collections.abc import Callable
 
 import attrs
 
-from swarmtui.objects.health import Kind
+from swarmtui.objects.health import CheckKind
 from swarmtui.objects.specs import HOSTNAME_LABEL, ContainerSpec, ServiceSpec
 from swarmtui.parsing.suggestions import LOOSELY_SIMILAR, did_you_mean
 
@@ -141,7 +141,7 @@ def with_plain_braces(text: str) -> str:
 def with_command_texts(program: ContainerSpec, convert: Callable[[str], str]) -> ContainerSpec:
     """Convert the texts in which swarmtui expands templates and Docker does not."""
     check = program.healthcheck
-    if check is not None and check.test[:1] in ((Kind.COMMAND,), (Kind.SHELL,)):
+    if check is not None and check.test[:1] in ((CheckKind.COMMAND,), (CheckKind.SHELL,)):
         check = attrs.evolve(check, test=(check.test[0], *map(convert, check.test[1:])))
     command, args = tuple(map(convert, program.command)), tuple(map(convert, program.args))
     return attrs.evolve(program, command=command, args=args, dir=convert(program.dir), healthcheck=check)

@@ -40,7 +40,7 @@ class End:
         return other == self or attrs.evolve(other, slot="") == self
 
 
-class Place(Struct, frozen=True):
+class TaskPlace(Struct, frozen=True):
     """The names of a task's node, service and slot, by which faults select it."""
 
     node: str
@@ -62,7 +62,7 @@ class Place(Struct, frozen=True):
 
 
 OUTSIDE_END = End(EndKind.SERVICE, OUTSIDE)
-OUTSIDE_PLACE = Place("", OUTSIDE, "")
+OUTSIDE_PLACE = TaskPlace("", OUTSIDE, "")
 
 
 @attrs.frozen
@@ -107,7 +107,7 @@ class TrafficRule:
     def is_between_nodes(self) -> bool:
         return any(end.kind is EndKind.NODE for side in self.sides for end in side)
 
-    def side_index(self, place: Place) -> int | None:
+    def side_index(self, place: TaskPlace) -> int | None:
         """Return the index of the task's side, or None. A named slot takes precedence over its service."""
         for end in place.ends:
             if end in self.healed:
@@ -117,28 +117,28 @@ class TrafficRule:
                     return index
         return len(self.sides) - 1 if self.has_rest and place != OUTSIDE_PLACE else None
 
-    def separates(self, one: Place, other: Place) -> bool:
+    def separates(self, one: TaskPlace, other: TaskPlace) -> bool:
         sides = self.side_index(one), self.side_index(other)
         return None not in sides and sides[0] != sides[1]
 
-    def applies_to(self, caller: Place | None, target: Place) -> bool:
+    def applies_to(self, caller: TaskPlace | None, target: TaskPlace) -> bool:
         """Whether the rule lies between these two. An unidentified `caller` (None) is assumed to be on another side."""
         return self.side_index(target) is not None if caller is None else self.separates(caller, target)
 
-    def may_separate(self, services: Collection[str], target: Place) -> bool:
+    def may_separate(self, services: Collection[str], target: TaskPlace) -> bool:
         """Whether the rule lies between `target` and a task of these services, in any slot and on any node."""
         if self.is_between_nodes:
             return self.side_index(target) is not None and any(name != OUTSIDE for name in services)
         slots = {"", *(end.slot for side in self.sides for end in side)}
-        return any(self.separates(Place("", name, slot), target) for name in services for slot in slots)
+        return any(self.separates(TaskPlace("", name, slot), target) for name in services for slot in slots)
 
-    def covers_direction_to(self, receiver: Place) -> bool:
+    def covers_direction_to(self, receiver: TaskPlace) -> bool:
         return not self.one_way or self.side_index(receiver) == 1
 
-    def refuses_calls_to(self, target: Place) -> bool:
+    def refuses_calls_to(self, target: TaskPlace) -> bool:
         return self.refuses and self.covers_direction_to(target)
 
-    def delay_for(self, target: Place, *, is_outbound: bool) -> Delay | None:
+    def delay_for(self, target: TaskPlace, *, is_outbound: bool) -> Delay | None:
         """Return the delay of the data that a caller across the rule sends to `target`, or else receives from it."""
         return self.delay if not self.one_way or self.covers_direction_to(target) == is_outbound else None
 
@@ -152,7 +152,7 @@ class Conditions(Struct, frozen=True):
     is_refused: bool = False  # matters only to a connection that has not reached its target
 
 
-def conditions_between(rules: Iterable[TrafficRule], caller: Place | None, target: Place) -> Conditions:
+def conditions_between(rules: Iterable[TrafficRule], caller: TaskPlace | None, target: TaskPlace) -> Conditions:
     """Combine the rules, given oldest first. `caller` is None if it could not be identified.
 
     Any cut blocks both directions, because TCP needs both. Of several delays, the latest applies.

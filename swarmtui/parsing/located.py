@@ -17,7 +17,7 @@ from msgspec import Struct
 _INDEX = re.compile(r"\[(\d+)\]")
 
 
-class Source(Struct, frozen=True, eq=False):
+class SourceFile(Struct, frozen=True, eq=False):
     """A source file: its name in errors, and the variables available in it.
 
     Relative paths in the file start from `directory`, which is itself relative to the project's directory.
@@ -47,7 +47,7 @@ class Located(Struct, frozen=True, eq=False):
     """A value with its location. The items of a dict or list are `Located` too."""
 
     value: Any
-    source: Source
+    source: SourceFile
     line: int = 0
     merge: Merge = Merge.JOIN
 
@@ -95,7 +95,7 @@ class Located(Struct, frozen=True, eq=False):
         return self
 
 
-def locate(value: Any, source: Source, line: int = 0) -> Located:
+def locate(value: Any, source: SourceFile, line: int = 0) -> Located:
     """Wrap a plain value and all its items with the same location."""
     if isinstance(value, dict):
         value = {key: locate(item, source, line) for key, item in value.items()}

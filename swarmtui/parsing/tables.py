@@ -1,7 +1,7 @@
 """Reads typed values from a table, and rejects unknown keys with a suggestion.
 
-A `Table` knows its path (`services.web.deploy`), so each error names the full key. Errors are collected in `Problems`
-while parsing continues with defaults, so that all errors of a file are reported together.
+A `FileTable` knows its path (`services.web.deploy`), so each error names the full key. Errors are collected in
+`Problems` while parsing continues with defaults, so that all errors of a file are reported together.
 """
 
 from __future__ import annotations
@@ -68,15 +68,15 @@ class Problems:
     """The errors and ignored keys found so far in a project."""
 
     def __init__(self) -> None:
-        self.found: list[InvalidClusterFile] = []
+        self.errors: list[InvalidClusterFile] = []
         self.skipped: set[str] = set()  # the paths of keys that are accepted but not applied
 
     def add(self, key: str, message: str, valid: str = "") -> None:
-        self.found.append(InvalidClusterFile(key, message, valid))
+        self.errors.append(InvalidClusterFile(key, message, valid))
 
     def first_per_key(self) -> list[InvalidClusterFile]:
         """Return only the first error of each key, since later ones are its consequences."""
-        return list({problem.key or problem.message: problem for problem in reversed(self.found)}.values())[::-1]
+        return list({problem.key or problem.message: problem for problem in reversed(self.errors)}.values())[::-1]
 
     @contextmanager
     def collecting(self) -> Iterator[None]:
@@ -84,10 +84,10 @@ class Problems:
         try:
             yield
         except InvalidClusterFile as problem:
-            self.found.append(problem)
+            self.errors.append(problem)
 
 
-class Table:
+class FileTable:
     """A validated table at `path`, with case-insensitive keys.
 
     Keys outside `known` are errors, except that `x-` extensions are ignored and `skipped` keys are ignored with a
@@ -170,13 +170,13 @@ class Table:
         """Read a map `{A = "1"}` or a list `["A=1"]`. A list entry without `=` has an empty value."""
         return self.read(key, as_pairs, {})
 
-    def table(self, key: str, known: Iterable[str], skipped: Collection[str] = ()) -> Table:
+    def table(self, key: str, known: Iterable[str], skipped: Collection[str] = ()) -> FileTable:
         """Return the table under `key`, which is empty if the key is absent."""
         value = self._values.get(key, {})
         if not isinstance(value, dict):
             self.refuse(key, f"must be a table, not {describe_value(value)}")
             value = {}
-        return Table(value, self.at(key), known, self.problems, skipped=skipped)
+        return FileTable(value, self.at(key), known, self.problems, skipped=skipped)
 
 
 def typo_hint(word: str, valid: Iterable[str]) -> str:

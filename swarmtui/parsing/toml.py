@@ -10,7 +10,7 @@ import tomllib
 from collections.abc import Mapping
 from typing import Any
 
-from swarmtui.parsing.located import Located, Source, locate
+from swarmtui.parsing.located import Located, SourceFile, locate
 from swarmtui.parsing.tables import DIGITS_MAX, NESTING_MAX, InvalidClusterFile, WrittenFloat, WrittenInteger
 
 FILE_BYTES_MAX = 1024 * 1024
@@ -63,7 +63,7 @@ def _check_limits(value: Any, depth: int = 0) -> None:
         raise ValueError("number too large")
 
 
-def read_located_toml(text: str, source: Source) -> Located:
+def read_located_toml(text: str, source: SourceFile) -> Located:
     """Parse TOML into values with their lines. The items of an inline table get the table's line."""
     lines = key_lines(text)
 

@@ -10,7 +10,7 @@ import re
 from collections.abc import Callable
 from typing import Any
 
-from swarmtui.parsing.located import Located, Merge, Source
+from swarmtui.parsing.located import Located, Merge, SourceFile
 from swarmtui.parsing.tables import DIGITS_MAX, NESTING_MAX, InvalidClusterFile, WrittenFloat
 from swarmtui.parsing.text_files import invalid_utf8_message
 
@@ -24,7 +24,7 @@ _NUMBER_LIKE = re.compile(r"[-+.\d][-+.\w]*", re.ASCII)  # YAML parsers disagree
 _MERGES = {"!reset": Merge.REMOVE, "!override": Merge.REPLACE}
 
 
-def read_yaml(text: str, source: Source, unquoted: Callable[[str], str] | None = None) -> list[Located]:
+def read_yaml(text: str, source: SourceFile, unquoted: Callable[[str], str] | None = None) -> list[Located]:
     """Return a file's non-empty documents, or else one empty table. Raises InvalidClusterFile.
 
     `unquoted`, if given, converts the text of each date and of each number-like scalar that is not a plain integer.
@@ -98,7 +98,7 @@ def _describe_syntax_error(error: Any, lines: list[str]) -> str:
 class _Reader:
     """Converts the library's nodes to values. Every expansion of an alias counts toward the limits."""
 
-    def __init__(self, source: Source, unquoted: Callable[[str], str] | None) -> None:
+    def __init__(self, source: SourceFile, unquoted: Callable[[str], str] | None) -> None:
         self._source = source
         self._unquoted = unquoted
         self._count = 0

@@ -13,19 +13,19 @@ from swarmtui.platforms import proc_net
 from swarmtui.platforms.psutil_errors import UNREADABLE
 
 
-class Listener(NamedTuple):
+class ListeningPort(NamedTuple):
     address: str
     port: int
     inode: int
 
 
-def linux_listeners() -> Iterator[Listener]:
+def linux_listeners() -> Iterator[ListeningPort]:
     """Yield all listening sockets on Linux, and none elsewhere. Unlike psutil, this skips the many open connections."""
     for table in proc_net.TABLES:
         for row in proc_net.read_rows(table):
             if row[proc_net.STATE] != proc_net.LISTEN:
                 break  # listeners come first
-            yield Listener(*proc_net.parse_address(row[proc_net.LOCAL]), int(row[proc_net.INODE]))
+            yield ListeningPort(*proc_net.parse_address(row[proc_net.LOCAL]), int(row[proc_net.INODE]))
 
 
 def find_listener(port: int) -> psutil.Process | None:

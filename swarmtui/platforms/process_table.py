@@ -20,7 +20,7 @@ class Process:
         self.cpu_s, self.resident_bytes = 0.0, 0
 
 
-class Table(dict[int, Process]):
+class ProcessTable(dict[int, Process]):
     """Processes by pid. `vanished` counts those that were listed but exited before they were read.
 
     If any vanished, the table may lack a child that such a process forked just before it exited.
@@ -29,7 +29,7 @@ class Table(dict[int, Process]):
     vanished = 0
 
 
-def with_descendants(roots: list[Process], table: Table) -> list[Process]:
+def with_descendants(roots: list[Process], table: ProcessTable) -> list[Process]:
     children: dict[int, list[Process]] = {}
     for process in table.values():
         children.setdefault(process.parent, []).append(process)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sys
 
-from swarmtui.platforms.process_table import Table
+from swarmtui.platforms.process_table import ProcessTable
 
 if sys.platform == "linux":
     from swarmtui.platforms import procfs as _system
@@ -25,9 +25,9 @@ start_ticks = _system.start_ticks
 boot_id = _system.boot_id
 
 
-def scan() -> Table:
+def scan() -> ProcessTable:
     """Read every process, the newest first."""
-    table = Table()
+    table = ProcessTable()
     try:
         listed = pids()
     except OSError:  # out of file descriptors

@@ -25,8 +25,16 @@ from swarmtui.objects.notations import check_name, parse_port_range
 from swarmtui.objects.quantities import format_duration_ns, parse_duration_s, parse_size_bytes
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.states import NodeRole
-from swarmtui.parsing.located import Located, Source
-from swarmtui.parsing.tables import InvalidClusterFile, Problems, Table, as_text, describe_value, join_names, typo_hint
+from swarmtui.parsing.located import Located, SourceFile
+from swarmtui.parsing.tables import (
+    FileTable,
+    InvalidClusterFile,
+    Problems,
+    as_text,
+    describe_value,
+    join_names,
+    typo_hint,
+)
 from swarmtui.project.cluster_nodes import NodeDefinition, named_tables, read_nodes
 from swarmtui.project.compose.build import Build
 from swarmtui.project.compose.depends_on import check_dependencies, convert_awaited_to_jobs, with_inherited_files
@@ -146,7 +154,7 @@ def parse_project(
     problems = Problems()
     reader = ProjectReader(environment, read_file, problems)
     surroundings = ServiceInputs(environment, read_file, for_all)
-    root, services, read = Located({}, Source("")), ProjectServices(), None
+    root, services, read = Located({}, SourceFile("")), ProjectServices(), None
     with problems.collecting():
         root = reader.read(files)
         if name_override:
@@ -164,7 +172,7 @@ def parse_project(
             raise InvalidClusterFile("", _no_services_message(services.inactive))
         tables = root.without("volumes").plain()  # their settings are now in the mounts
         read = _read_cluster(tables, name, managers, workers, surroundings, problems, _default_manager_count(root))
-    if read is None or problems.found:
+    if read is None or problems.errors:
         raise combine_errors(problems.first_per_key(), root, len(reader.names) > 1)
     notes = [*reader.notes, *surroundings.notes, *shared_port_notes(read.services), *start_first_notes(read.services)]
     notes += ignored_key_warnings(problems.skipped, read.services)
@@ -232,7 +240,7 @@ def _read_cluster(
     managers_default: int,
 ) -> ClusterFile:
     sections = ("cluster", "raft", "nodes", "services", "networks", "secrets", "configs")
-    top = Table(values, "", sections, problems, skipped=_IGNORED_KEYS)
+    top = FileTable(values, "", sections, problems, skipped=_IGNORED_KEYS)
     cluster = top.table("cluster", CLUSTER_KEYS)
     profile_name = cluster.read("profile", _parse_profile_name, "fast")
     profile = PROFILES[profile_name]
@@ -264,7 +272,7 @@ def _read_cluster(
     )
 
 
-def _read_services(top: Table, surroundings: ServiceInputs) -> dict[str, ServiceSpec]:
+def _read_services(top: FileTable, surroundings: ServiceInputs) -> dict[str, ServiceSpec]:
     services: dict[str, ServiceSpec] = {}
     for key, value in named_tables(top, "services"):
         with top.problems.collecting():
@@ -295,7 +303,7 @@ def _parse_cluster_name(value: Any) -> str:
     return check_name(value, "cluster name")
 
 
-def _read_raft(table: Table, profile: Profile) -> RaftSettings:
+def _read_raft(table: FileTable, profile: Profile) -> RaftSettings:
     default = profile.raft
     raft = RaftSettings(
         heartbeat_s=table.read("heartbeat", _parse_timer_s, default.heartbeat_s),
@@ -306,7 +314,7 @@ def _read_raft(table: Table, profile: Profile) -> RaftSettings:
         disk_reserve_bytes=table.read("disk_reserve", parse_size_bytes, default.disk_reserve_bytes),
         hurry=table.flag("hurry", default.hurry),
     )
-    if raft.heartbeat_s * 2 > raft.election_timeout_s and not table.problems.found:
+    if raft.heartbeat_s * 2 > raft.election_timeout_s and not table.problems.errors:
         heartbeat = format_duration_ns(round(raft.heartbeat_s * 1e9))
         table.refuse("election_timeout", f"must be at least twice raft.heartbeat, which is {heartbeat}")
     return raft
@@ -319,10 +327,10 @@ def _parse_timer_s(value: Any) -> float:
     return seconds
 
 
-def _read_agent_timers(cluster: Table, profile: Profile) -> tuple[float, float]:
+def _read_agent_timers(cluster: FileTable, profile: Profile) -> tuple[float, float]:
     heartbeat_s = cluster.read("agent_heartbeat", _parse_timer_s, profile.agent_heartbeat_s)
     timeout_s = cluster.read("node_timeout", _parse_timer_s, profile.node_timeout_s)
-    if timeout_s < heartbeat_s * 2 and not cluster.problems.found:
+    if timeout_s < heartbeat_s * 2 and not cluster.problems.errors:
         heartbeat = format_duration_ns(round(heartbeat_s * 1e9))
         cluster.refuse("node_timeout", f"must be at least twice cluster.agent_heartbeat, which is {heartbeat}")
     return heartbeat_s, timeout_s

@@ -9,7 +9,7 @@ import attrs
 
 from swarmtui.objects.notations import check_address, check_name
 from swarmtui.objects.states import Availability, NodeRole
-from swarmtui.parsing.tables import InvalidClusterFile, Table, as_integer, describe_value
+from swarmtui.parsing.tables import FileTable, InvalidClusterFile, as_integer, describe_value
 
 MANAGERS_MAX = 15
 NODES_MAX = 100
@@ -35,7 +35,7 @@ class NodeDefinition:
     written: frozenset[str] = frozenset()
 
 
-def named_tables(top: Table, key: str) -> list[tuple[str, Any]]:
+def named_tables(top: FileTable, key: str) -> list[tuple[str, Any]]:
     value = top.raw(key, {})
     if not isinstance(value, dict):
         top.refuse(key, f"must contain tables such as [{key}.NAME], not {describe_value(value)}")
@@ -44,14 +44,21 @@ def named_tables(top: Table, key: str) -> list[tuple[str, Any]]:
 
 
 def read_nodes(
-    cluster: Table, top: Table, managers: int | None, workers: int | None, has_counts: bool, managers_default: int
+    cluster: FileTable,
+    top: FileTable,
+    managers: int | None,
+    workers: int | None,
+    has_counts: bool,
+    managers_default: int,
 ) -> tuple[NodeDefinition, ...]:
-    tables = {key: Table(value, f"nodes.{key}", NODE_KEYS, top.problems) for key, value in named_tables(top, "nodes")}
+    tables = {
+        key: FileTable(value, f"nodes.{key}", NODE_KEYS, top.problems) for key, value in named_tables(top, "nodes")
+    }
     if tables and not has_counts:
         nodes = [_read_node(key, table, NodeRole.WORKER, {}) for key, table in tables.items()]
     else:
         nodes = _generate_nodes(cluster, tables, managers, workers, managers_default)
-    if top.problems.found:
+    if top.problems.errors:
         return tuple(nodes)  # further errors would only be consequences of the first
     count = sum(node.role is NodeRole.MANAGER for node in nodes)
     if not 1 <= count <= MANAGERS_MAX:
@@ -68,7 +75,11 @@ def read_nodes(
 
 
 def _generate_nodes(
-    cluster: Table, tables: Mapping[str, Table], managers: int | None, workers: int | None, managers_default: int
+    cluster: FileTable,
+    tables: Mapping[str, FileTable],
+    managers: int | None,
+    workers: int | None,
+    managers_default: int,
 ) -> list[NodeDefinition]:
     """Generate the nodes n1, n2 and so on, managers first, assigning the zones a, b and c in rotation."""
     managers = _count_with_override(
@@ -84,7 +95,7 @@ def _generate_nodes(
     nodes = []
     for position, (name, role) in enumerate(generated.items()):
         zone = {"zone": ZONES[position % len(ZONES)]}
-        table = tables.get(name, Table({}, f"nodes.{name}", NODE_KEYS, cluster.problems))
+        table = tables.get(name, FileTable({}, f"nodes.{name}", NODE_KEYS, cluster.problems))
         node = _read_node(name, table, role, zone)
         if node.role is not role:
             table.refuse("role", f"{node.role} contradicts the counts, which make {name} a {role}")
@@ -102,7 +113,7 @@ def _count_with_override(option: str, given: int | None, of_file: int) -> int:
         raise InvalidClusterFile(option, str(error)) from None
 
 
-def _read_node(name: str, table: Table, role: NodeRole, labels: Mapping[str, str]) -> NodeDefinition:
+def _read_node(name: str, table: FileTable, role: NodeRole, labels: Mapping[str, str]) -> NodeDefinition:
     try:
         check_name(name, "node name")
     except ValueError as error:

@@ -17,18 +17,20 @@ class ChainTooLong(InvalidClusterFile):
     """More than EXTENDS_MAX services extend each other."""
 
 
-class Scope(Struct, frozen=True):
+class ExtendsScope(Struct, frozen=True):
     """The services that a file can extend. `tagged` holds the file's own services, with their merge tags."""
 
     services: Mapping[str, Located]
     tagged: Mapping[str, Located]
 
 
-OpenScope = Callable[[Located, str], Scope]
+OpenScope = Callable[[Located, str], ExtendsScope]
 """Loads the scope of the file that `extends` names. The key is used in errors. Raises InvalidClusterFile."""
 
 
-def resolve_extends(name: str, scope: Scope, open_scope: OpenScope, seen: tuple[tuple[str, str], ...] = ()) -> Located:
+def resolve_extends(
+    name: str, scope: ExtendsScope, open_scope: OpenScope, seen: tuple[tuple[str, str], ...] = ()
+) -> Located:
     """Return the service merged over all its bases. Raises InvalidClusterFile."""
     service = scope.services[name]
     reference = service.get("extends")

@@ -19,13 +19,13 @@ from msgspec.structs import replace
 
 from swarmtui.parsing.env_file import read_env_file
 from swarmtui.parsing.interpolation import InvalidInterpolation, interpolate
-from swarmtui.parsing.located import Located, Merge, Source, locate
+from swarmtui.parsing.located import Located, Merge, SourceFile, locate
 from swarmtui.parsing.merging import OWN_KEY, merged, without_duplicates, without_overridden, without_tags
 from swarmtui.parsing.tables import InvalidClusterFile, Problems, describe_value, error_at, typo_hint
 from swarmtui.parsing.text_files import invalid_utf8_message
 from swarmtui.parsing.toml import read_located_toml
 from swarmtui.parsing.yaml import read_yaml
-from swarmtui.project.extends import ChainTooLong, Scope, resolve_extends
+from swarmtui.project.extends import ChainTooLong, ExtendsScope, resolve_extends
 from swarmtui.project.file_text import FileText, is_yaml
 from swarmtui.project.key_case import with_lowercase_keys
 from swarmtui.project.procfile import is_procfile, read_procfile
@@ -45,7 +45,7 @@ ReadFile = Callable[[str], str]
 """Returns the text of a file, given its path relative to the project. Raises OSError."""
 
 
-def is_cluster_file(source: Source) -> bool:
+def is_cluster_file(source: SourceFile) -> bool:
     """Whether the file is in `cluster.toml` format, which is assumed for all but YAML files and Procfiles."""
     return not is_yaml(source.name) and not source.is_procfile
 
@@ -62,7 +62,7 @@ class ProjectReader:
     names: list[str] = attrs.field(factory=list, init=False)
     documents: list[Located] = attrs.field(factory=list, init=False)  # each document before merging
     # Cache of the files named in `extends`.
-    _scopes: dict[tuple[Source, str], Scope] = attrs.field(factory=dict, init=False)
+    _scopes: dict[tuple[SourceFile, str], ExtendsScope] = attrs.field(factory=dict, init=False)
     _unresolved: Problems = attrs.field(factory=Problems, init=False)  # errors in `include` and `extends`
 
     @property
@@ -76,9 +76,9 @@ class ProjectReader:
         """
         with self._unresolved.collecting():
             root = self._merge_files(files, "", self.environment, ())
-        if self._unresolved.found:
-            *others, last = self._unresolved.found
-            self._problems.found += others
+        if self._unresolved.errors:
+            *others, last = self._unresolved.errors
+            self._problems.errors += others
             raise last
         return root
 
@@ -100,7 +100,7 @@ class ProjectReader:
         self, file: FileText, directory: str, environment: Mapping[str, str], *, only_services: bool = False
     ) -> list[Located]:
         """Parse a file into documents, and interpolate their variables except in commands."""
-        source = Source(file.name, directory, environment, is_procfile(file))
+        source = SourceFile(file.name, directory, environment, is_procfile(file))
         self.names.append(file.name)
         if source.is_procfile:
             return [read_procfile(file.text, source)]
@@ -164,14 +164,14 @@ class ProjectReader:
         return self._problems.collecting()
 
     def refuse(self, entry: Located, key: str, message: str, valid: str = "") -> None:
-        self._problems.found.append(error_at(entry, key, message, valid))
+        self._problems.errors.append(error_at(entry, key, message, valid))
 
     # ---- extends and include ----
 
     def _resolve_all_extends(self, root: Located, document: Located, earlier: Located | None) -> Located:
         """Resolve `extends` in `root`, which is `document` plus its includes. A base may be in an `earlier` file."""
         services = _section(root, "services")
-        scope = Scope(_section(earlier or root, "services") | services, _section(document, "services"))
+        scope = ExtendsScope(_section(earlier or root, "services") | services, _section(document, "services"))
         extended = dict(services)
         for name in services:
             try:
@@ -179,10 +179,10 @@ class ProjectReader:
             except ChainTooLong:
                 raise  # reported once, not for each service of the chain
             except InvalidClusterFile as error:
-                self._unresolved.found.append(error)
+                self._unresolved.errors.append(error)
         return root.with_entries(services=root.table()["services"].with_value(extended)) if services else root
 
-    def _load_extends_scope(self, name: Located, key: str) -> Scope:
+    def _load_extends_scope(self, name: Located, key: str) -> ExtendsScope:
         path = _project_path(name.source, str(name.plain()))
         if (name.source, path) not in self._scopes:
             file = self._load_file(path, name, key)
@@ -190,7 +190,9 @@ class ProjectReader:
                 file, posixpath.dirname(path), name.source.environment, only_services=True
             )
             root = reduce(merged, documents[1:], without_tags(documents[0]))
-            self._scopes[name.source, path] = Scope(_section(root, "services"), _section(documents[-1], "services"))
+            self._scopes[name.source, path] = ExtendsScope(
+                _section(root, "services"), _section(documents[-1], "services")
+            )
         return self._scopes[name.source, path]
 
     def _included_definitions(self, document: Located, including: tuple[str, ...]) -> Located:
@@ -289,7 +291,7 @@ def _as_strings(value: Any) -> Iterator[str]:
             yield item
 
 
-def _project_path(source: Source, path: str) -> str:
+def _project_path(source: SourceFile, path: str) -> str:
     """Return the normalized path relative to the project's directory, or "" for that directory itself."""
     if path.startswith(_REMOTE_PREFIXES):
         return path

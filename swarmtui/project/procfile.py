@@ -11,7 +11,7 @@ import re
 
 from swarmtui.objects.notations import parse_port_number
 from swarmtui.objects.templates import as_plain_text
-from swarmtui.parsing.located import Located, Source, locate
+from swarmtui.parsing.located import Located, SourceFile, locate
 from swarmtui.parsing.tables import InvalidClusterFile
 from swarmtui.project.file_text import FileText, is_yaml
 
@@ -38,7 +38,7 @@ def is_procfile(file: FileText) -> bool:
     return _LINE.fullmatch(first) is not None
 
 
-def read_procfile(text: str, source: Source) -> Located:
+def read_procfile(text: str, source: SourceFile) -> Located:
     """Convert a Procfile to services. Raises InvalidClusterFile, listing every invalid line."""
     services: dict[str, Located] = {}
     wrong: list[InvalidClusterFile] = []
@@ -78,7 +78,7 @@ def _invalid_line_message(line: str) -> str:
     return f"invalid entry {line[:40]!r}: expected NAME: COMMAND"
 
 
-def _first_port(source: Source) -> int:
+def _first_port(source: SourceFile) -> int:
     text = source.environment.get("PORT", "").strip()
     try:
         return parse_port_number(text)

@@ -13,7 +13,7 @@ from msgspec import Struct
 
 from swarmtui.objects.manifest import Manifest
 from swarmtui.parsing.interpolation import InvalidInterpolation, interpolate
-from swarmtui.parsing.located import Source
+from swarmtui.parsing.located import SourceFile
 from swarmtui.parsing.tables import InvalidClusterFile
 from swarmtui.parsing.yaml import read_yaml
 from swarmtui.project.file_text import FileText, is_yaml
@@ -73,9 +73,9 @@ def compose_name(text: str) -> str:
 def _written_names(file: FileText) -> Iterator[str]:
     """Yield the name of each of the file's documents, the last first. Raises InvalidClusterFile."""
     if is_yaml(file.name):
-        names = [name.value for one in read_yaml(file.text, Source(file.name)) if (name := one.get("name"))]
+        names = [name.value for one in read_yaml(file.text, SourceFile(file.name)) if (name := one.get("name"))]
     else:
         from swarmtui.parsing.toml import read_located_toml
 
-        names = [read_located_toml(file.text, Source(file.name)).lookup("cluster.name").value]
+        names = [read_located_toml(file.text, SourceFile(file.name)).lookup("cluster.name").value]
     yield from (name for name in reversed(names) if isinstance(name, str))

@@ -9,7 +9,7 @@ import pytest
 
 if TYPE_CHECKING:
     from swarmtui.client import BlockingCluster
-    from swarmtui.pytest_plugin.hooks import Hooks
+    from swarmtui.pytest_plugin.hooks import FixtureHooks
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -26,11 +26,11 @@ def pytest_configure(config: pytest.Config) -> None:
 
 
 @pytest.fixture(scope="session")
-def _swarmtui_hooks(pytestconfig: pytest.Config) -> Iterator[Hooks]:
+def _swarmtui_hooks(pytestconfig: pytest.Config) -> Iterator[FixtureHooks]:
     """This runs before any test's own fixtures, so the variables that those set do not reach the shared cluster."""
-    from swarmtui.pytest_plugin.hooks import Hooks
+    from swarmtui.pytest_plugin.hooks import FixtureHooks
 
-    hooks = Hooks(pytestconfig)
+    hooks = FixtureHooks(pytestconfig)
     pytestconfig.pluginmanager.register(hooks)
     yield hooks
     pytestconfig.pluginmanager.unregister(hooks)
@@ -38,7 +38,7 @@ def _swarmtui_hooks(pytestconfig: pytest.Config) -> Iterator[Hooks]:
 
 
 @pytest.fixture
-def swarmtui_cluster(request: pytest.FixtureRequest, _swarmtui_hooks: Hooks) -> Iterator[BlockingCluster]:
+def swarmtui_cluster(request: pytest.FixtureRequest, _swarmtui_hooks: FixtureHooks) -> Iterator[BlockingCluster]:
     """The project's temporary cluster, healthy and without faults. Tests share it, and the data in its services."""
     yield _swarmtui_hooks.begin_test(request.node)
     _swarmtui_hooks.end_test()

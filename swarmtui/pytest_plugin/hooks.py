@@ -35,7 +35,7 @@ class _Test:
         return self.running.old_ports.judge(new, self.running.cluster.directory)
 
 
-class Hooks:
+class FixtureHooks:
     """Registered when a test first asks for the fixture, so that other runs are not affected."""
 
     def __init__(self, config: pytest.Config) -> None:

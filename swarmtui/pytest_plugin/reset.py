@@ -14,7 +14,7 @@ from swarmtui.client import BlockingCluster, ClientError, Consistency, FaultMiss
 from swarmtui.client.errors import TryAgain
 from swarmtui.client.silent_tasks import LISTEN_TIMEOUT_S
 from swarmtui.client.waiting import POLL_INTERVAL_S
-from swarmtui.health.verdict import Verdict, judge_service, newest_tasks
+from swarmtui.health.verdict import ServiceVerdict, judge_service, newest_tasks
 from swarmtui.objects.health import enabled_health_check, is_paused, is_unhealthy
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.slots.crash_loops import list_exits
@@ -29,7 +29,7 @@ HOST_TIMEOUT_S = 10.0
 
 
 @attrs.frozen
-class State:
+class ClusterBaseline:
     services: Sequence[Service] = ()
     tasks: Sequence[Task] = ()
     nodes: Sequence[Node] = ()
@@ -41,10 +41,10 @@ class State:
         """What a reset does not restore."""
         return {one.id: _without_restarts(one.spec) for one in self.services}, {one.id: one.spec for one in self.nodes}
 
-    def verdict(self, service: Service) -> Verdict:
+    def verdict(self, service: Service) -> ServiceVerdict:
         return judge_service(service, self.tasks, self.nodes)
 
-    def can_replace(self, initial: State) -> bool:
+    def can_replace(self, initial: ClusterBaseline) -> bool:
         """Whether another test may begin in this healthy state. After a node's restart, the records may be outdated."""
         stopped, stopped_at_first = ({one.id for one in state.services if one.stopped} for state in (self, initial))
         return (self.specs, stopped, self.node_pids) == (initial.specs, stopped_at_first, initial.node_pids)
@@ -61,7 +61,7 @@ def _without_restarts(spec: ServiceSpec) -> ServiceSpec:
     return attrs.evolve(spec, task_template=attrs.evolve(spec.task_template, force_update=0))
 
 
-def services_to_start(initial: State, now: State) -> list[str]:
+def services_to_start(initial: ClusterBaseline, now: ClusterBaseline) -> list[str]:
     """Return the services that were meant to run at first, and that will not run again by themselves."""
     wanted = {service.id for service in initial.services if not service.stopped}
     return [
@@ -69,7 +69,7 @@ def services_to_start(initial: State, now: State) -> list[str]:
     ]
 
 
-def services_to_restart(now: State) -> list[str]:
+def services_to_restart(now: ClusterBaseline) -> list[str]:
     """Return the services whose crashes would lengthen a later restart delay, or use up its attempts."""
 
     def has_crashed(service: Service) -> bool:
@@ -85,7 +85,7 @@ def services_to_restart(now: State) -> list[str]:
     return [one.name for one in restartable if has_crashed(one)]
 
 
-def newly_completed(before: State, now: State) -> set[str]:
+def newly_completed(before: ClusterBaseline, now: ClusterBaseline) -> set[str]:
     """Return the IDs of the tasks that ran before, and have since exited with code 0 without being replaced."""
     ran = {task.id for task in before.tasks if task.status.state is TaskState.RUNNING}
     kept = {one.id for one in now.services if not (one.is_job or one.schedule)}
@@ -96,7 +96,7 @@ def _is_complete(task: Task) -> bool:
     return task.status.state is TaskState.COMPLETE
 
 
-def _is_down(verdict: Verdict, initial: State) -> bool:
+def _is_down(verdict: ServiceVerdict, initial: ClusterBaseline) -> bool:
     service = verdict.service
     if service.stopped or service.schedule:
         return service.stopped
@@ -106,7 +106,7 @@ def _is_down(verdict: Verdict, initial: State) -> bool:
     return any(task.id not in scripts for task in verdict.completed_tasks) and not _has_completed_script(verdict)
 
 
-def _has_completed_script(verdict: Verdict) -> bool:
+def _has_completed_script(verdict: ServiceVerdict) -> bool:
     """Whether a script, such as a migration, has exited with code 0 and was not interrupted. It must not run again."""
     spec = verdict.service.spec
     if (
@@ -152,7 +152,7 @@ class Resetter:
             else:
                 return self._latest.can_replace(self._initial) and not self._may_have_lost_task(before)
 
-    def _may_have_lost_task(self, before: State) -> bool:
+    def _may_have_lost_task(self, before: ClusterBaseline) -> bool:
         """Whether a task has exited with code 0, perhaps because of a fault.
 
         It may be a worker, which must run again, or a slow script, which must not. A new cluster suits both.
@@ -198,10 +198,10 @@ class Resetter:
         self._cluster.services.wait_healthy(timeout_s=LISTEN_TIMEOUT_S)
         self._healthy = self._latest = self._read_state()
 
-    def _read_state(self) -> State:
+    def _read_state(self) -> ClusterBaseline:
         host = self._cluster.host.report(HOST_TIMEOUT_S)
         read = self._cluster.records(Service.TABLE, Task.TABLE, Node.TABLE, consistency=Consistency.LINEARIZABLE)
-        return State(
+        return ClusterBaseline(
             [one for one in read.records if isinstance(one, Service)],
             [one for one in read.records if isinstance(one, Task)],
             [one for one in read.records if isinstance(one, Node)],

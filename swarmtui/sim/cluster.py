@@ -33,7 +33,7 @@ class SimulationFailure(Exception):
 
 
 @attrs.frozen
-class Outcome:
+class RunSummary:
     """The summary of a run. The same seed always gives the same summary."""
 
     seed: int
@@ -70,7 +70,7 @@ class SimulatedCluster(Testbed):
         if self.parameters.timed_faults:
             self.hooks.after_step.append(TimedFaults(self, self.faults).after_step)
 
-    def run(self) -> Outcome:
+    def run(self) -> RunSummary:
         """Run the fault phase, the recovery and the final checks. Raises SimulationFailure."""
         try:
             self.begin()
@@ -104,9 +104,9 @@ class SimulatedCluster(Testbed):
         self.contenders.begin()
         self.scheduling.begin()
 
-    def outcome(self) -> Outcome:
+    def outcome(self) -> RunSummary:
         last = self.observer.last_committed_index
-        return Outcome(
+        return RunSummary(
             seed=self.seed,
             simulated_s=self.now,
             events=self.events,

@@ -14,7 +14,7 @@ import attrs
 from swarmtui.raft.changes import AddVoter, Change, Remove
 from swarmtui.raft.configuration import Configuration
 from swarmtui.raft.errors import InvariantViolation
-from swarmtui.sim.checkers.history import Ending, Kind
+from swarmtui.sim.checkers.history import OperationEnding, OperationKind
 from swarmtui.sim.clients.kv import Clients
 from swarmtui.sim.faults.generator import Faults
 from swarmtui.sim.nodes.node import SimulatedNode
@@ -170,7 +170,9 @@ class Healing:
         for number, client in enumerate(clients.all):
             node = members[number % len(members)]
             asked = len(clients.history)
-            client.start_operation(Kind.GET if number % 2 else Kind.PUT, clients.keys[number % len(clients.keys)], node)
+            client.start_operation(
+                OperationKind.GET if number % 2 else OperationKind.PUT, clients.keys[number % len(clients.keys)], node
+            )
             cluster.run_until(cluster.now + timeout_s, lambda: not clients.busy_clients())
-            if [one.ending for one in clients.history[asked:]] != [Ending.DONE]:
+            if [one.ending for one in clients.history[asked:]] != [OperationEnding.DONE]:
                 raise InvariantViolation("a healed cluster serves every client", client=client.name, by=node.id)

@@ -32,7 +32,7 @@ class SeedResult:
 
 
 @attrs.define
-class Report:
+class SoakReport:
     """The totals of a soak. `simulated_s` is summed over all runs, and `real_s` is the elapsed wall time."""
 
     first: int
@@ -53,14 +53,14 @@ def fresh_seed() -> int:
 
 def soak(
     first: int, seconds: float, log: Log, jobs: int | None = None, failures_max: int = 5, runs: int | None = None
-) -> Report:
+) -> SoakReport:
     """Run seeds from `first` on, until `seconds` have passed, `failures_max` have failed or `runs` have finished.
 
     Each failure is passed to `log` at once, with the command that replays it.
     """
     jobs = jobs or os.cpu_count() or 1
     began = time.monotonic()
-    report = Report(first)
+    report = SoakReport(first)
     end = None if runs is None else first + runs
     spawning = multiprocessing.get_context("spawn")
     results: Queue[SeedResult] = spawning.Queue()
@@ -91,7 +91,7 @@ def soak(
     return report
 
 
-def _collect_result(results: Queue[SeedResult], report: Report, log: Log) -> None:
+def _collect_result(results: Queue[SeedResult], report: SoakReport, log: Log) -> None:
     try:
         ran = results.get(timeout=POLL_INTERVAL_S)
     except queue.Empty:

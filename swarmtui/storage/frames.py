@@ -35,7 +35,7 @@ _END = b"\xe5"
 _ZEROS = bytes(SECTOR)
 
 
-class Frame(Struct, frozen=True):
+class LogFrame(Struct, frozen=True):
     """A valid frame. `chain` is its header checksum, which is the next frame's `previous`."""
 
     offset: int
@@ -44,7 +44,7 @@ class Frame(Struct, frozen=True):
     chain: int
 
 
-class End(Struct, frozen=True):
+class LogEnd(Struct, frozen=True):
     """The end of the log: only zeros or a partly written (torn) frame follow. `torn` describes such a frame."""
 
     offset: int
@@ -89,16 +89,16 @@ def _apply_mask(body: bytes, mask: int) -> bytes:
     return mixed.to_bytes(len(body), "big")
 
 
-def read_frame(data: bytes, offset: int, number: int, previous: int, seed: int) -> Frame | End | Bad | Newer:
+def read_frame(data: bytes, offset: int, number: int, previous: int, seed: int) -> LogFrame | LogEnd | Bad | Newer:
     """Read and verify the frame at `offset` of a segment, which must be frame `number`."""
     if len(data) - offset < HEAD_BYTES:
-        return End(offset)
+        return LogEnd(offset)
     magic, version, length, found, before, checksum, mask, chain = _CHECKED_HEAD.unpack_from(data, offset)
     if magic != _MAGIC and not any(data[offset : offset + HEAD_BYTES]):
         return _classify_missing_header(data, offset, number, seed)
     if magic != _MAGIC or chain != crc32(data[offset : offset + HEAD_BYTES - 4], seed):
         if _is_zero_to_end(data, offset + HEAD_BYTES):
-            return End(offset, "a frame with an incomplete header")
+            return LogEnd(offset, "a frame with an incomplete header")
         return Bad(offset, "frame header checksum mismatch")
     if version > FRAME_FORMAT:
         return Newer(offset, version)
@@ -111,33 +111,33 @@ def read_frame(data: bytes, offset: int, number: int, previous: int, seed: int) 
     if crc32(data[start:stop], before) != checksum:
         return _classify_bad_checksum(data, offset, stop, number, seed)
     body = data[start : stop - 1]
-    return Frame(offset, _apply_mask(body, mask) if mask else body, offset + frame_size(length), chain)
+    return LogFrame(offset, _apply_mask(body, mask) if mask else body, offset + frame_size(length), chain)
 
 
-def _classify_missing_header(data: bytes, offset: int, number: int, seed: int) -> End | Bad:
+def _classify_missing_header(data: bytes, offset: int, number: int, seed: int) -> LogEnd | Bad:
     """Classify an all-zero header as the end of the log, unless its sector has data or a later frame exists."""
     if _is_zero_to_end(data, offset):
-        return End(offset)
+        return LogEnd(offset)
     if any(data[offset : _next_sector(offset)]):
         return Bad(offset, "missing frame header")
     later = _find_later_header(data, offset + HEAD_BYTES, number, seed)
     if later is not None:
         return Bad(offset, f"a frame is missing, but another follows at {later}")
-    return End(offset, "a frame whose first sector was never written")
+    return LogEnd(offset, "a frame whose first sector was never written")
 
 
-def _classify_bad_checksum(data: bytes, offset: int, stop: int, number: int, seed: int) -> End | Bad:
+def _classify_bad_checksum(data: bytes, offset: int, stop: int, number: int, seed: int) -> LogEnd | Bad:
     """Classify a checksum mismatch. The frame is torn only if it is the last one and part of it is still zero."""
     later = _find_later_header(data, stop, number, seed)
     if later is not None:
         return Bad(offset, f"frame checksum mismatch, and another frame follows at {later}")
     if not data[stop - 1]:
-        return End(offset, "a frame whose end was never written")
+        return LogEnd(offset, "a frame whose end was never written")
     start = offset
     while start < stop:
         end = min(_next_sector(start), stop)
         if not any(data[start:end]):
-            return End(offset, f"a frame whose sector at {start} was never written")
+            return LogEnd(offset, f"a frame whose sector at {start} was never written")
         start = end
     return Bad(offset, "checksum mismatch in a fully written frame")
 

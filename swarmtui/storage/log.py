@@ -16,7 +16,7 @@ from swarmtui.raft.messages import SnapshotMark
 from swarmtui.storage.errors import DamagedLog, DiskFailure, DiskRefuses, ForeignDirectory, OutOfSequence, wrap_os_error
 from swarmtui.storage.files import REAL, File, FileOps
 from swarmtui.storage.frames import encode_frame, frame_size
-from swarmtui.storage.records import Image, Record, encode_record
+from swarmtui.storage.records import Image, LogRecord, encode_record
 from swarmtui.storage.segments import (
     FILE_HEAD_BYTES,
     SEGMENT_BYTES,
@@ -100,7 +100,7 @@ class RaftStorage:
             storage._open_segment(1, 0)
             if configuration is not None:
                 genesis = Entry(1, GENESIS_TERM, EntryKind.CONFIGURATION, encode_configuration(configuration))
-                storage._append([Record(hard_state=HardState(GENESIS_TERM, "", 1), entries=(genesis,))])
+                storage._append([LogRecord(hard_state=HardState(GENESIS_TERM, "", 1), entries=(genesis,))])
             file_ops.sync_directory(path.parent)
         except OSError as error:
             raise DiskFailure("creation", path, error) from error
@@ -174,7 +174,7 @@ class RaftStorage:
         agrees = at < len(entries) and (at < 0 or entries[at].term == mark.term)
         if not agrees:
             # The process died after receiving a snapshot but before resetting the log, so finish that now.
-            self._append([Record(reset=mark.index)])
+            self._append([LogRecord(reset=mark.index)])
             self._drop_all_but_last_segment()
             self.discarded.close()  # free the space at once: no write can be waiting yet
             self.notes.append(f"the log was reset to follow the received snapshot at index {mark.index}")
@@ -196,7 +196,7 @@ class RaftStorage:
     def write_many(self, writes: Sequence[Write]) -> None:
         """Make several Writes durable with one frame and one sync. Raises DiskFailure or DiskRefuses."""
         self._raise_if_failed()
-        records: list[Record] = []
+        records: list[LogRecord] = []
         hard_state, last = self._hard_state, self._last
         for write in writes:
             if write.truncate_after is not None:
@@ -209,7 +209,7 @@ class RaftStorage:
                 if write.hard_state.term < hard_state.term:
                     raise OutOfSequence(f"term {write.hard_state.term} cannot follow {hard_state.term} on disk")
                 hard_state = write.hard_state
-            records.append(Record(truncate=write.truncate_after, hard_state=write.hard_state, entries=write.entries))
+            records.append(LogRecord(truncate=write.truncate_after, hard_state=write.hard_state, entries=write.entries))
         self._with_error_guard("writing", lambda: self._append(records))
 
     def install(self, mark: SnapshotMark, kept: Sequence[Entry]) -> None:
@@ -218,7 +218,7 @@ class RaftStorage:
         if kept and kept[0].index != mark.index + 1:
             raise OutOfSequence(f"entry {kept[0].index} cannot follow the snapshot of index {mark.index}")
         self.snapshots.set_base(mark)
-        self._with_error_guard("writing", lambda: self._append([Record(reset=mark.index, entries=tuple(kept))]))
+        self._with_error_guard("writing", lambda: self._append([LogRecord(reset=mark.index, entries=tuple(kept))]))
         with suppress(DiskRefuses):  # the next compaction deletes the old segments instead
             self._with_error_guard("compaction", self._drop_all_but_last_segment)
 
@@ -273,12 +273,12 @@ class RaftStorage:
                 self.failure = wrapped
             raise wrapped from error
 
-    def _append(self, records: Sequence[Record]) -> None:
+    def _append(self, records: Sequence[LogRecord]) -> None:
         """Write the records as one durable frame, in a new segment if they do not fit into the current one."""
         parts: list[bytes] = []
         head = self._head
         if head > self._head_written:
-            parts.extend(encode_record(Record(head=head)))
+            parts.extend(encode_record(LogRecord(head=head)))
         for record in records:
             parts.extend(encode_record(record))
         space = frame_size(sum(map(len, parts)))
@@ -311,7 +311,7 @@ class RaftStorage:
         tail.frames += 1
         tail.chain = chain
 
-    def _track_record(self, record: Record) -> None:
+    def _track_record(self, record: LogRecord) -> None:
         """Update the in-memory state for a record that is now durable."""
         if record.reset is not None:
             self._last = self._head = self._head_written = record.reset
@@ -327,7 +327,7 @@ class RaftStorage:
         """Create a segment with its opening frame under a temporary name, sync it and rename it into place."""
         path = self.path / segment_name(number)
         temporary = path.with_name(path.name + TEMPORARY)
-        opening = encode_record(Record(opening=self._last, head=self._head, hard_state=self._hard_state))
+        opening = encode_record(LogRecord(opening=self._last, head=self._head, hard_state=self._hard_state))
         size = max(self._next_segment_bytes(space), FILE_HEAD_BYTES + frame_size(sum(map(len, opening))) + space)
         seed = segment_seed(self.node_id, number, previous)
         file = self.files.create(temporary, size)

@@ -51,7 +51,7 @@ class NewerRecord(Exception):
         self.found = found
 
 
-class Record(Struct, frozen=True, kw_only=True):
+class LogRecord(Struct, frozen=True, kw_only=True):
     """One change to the log. A field that is None changes nothing."""
 
     opening: int | None = None
@@ -62,7 +62,7 @@ class Record(Struct, frozen=True, kw_only=True):
     entries: tuple[Entry, ...] = ()
 
 
-def encode_record(record: Record) -> list[bytes]:
+def encode_record(record: LogRecord) -> list[bytes]:
     """Return the record's bytes in parts, so that a frame's records are joined in a single copy."""
     flags = 0
     fields: list[bytes] = []
@@ -84,7 +84,7 @@ def encode_record(record: Record) -> list[bytes]:
     return [_START.pack(flags, len(entries)), *fields, entries]
 
 
-def decode_records(body: bytes) -> Iterator[Record]:
+def decode_records(body: bytes) -> Iterator[LogRecord]:
     """Yield the records in a frame's body. Raises MalformedRecord or NewerRecord."""
     position = 0
     while position < len(body):
@@ -95,7 +95,7 @@ def decode_records(body: bytes) -> Iterator[Record]:
         yield record
 
 
-def _decode_record(body: bytes, position: int) -> tuple[Record, int]:
+def _decode_record(body: bytes, position: int) -> tuple[LogRecord, int]:
     flags, length = _START.unpack_from(body, position)
     position += _START.size
     if flags & ~_KNOWN:
@@ -115,7 +115,7 @@ def _decode_record(body: bytes, position: int) -> tuple[Record, int]:
     stop = position + length
     if stop > len(body):
         raise MalformedRecord(f"entries of {length} bytes extend past the end of their frame")
-    record = Record(
+    record = LogRecord(
         opening=indexes.get(Flag.OPENING),
         reset=indexes.get(Flag.RESET),
         head=indexes.get(Flag.HEAD),
@@ -148,7 +148,7 @@ class Image:
     def last(self) -> int:
         return self.base + len(self.entries)
 
-    def replay(self, record: Record, is_first_record: bool) -> None:
+    def replay(self, record: LogRecord, is_first_record: bool) -> None:
         """Replay a record. `is_first_record` is true at the start of the oldest segment. Raises MalformedRecord."""
         if record.opening is not None:
             if is_first_record:

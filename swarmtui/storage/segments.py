@@ -19,7 +19,7 @@ import attrs
 from swarmtui.raft.entries import ENTRY_FORMAT
 from swarmtui.storage.errors import DamagedLog, DirectoryMissing, NewerFormat
 from swarmtui.storage.files import FileOps
-from swarmtui.storage.frames import FRAME_FORMAT, Bad, End, Newer, read_frame
+from swarmtui.storage.frames import FRAME_FORMAT, Bad, LogEnd, Newer, read_frame
 from swarmtui.storage.records import Image, MalformedRecord, NewerRecord, decode_records
 
 SEGMENT_FORMAT = 1
@@ -97,7 +97,7 @@ def read_segment(path: Path, data: bytes, node_id: str, number: int) -> ReadSegm
     offset, chain = FILE_HEAD_BYTES, seed
     while True:
         found = read_frame(data, offset, len(frames), chain, seed)
-        if isinstance(found, End):
+        if isinstance(found, LogEnd):
             break
         if isinstance(found, Bad):
             whose = f" (or it belongs to a node other than {node_id})" if not frames else ""

@@ -77,7 +77,7 @@ class Rendezvous:
 
 
 @attrs.define(eq=False)
-class Job:
+class DiskJob:
     work: Callable[..., Any]
     arguments: tuple[Any, ...]
     done: Done
@@ -88,9 +88,9 @@ class DiskWorker:
     """The disk thread and its queue of jobs. `open_disk_worker` creates one."""
 
     def __init__(self, name: str) -> None:
-        self._jobs: SimpleQueue[Job | None] = SimpleQueue()
+        self._jobs: SimpleQueue[DiskJob | None] = SimpleQueue()
         self._waiting = 0
-        self._finished: deque[tuple[Job, outcome.Outcome[Any]]] = deque()
+        self._finished: deque[tuple[DiskJob, outcome.Outcome[Any]]] = deque()
         self._woken, self._wake = os.pipe()  # the event loop reads the pipe, and the thread writes to it
         os.set_blocking(self._woken, False)
         self._name = name
@@ -134,7 +134,7 @@ class DiskWorker:
 
     def begin(self, done: Done, work: Callable[..., Any], *arguments: Any) -> None:
         """Submit a job. The event loop calls `done`, which must not raise, with its outcome. Raises DiskOverloaded."""
-        self._submit(Job(work, arguments, done))
+        self._submit(DiskJob(work, arguments, done))
 
     def attempt(
         self, done: Done, timeout_s: float, work: Callable[..., Any], *arguments: Any
@@ -147,13 +147,13 @@ class DiskWorker:
             self.begin(done, work, *arguments)
             return None
         rendezvous = Rendezvous()
-        self._submit(Job(work, arguments, done, rendezvous))
+        self._submit(DiskJob(work, arguments, done, rendezvous))
         result = rendezvous.wait(timeout_s)
         if result is not None:
             self._waiting -= 1
         return result
 
-    def _submit(self, job: Job) -> None:
+    def _submit(self, job: DiskJob) -> None:
         if self._waiting >= JOBS_MAX:
             raise DiskOverloaded(f"{self._waiting} jobs are waiting for the disk, the limit is {JOBS_MAX}")
         self._waiting += 1

@@ -33,7 +33,7 @@ from swarmtui.store.tables import Table, Tables
 from swarmtui.store.watch import Change
 
 
-class Refusal(Exception):
+class TransactionRefused(Exception):
     """Aborts a transaction, and becomes its Result."""
 
     def __init__(self, verdict: Verdict, text: str, expected: int | None = None, found: int | None = None) -> None:
@@ -59,20 +59,20 @@ class Draft:
     def table(self, name: str) -> Table[Any]:
         table = self.tables.by_name.get(name)
         if table is None:
-            raise Refusal(Verdict.INVALID, f"there is no table {name!r}")
+            raise TransactionRefused(Verdict.INVALID, f"there is no table {name!r}")
         return table
 
     def write(self, table: Table[Any], id: str, before: Record | None, after: Record | None) -> None:
         name = (table.name, id)
         if before is not None and before.version == self.index and name not in self._own:
             text = f"update out of sequence: another transaction of entry {self.index} wrote {table.name} {id}"
-            raise Refusal(Verdict.CONFLICT, text, found=self.index)
+            raise TransactionRefused(Verdict.CONFLICT, text, found=self.index)
         if isinstance(after, Service):
             self._check_references(before, after)
         if after is not None:
             self._check_lease(after)
             if (error := table.uniqueness_error(after)) is not None:
-                raise Refusal(Verdict.EXISTS, error)
+                raise TransactionRefused(Verdict.EXISTS, error)
         table.write(before, after)
         self._own.add(name)
         self._written.append((table, before, after))
@@ -88,18 +88,20 @@ class Draft:
             known = {reference.id for spec in specs for _, reference in service_references(spec)}
         for kind, reference in service_references(after.spec):
             if reference.id not in known and self.table(kind).get(reference.id) is None:
-                raise Refusal(Verdict.ABSENT, f"service {after.name} needs {kind} {reference.name}, which was removed")
+                raise TransactionRefused(
+                    Verdict.ABSENT, f"service {after.name} needs {kind} {reference.name}, which was removed"
+                )
 
     def _check_lease(self, after: Record) -> None:
         """Refuse a key whose lease does not exist or is full."""
         if not isinstance(after, KeyValue) or not after.lease:
             return
         if self.tables.lease.get(after.lease) is None:
-            raise Refusal(
+            raise TransactionRefused(
                 Verdict.ABSENT, f"lease {after.lease} does not exist: it was given up, or not renewed in time"
             )
         if len(self.tables.kv.keys_of_lease(after.lease)) >= LEASE_KEYS_MAX:
-            raise Refusal(Verdict.INVALID, f"a lease holds at most {LEASE_KEYS_MAX} keys")
+            raise TransactionRefused(Verdict.INVALID, f"a lease holds at most {LEASE_KEYS_MAX} keys")
 
     def release_ports(self, transaction: Transaction) -> None:
         """Free the ports of every service that the transaction updates. Each update claims its ports again."""
@@ -130,7 +132,7 @@ def apply_transaction(tables: Tables, transaction: Transaction, index: int, time
             draft.release_ports(transaction)
         for operation in transaction.operations:
             _RULES[type(operation)](draft, operation)
-    except Refusal as refusal:
+    except TransactionRefused as refusal:
         draft.roll_back()
         return Result(refusal.verdict, index, refusal.text, refusal.expected, refusal.found), []
     except BaseException:
@@ -147,7 +149,7 @@ def _create(draft: Draft, operation: Create) -> None:
     table = draft.table(record.TABLE)
     stored = table.get(record.id)
     if stored is not None:
-        raise Refusal(Verdict.EXISTS, f"{_title(stored)} already exists", found=stored.version)
+        raise TransactionRefused(Verdict.EXISTS, f"{_title(stored)} already exists", found=stored.version)
     time = draft.time
     created = with_versions(record, version=draft.index, spec_version=draft.index, created_at=time, updated_at=time)
     draft.write(table, record.id, None, created)
@@ -158,9 +160,11 @@ def _update(draft: Draft, operation: Update) -> None:
     table = draft.table(record.TABLE)
     stored = table.get(record.id)
     if stored is None:
-        raise Refusal(Verdict.ABSENT, f"{record.TABLE} {record.id} does not exist")
+        raise TransactionRefused(Verdict.ABSENT, f"{record.TABLE} {record.id} does not exist")
     if operation.version is None and operation.spec_version is None:
-        raise Refusal(Verdict.INVALID, f"an update of {_title(stored)} must name the version that it replaces")
+        raise TransactionRefused(
+            Verdict.INVALID, f"an update of {_title(stored)} must name the version that it replaces"
+        )
     _check_versions(stored, operation.version, operation.spec_version, record)
     if operation.version is None:
         record = _with_spec_from(stored, record)
@@ -199,14 +203,14 @@ def _check_states_increase(stored: Task, record: Task) -> None:
             text = (
                 f"the {what} of {_title(stored)} only rises: {before.name.lower()} cannot become {after.name.lower()}"
             )
-            raise Refusal(Verdict.INVALID, text)
+            raise TransactionRefused(Verdict.INVALID, text)
 
 
 def _remove(draft: Draft, operation: Remove) -> None:
     table = draft.table(operation.table)
     stored = table.get(operation.id)
     if stored is None:
-        raise Refusal(Verdict.ABSENT, f"{operation.table} {operation.id} does not exist")
+        raise TransactionRefused(Verdict.ABSENT, f"{operation.table} {operation.id} does not exist")
     _check_versions(stored, operation.version, operation.spec_version)
     if isinstance(stored, Secret | Config):
         _check_unused(draft, stored)
@@ -221,16 +225,16 @@ def _check_unused(draft: Draft, value: Secret | Config) -> None:
     if users:
         services = "service" if len(users) == 1 else "services"
         text = f"{value.TABLE} '{value.name}' is in use by the following {services}: {', '.join(users)}"
-        raise Refusal(Verdict.INVALID, text)
+        raise TransactionRefused(Verdict.INVALID, text)
 
 
 def _check_precondition(draft: Draft, operation: Require) -> None:
     stored = draft.table(operation.table).get(operation.id)
     if operation.version is None and operation.spec_version is None:
         if stored is not None:
-            raise Refusal(Verdict.EXISTS, f"{_title(stored)} exists", found=stored.version)
+            raise TransactionRefused(Verdict.EXISTS, f"{_title(stored)} exists", found=stored.version)
     elif stored is None:
-        raise Refusal(Verdict.ABSENT, f"{operation.table} {operation.id} does not exist")
+        raise TransactionRefused(Verdict.ABSENT, f"{operation.table} {operation.id} does not exist")
     else:
         _check_versions(stored, operation.version, operation.spec_version)
 
@@ -270,7 +274,7 @@ def _put(draft: Draft, operation: Put) -> None:
         found = 0 if stored is None else stored.version
         if found != operation.expected:
             text = _version_conflict_text(operation.key, operation.expected, found)
-            raise Refusal(Verdict.CONFLICT, text, operation.expected, found)
+            raise TransactionRefused(Verdict.CONFLICT, text, operation.expected, found)
     created_at = draft.time if stored is None else stored.created_at
     after = KeyValue(
         id=operation.key if stored is None else stored.id,  # reuse the stored string to save memory
@@ -316,7 +320,7 @@ def _check_versions(
         return
     if found != expected:
         text = f"update out of sequence: {_title(stored)} is at {what} {found}, expected {expected}"
-        raise Refusal(
+        raise TransactionRefused(
             Verdict.CONFLICT, f"{text}: {describe_changes_since(stored, expected, proposed)}", expected, found
         )
 

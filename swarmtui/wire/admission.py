@@ -33,7 +33,7 @@ class WrongChannel(Exception):
     """The peer's role may not use this channel."""
 
 
-class Refusal(Struct, frozen=True):
+class RefusedInput(Struct, frozen=True):
     """A report of refused input. `peer` is None if the sender has no valid certificate."""
 
     peer: Identity | None

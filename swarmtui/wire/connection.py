@@ -19,15 +19,15 @@ from types import TracebackType
 import trio
 
 from swarmtui.stretched_clock import NODE_CLOCK
-from swarmtui.wire.admission import Admission, Refusal
+from swarmtui.wire.admission import Admission, RefusedInput
 from swarmtui.wire.certificates import Identity
 from swarmtui.wire.channels import Channel
 from swarmtui.wire.codec import MalformedMessage, Message, encode_message
 from swarmtui.wire.faults import LinkFaults
 from swarmtui.wire.frames import FRAME_BYTES_MAX, encode_frame
-from swarmtui.wire.incoming import REASON_LENGTH_MAX, Incoming, Received
+from swarmtui.wire.incoming import REASON_LENGTH_MAX, IncomingFrames, Received
 from swarmtui.wire.messages import Goodbye, Hello
-from swarmtui.wire.outgoing import Outgoing
+from swarmtui.wire.outgoing import OutgoingFrames
 from swarmtui.wire.queues import Budget, Queue, Statistics
 from swarmtui.wire.stream import Stream
 from swarmtui.wire.throttle import Throttle
@@ -64,7 +64,7 @@ class Connection:
         *,
         address: str = "",
         faults: LinkFaults | None = None,
-        on_refused: Callable[[Refusal], None] | None = None,
+        on_refused: Callable[[RefusedInput], None] | None = None,
         clients: Budget | None = None,
         throttle: Throttle | None = None,
     ) -> None:
@@ -82,10 +82,10 @@ class Connection:
         self._throttle = None if identity.is_node else throttle
         self._faults = faults if identity.is_node_or_task and local.is_node else None
         self._on_refused = on_refused
-        self._outgoing = Outgoing(self._faults, identity, clients)
+        self._outgoing = OutgoingFrames(self._faults, identity, clients)
         self._queues = self._outgoing.queues
         report_forgery = partial(_report_forgery, on_refused, identity, address)
-        self._incoming = Incoming(Admission(local, identity), report_forgery, self._outgoing.record_loss)
+        self._incoming = IncomingFrames(Admission(local, identity), report_forgery, self._outgoing.record_loss)
         self._received_early: Received = []  # messages that arrived together with the Hello
         self._statistics = self._outgoing.counters
         self._writer_wakeup = trio.lowlevel.ParkingLot()
@@ -353,7 +353,7 @@ class Connection:
 
     async def _refuse_input(self, rule: str, reason: str) -> None:
         """Report invalid input, send the reason to the peer, and end the connection."""
-        self._report_refusal(Refusal(self.identity, self.address, rule, reason))
+        self._report_refusal(RefusedInput(self.identity, self.address, rule, reason))
         if self.ended is not None:
             return
         if self._nursery is None:  # the input arrived with the Hello, before the writer started
@@ -375,7 +375,7 @@ class Connection:
             except (trio.BrokenResourceError, trio.ClosedResourceError):
                 return
 
-    def _report_refusal(self, refusal: Refusal) -> None:
+    def _report_refusal(self, refusal: RefusedInput) -> None:
         if self._on_refused is not None:
             self._on_refused(refusal)
 
@@ -385,14 +385,16 @@ class Connection:
         return self._outgoing.statistics()
 
 
-def _report_forgery(on_refused: Callable[[Refusal], None] | None, peer: Identity, address: str, sender: str) -> None:
+def _report_forgery(
+    on_refused: Callable[[RefusedInput], None] | None, peer: Identity, address: str, sender: str
+) -> None:
     """Report a message with a forged sender.
 
     This is not a method, because a reference cycle would keep each closed connection (40 kB) alive until the next
     garbage collection, which a node runs rarely.
     """
     if on_refused is not None:
-        on_refused(Refusal(peer, address, "forged-sender", f"{peer} ({peer.node_id}) claims to be {sender}"))
+        on_refused(RefusedInput(peer, address, "forged-sender", f"{peer} ({peer.node_id}) claims to be {sender}"))
 
 
 def _describe_error(error: BaseException) -> str:

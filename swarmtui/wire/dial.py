@@ -1,7 +1,7 @@
 """Opens outgoing connections.
 
-A dial fails with `Refused` only if the operating system reports that nothing is listening, which proves that the peer
-is not running. Any other failure, such as a timeout or a wrong certificate, proves nothing.
+A dial fails with `DialRefused` only if the operating system reports that nothing is listening, which proves that the
+peer is not running. Any other failure, such as a timeout or a wrong certificate, proves nothing.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ import trio
 
 from swarmtui.platforms.keepalive import keepalive_options
 from swarmtui.wire import admin_socket
-from swarmtui.wire.admission import Refusal
+from swarmtui.wire.admission import RefusedInput
 from swarmtui.wire.certificates import Credentials, Identity
 from swarmtui.wire.connection import Connection, ConnectionEnded
 from swarmtui.wire.faults import LinkFaults
@@ -32,14 +32,14 @@ class DialFailed(Exception):
     """No connection was established."""
 
 
-class Refused(DialFailed):
+class DialRefused(DialFailed):
     """Nothing is listening at the address (ECONNREFUSED)."""
 
 
 class HungUp(DialFailed):
     """The peer closed the connection during the handshake.
 
-    The peer may be exiting with its listener still open. If so, the next dial raises `Refused`.
+    The peer may be exiting with its listener still open. If so, the next dial raises `DialRefused`.
     """
 
 
@@ -79,7 +79,7 @@ async def dial(
     expected_node_id: str,
     *,
     faults: LinkFaults | None = None,
-    on_refused: Callable[[Refusal], None] | None = None,
+    on_refused: Callable[[RefusedInput], None] | None = None,
     timeout_s: float = DIAL_TIMEOUT_S,
 ) -> Connection:
     """Connect to the expected node and return a connection that is ready for `async with`. Raises DialFailed."""
@@ -123,7 +123,7 @@ async def probe(
             if faults is not None:
                 await faults.wait_until_connectable(node_id)
             await DIALLER.get().probe(address)
-        except Refused:
+        except DialRefused:
             return True
         except DialFailed:
             return False
@@ -147,7 +147,7 @@ async def _connect(address: str) -> trio.SocketStream:
     except OSError as error:
         socket.close()
         if error.errno == errno.ECONNREFUSED:
-            raise Refused(f"{address}: connection refused") from None
+            raise DialRefused(f"{address}: connection refused") from None
         raise DialFailed(f"{address}: {error.strerror or error}") from None
     except BaseException:
         socket.close()

@@ -17,7 +17,7 @@ Received = list[tuple[Channel, Message]]
 """A batch of messages that arrived together, in order."""
 
 
-class Incoming:
+class IncomingFrames:
     """The receiving state of a connection.
 
     `greeted` is set by the peer's Hello. Input ends when one of these is set: `goodbye_reason`, `invalid_input` (a rule

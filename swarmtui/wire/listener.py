@@ -19,13 +19,13 @@ import attrs
 import trio
 
 from swarmtui.util import descriptors
-from swarmtui.wire.admission import Refusal
+from swarmtui.wire.admission import RefusedInput
 from swarmtui.wire.certificates import Credentials, Identity
 from swarmtui.wire.channels import MIB
 from swarmtui.wire.connection import Connection, ConnectionEnded
 from swarmtui.wire.connection_slots import ConnectionSlot, ConnectionSlots, NoSlot, slot_limit_for
 from swarmtui.wire.faults import LinkFaults
-from swarmtui.wire.listening_sockets import Accepted, Bind, Listener, bind_sockets
+from swarmtui.wire.listening_sockets import AcceptedConnection, Bind, Listener, bind_sockets
 from swarmtui.wire.queues import Budget
 from swarmtui.wire.rules import TOO_MANY
 from swarmtui.wire.throttle import Throttle
@@ -63,7 +63,7 @@ class _Acceptor:
     handler: Handler
     limits: ListenerLimits
     faults: LinkFaults | None
-    on_refused: Callable[[Refusal], None] | None
+    on_refused: Callable[[RefusedInput], None] | None
     wall: Callable[[], float]  # the wall clock, to check whether a certificate has expired
     slots: ConnectionSlots = attrs.field(init=False)
     handshakes_max: int = attrs.field(init=False)
@@ -95,7 +95,7 @@ class _Acceptor:
                     await trio.sleep(pause_s)
                     refused_at, pause_s = trio.current_time(), min(ACCEPT_PAUSE_MAX_S, 2 * pause_s)
 
-    async def serve_connection(self, accepted: Accepted) -> None:
+    async def serve_connection(self, accepted: AcceptedConnection) -> None:
         """Admit and serve one connection until it ends. A misbehaving peer never causes an exception here."""
         address = accepted.peer_address()
         try:
@@ -106,7 +106,7 @@ class _Acceptor:
             with trio.CancelScope(shield=True):
                 await accepted.aclose()
 
-    async def _admit(self, accepted: Accepted, address: str) -> ConnectionSlot | None:
+    async def _admit(self, accepted: AcceptedConnection, address: str) -> ConnectionSlot | None:
         """Authenticate the peer and allocate its slot. Return None if it is refused or disconnects."""
         self.arrivals += 1
         arrival = self.arrivals
@@ -134,7 +134,7 @@ class _Acceptor:
                 return await self._greet_or_refuse(connection)
             except HandshakeFailed as error:
                 if error.rule != HUNG_UP:  # clients abandon the dials that they no longer need
-                    self._report_refusal(Refusal(None, address, error.rule, error.reason))
+                    self._report_refusal(RefusedInput(None, address, error.rule, error.reason))
             except ConnectionEnded:
                 return None  # the peer left before its Hello; any refusal is already reported
             except OSError as error:  # a local shortage of descriptors or memory; the peer will retry
@@ -142,7 +142,7 @@ class _Acceptor:
             finally:
                 self.handshakes.pop(arrival, None)
         if scope.cancelled_caught:
-            self._report_refusal(Refusal(None, address, "handshake-timeout", "the handshake timed out"))
+            self._report_refusal(RefusedInput(None, address, "handshake-timeout", "the handshake timed out"))
         return None
 
     def _drop_oldest_if_full(self) -> None:
@@ -160,7 +160,7 @@ class _Acceptor:
             except NoSlot as error:
                 rule, reason = TOO_MANY, str(error)
         if slot is None:
-            self._report_refusal(Refusal(connection.identity, connection.address, rule, reason))
+            self._report_refusal(RefusedInput(connection.identity, connection.address, rule, reason))
             await connection.refuse(reason, rule)
             return None
         try:
@@ -190,9 +190,9 @@ class _Acceptor:
             self.slots.release(slot)
 
     def _report_eviction(self, connection: Connection, reason: str) -> None:
-        self._report_refusal(Refusal(connection.identity, connection.address, TOO_MANY, reason))
+        self._report_refusal(RefusedInput(connection.identity, connection.address, TOO_MANY, reason))
 
-    def _report_refusal(self, refusal: Refusal) -> None:
+    def _report_refusal(self, refusal: RefusedInput) -> None:
         if self.on_refused is not None:
             self.on_refused(refusal)
 
@@ -203,7 +203,7 @@ async def serve(
     handler: Handler,
     *,
     faults: LinkFaults | None = None,
-    on_refused: Callable[[Refusal], None] | None = None,
+    on_refused: Callable[[RefusedInput], None] | None = None,
     limits: ListenerLimits = ListenerLimits(),
     wall: Callable[[], float] = time.time,
     admin_pem: Path | None = None,
@@ -222,5 +222,5 @@ async def serve(
         task_status.started(bound)
 
 
-def _out_of_resources_refusal(address: str, error: OSError) -> Refusal:
-    return Refusal(None, address, "no-room", f"cannot accept the connection: {error.strerror or error}")
+def _out_of_resources_refusal(address: str, error: OSError) -> RefusedInput:
+    return RefusedInput(None, address, "no-room", f"cannot accept the connection: {error.strerror or error}")

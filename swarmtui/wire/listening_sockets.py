@@ -21,7 +21,7 @@ from swarmtui.wire.tls import handshake
 BACKLOG = 4096  # if the backlog is full, the client's kernel retries after a second
 
 
-class Accepted(Protocol):
+class AcceptedConnection(Protocol):
     """An incoming connection whose peer is not authenticated yet."""
 
     def peer_address(self) -> str: ...
@@ -36,7 +36,7 @@ class Accepted(Protocol):
 
 
 class Listener(Protocol):
-    async def accept(self) -> Accepted:
+    async def accept(self) -> AcceptedConnection:
         """Wait for the next connection. Raises OSError."""
 
     async def aclose(self) -> None: ...
@@ -66,7 +66,7 @@ class _SocketListener(Struct):
     credentials: Credentials
     admin_pem: Path | None
 
-    async def accept(self) -> Accepted:
+    async def accept(self) -> AcceptedConnection:
         return _AcceptedSocket(await self.listener.accept(), self.credentials, self.admin_pem)
 
     async def aclose(self) -> None:

@@ -19,7 +19,7 @@ SEND_BYTES_MAX = 128 * 1024  # per write, which bounds the delay of a higher-pri
 RETRANSMIT_S = 0.2  # on a reliable channel, loss becomes this delay, like a TCP retransmission
 
 
-class Outgoing:
+class OutgoingFrames:
     """The sending state of a connection. `lost_frames` is set if it must close because a fault dropped a frame."""
 
     def __init__(self, faults: LinkFaults | None, peer: Identity, clients: Budget | None = None) -> None:

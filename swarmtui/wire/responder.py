@@ -10,7 +10,7 @@ from typing import Any
 import attrs
 import trio
 
-from swarmtui.wire.admission import Refusal
+from swarmtui.wire.admission import RefusedInput
 from swarmtui.wire.answers import SPLITTABLE, split, split_in_half
 from swarmtui.wire.calls import ALLOWED, Answer, Call, PeerRole
 from swarmtui.wire.certificates import Identity
@@ -72,7 +72,7 @@ class Responder:
         nursery: trio.Nursery,
         *,
         allowed: Mapping[PeerRole, tuple[type, ...]] = ALLOWED,
-        on_refused: Callable[[Refusal], None] | None = None,
+        on_refused: Callable[[RefusedInput], None] | None = None,
     ) -> None:
         self._connection = connection
         self._answer = answer
@@ -107,7 +107,7 @@ class Responder:
             reason = f"a certificate of role {peer.role} may not make the call {type(call).__name__}"
         if reason:
             if self._on_refused is not None:
-                self._on_refused(Refusal(peer, self._connection.address, "call", reason))
+                self._on_refused(RefusedInput(peer, self._connection.address, "call", reason))
             self._fail(request.id, channel, "forbidden", reason)
         elif request.id in self._running:
             self._fail(request.id, channel, "protocol", f"call {request.id} is already in progress")
@@ -201,7 +201,7 @@ async def answer_calls(
     answer: Answerer,
     *,
     allowed: Mapping[PeerRole, tuple[type, ...]] = ALLOWED,
-    on_refused: Callable[[Refusal], None] | None = None,
+    on_refused: Callable[[RefusedInput], None] | None = None,
 ) -> None:
     """Handle the calls of a connection that carries nothing else, until it ends."""
     async with trio.open_nursery() as nursery:

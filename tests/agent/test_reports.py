@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from swarmtui.agent.reports import REPORTS_IN_FLIGHT_MAX, RESEND_S, STATUSES_PER_REPORT_MAX, Reports
+from swarmtui.agent.reports import REPORTS_IN_FLIGHT_MAX, RESEND_S, STATUSES_PER_REPORT_MAX, StatusReports
 from swarmtui.objects.records import TaskStatus
 from swarmtui.objects.states import TaskState
 
@@ -11,7 +11,7 @@ RUNNING = TaskStatus(TaskState.RUNNING, 2.0)
 
 
 def test_only_the_latest_status_of_a_task_is_sent() -> None:
-    reports = Reports()
+    reports = StatusReports()
     reports.put("a", READY)
     reports.put("b", READY)
     reports.put("a", RUNNING)
@@ -23,7 +23,7 @@ def test_only_the_latest_status_of_a_task_is_sent() -> None:
 
 
 def test_an_unacknowledged_status_is_resent_unless_superseded() -> None:
-    reports = Reports()
+    reports = StatusReports()
     reports.put("a", READY)
     reports.put("b", READY)
     reports.next_report(10.0)
@@ -35,7 +35,7 @@ def test_an_unacknowledged_status_is_resent_unless_superseded() -> None:
 
 
 def test_a_new_session_gets_all_statuses() -> None:
-    reports = Reports()
+    reports = StatusReports()
     reports.put("a", RUNNING)
     reports.put("b", READY)
     reports.acknowledge(reports.next_report(0.0)[0])  # type: ignore[index]
@@ -44,7 +44,7 @@ def test_a_new_session_gets_all_statuses() -> None:
 
 
 def test_an_acknowledgement_of_an_earlier_session_settles_nothing() -> None:
-    reports = Reports()
+    reports = StatusReports()
     reports.put("a", RUNNING)
     assert reports.next_report(0.0) == (1, (("a", RUNNING),))
     reports.start_session()
@@ -54,7 +54,7 @@ def test_an_acknowledgement_of_an_earlier_session_settles_nothing() -> None:
 
 
 def test_forgotten_tasks_are_not_reported() -> None:
-    reports = Reports()
+    reports = StatusReports()
     reports.put("a", RUNNING)
     reports.next_report(0.0)
     reports.put("b", READY)
@@ -65,7 +65,7 @@ def test_forgotten_tasks_are_not_reported() -> None:
 
 
 def test_report_size_and_reports_in_flight_are_bounded() -> None:
-    reports = Reports()
+    reports = StatusReports()
     for number in range(STATUSES_PER_REPORT_MAX + 1):
         reports.put(str(number), READY)
     first, second = reports.next_report(0.0), reports.next_report(0.0)
@@ -80,7 +80,7 @@ def test_report_size_and_reports_in_flight_are_bounded() -> None:
 
 
 def test_a_running_status_is_urgent_and_a_ready_one_is_not() -> None:
-    reports = Reports()
+    reports = StatusReports()
     assert not reports.is_urgent
     reports.put("a", READY)
     assert not reports.is_urgent

@@ -10,7 +10,7 @@ import pytest
 import trio
 
 from swarmtui.agent.launcher.client import LauncherLink
-from swarmtui.agent.launcher.output import LINE_BYTES_MAX, OUTPUT_NAME, Recorder
+from swarmtui.agent.launcher.output import LINE_BYTES_MAX, OUTPUT_NAME, OutputRecorder
 from swarmtui.agent.task.output import OutputReader, TextSearch
 from swarmtui.wire.task_calls import OutputLine
 
@@ -22,10 +22,10 @@ def stored(directory: Path) -> list[OutputLine]:
     return lines
 
 
-def record(directory: Path, *writes: bytes, is_terminal: bool = False) -> Recorder:
+def record(directory: Path, *writes: bytes, is_terminal: bool = False) -> OutputRecorder:
     """Record these writes, with a flush after each."""
     read, write = os.pipe()
-    recorder = Recorder(str(directory), {read: "stderr"}, is_terminal=is_terminal)
+    recorder = OutputRecorder(str(directory), {read: "stderr"}, is_terminal=is_terminal)
     for data in writes:
         os.write(write, data)
         recorder.read(read)

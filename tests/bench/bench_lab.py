@@ -17,7 +17,7 @@ import termios
 import time
 from pathlib import Path
 
-from swarmtui.lab.run import Run
+from swarmtui.lab.run import LabRun
 from swarmtui.lab.script import Script
 from tests.lab.random_moves import make_random_move
 
@@ -63,7 +63,7 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=3)
     options = parser.parse_args()
     for moves in (BASELINE_MOVES, options.moves):
-        run, rng = Run(Script(nodes=5)), random.Random(1)
+        run, rng = LabRun(Script(nodes=5)), random.Random(1)
         for _ in range(moves):
             make_random_move(run, rng)
         with tempfile.TemporaryDirectory() as directory:

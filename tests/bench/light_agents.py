@@ -18,7 +18,7 @@ from swarmtui.datadir.certificates import read_authority
 from swarmtui.datadir.layout import Layout, NodeLayout
 from swarmtui.host.provision.create import write_node
 from swarmtui.node.agent_session import AgentConnector
-from swarmtui.node.node import Node
+from swarmtui.node.node import RunningNode
 from swarmtui.node.power_pipe import Handover, die_when_pipe_closes
 from swarmtui.node.reporting.events import Events
 from swarmtui.objects.identifiers import new_id
@@ -77,7 +77,7 @@ async def run_node(directory: Path) -> None:
                 narrate=events.emit,
             )
 
-        await Node(opened, Handover(), events, make_agent).run()
+        await RunningNode(opened, Handover(), events, make_agent).run()
 
 
 async def main(directory: Path, count: int) -> None:

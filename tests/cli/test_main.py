@@ -20,7 +20,17 @@ from msgspec.structs import replace
 from swarmtui.cli import run_command
 from swarmtui.client.errors import NoQuorum, Refused, Unknown
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.framework.output import Column, Document, Failure, Inspection, Line, Listing, Note, Progress, Row
+from swarmtui.commands.framework.output import (
+    Column,
+    Document,
+    Failure,
+    Inspection,
+    Line,
+    Listing,
+    Note,
+    Row,
+    WaitProgress,
+)
 from swarmtui.commands.registry import REGISTRY
 from swarmtui.health.slot_progress import SlotMark, SlotProgress
 from swarmtui.interpreter.formats import parse_format
@@ -199,7 +209,7 @@ def terminal(**how: Any) -> Terminal:
 
 def test_progress_is_redrawn_on_a_terminal_and_printed_once_to_a_pipe():
     slots = (SlotProgress("1", SlotMark.RUNNING, "running"), SlotProgress("2", SlotMark.FAILED, "no suitable node"))
-    progress = Progress("web", slots, 1, 2)
+    progress = WaitProgress("web", slots, 1, 2)
     drawn = terminal(redraws=True, colours=True)
     drawn.show(progress)
     drawn.show(replace(progress, running=2, done=True))
@@ -216,7 +226,7 @@ def test_progress_is_redrawn_on_a_terminal_and_printed_once_to_a_pipe():
     piped.show(replace(progress, slots=(*slots, SlotProgress("3", SlotMark.MOVING, "failed: no", trouble=True))))
     assert piped.error.getvalue().endswith("web: 1 of 2 ready (3: failed: no)\n")
     nodes = terminal(redraws=True)
-    nodes.show(Progress("demo", (), 5, 7, unit="nodes"))
+    nodes.show(WaitProgress("demo", (), 5, 7, unit="nodes"))
     assert nodes.error.getvalue() == "overall progress: 5 out of 7 nodes\n"
     many = replace(progress, slots=slots * 20)
     few = terminal(redraws=True)
@@ -226,7 +236,7 @@ def test_progress_is_redrawn_on_a_terminal_and_printed_once_to_a_pipe():
 
 def test_progress_is_erased_before_other_output():
     drawn = terminal(redraws=True, width=20)
-    drawn.show(Progress("web", (), 1, 200, text="a long text that would wrap around"))
+    drawn.show(WaitProgress("web", (), 1, 200, text="a long text that would wrap around"))
     drawn.show(Note("stale"))
     assert drawn.error.getvalue() == "overall progress:…\n\x1b[1F\x1b[Jstale\n"
 
@@ -237,8 +247,8 @@ def test_control_characters_in_a_tasks_last_output_are_removed():
     slots = (SlotProgress("1", SlotMark.FAILED, words, trouble=True),)
     for redraws in (False, True):
         shown = terminal(redraws=redraws)
-        shown.show(Progress("web", slots, 0, 1))
-        shown.show(Progress("web", (), 0, 1, text=words))
+        shown.show(WaitProgress("web", slots, 0, 1))
+        shown.show(WaitProgress("web", (), 0, 1, text=words))
         shown.show(Note(words))
         shown.show(Failure(words))
         shown.fail(words)

@@ -4,25 +4,25 @@ from __future__ import annotations
 
 import pytest
 
-from swarmtui.client.lock_claim import Claim, Standing
+from swarmtui.client.lock_claim import ClaimState, LockClaim
 from swarmtui.objects.records import KeyValue, Lease
 
 
 @pytest.mark.parametrize(
     ("holder", "queue", "standing"),
     [
-        ("", (), Standing.OUTSIDE),
-        ("", ("other",), Standing.OUTSIDE),
-        ("other", (), Standing.OUTSIDE),
-        ("", ("own",), Standing.NEXT),
-        ("", ("own", "other"), Standing.NEXT),
-        ("", ("other", "own"), Standing.WAITING),
-        ("other", ("own",), Standing.WAITING),
-        ("own", (), Standing.HOLDING),
-        ("own", ("other",), Standing.HOLDING),
+        ("", (), ClaimState.OUTSIDE),
+        ("", ("other",), ClaimState.OUTSIDE),
+        ("other", (), ClaimState.OUTSIDE),
+        ("", ("own",), ClaimState.NEXT),
+        ("", ("own", "other"), ClaimState.NEXT),
+        ("", ("other", "own"), ClaimState.WAITING),
+        ("other", ("own",), ClaimState.WAITING),
+        ("own", (), ClaimState.HOLDING),
+        ("own", ("other",), ClaimState.HOLDING),
     ],
 )
-def test_the_standing_follows_from_the_keys_alone(holder: str, queue: tuple[str, ...], standing: Standing):
+def test_the_standing_follows_from_the_keys_alone(holder: str, queue: tuple[str, ...], standing: ClaimState):
     def key(id: str, version: int, lease: str) -> KeyValue:
         return KeyValue(id, version, 0.0, 0.0, b"the same name", lease)
 
@@ -30,5 +30,5 @@ def test_the_standing_follows_from_the_keys_alone(holder: str, queue: tuple[str,
     records += [key("locks/job/note", 2, "")]  # not a waiter, because it has no lease
     records += [key("locks/job", 3, holder)] if holder else []
     records += [key(f"locks/job/{lease}", 4 + place, lease) for place, lease in enumerate(queue)]
-    claim = Claim("job", Lease(id="own", holder="the same name", ttl_s=6.0))
+    claim = LockClaim("job", Lease(id="own", holder="the same name", ttl_s=6.0))
     assert claim.standing(claim.select_keys(sorted(records, key=lambda record: record.id))) is standing

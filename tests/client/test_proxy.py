@@ -7,7 +7,7 @@ from contextlib import asynccontextmanager
 import trio
 
 from swarmtui.client.blocking_bridge import _BlockingBridge
-from swarmtui.client.proxy import Proxy
+from swarmtui.client.proxy import BlockingProxy
 from swarmtui.client.trio_thread import TrioThread
 
 
@@ -42,7 +42,7 @@ async def connection():
 def test_each_kind_of_method_is_bridged_without_an_annotation():
     thread = TrioThread(connection())
     try:
-        proxy = Proxy(thread.opened.result(), _BlockingBridge(thread))
+        proxy = BlockingProxy(thread.opened.result(), _BlockingBridge(thread))
         assert (proxy.double(2), proxy.forward(3), proxy.plain()) == (4, 6, True)
         assert list(proxy.count()) == list(proxy.forward_count()) == [0, 1, 2]
         with proxy.hold() as held:

@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 
 from swarmtui.client import Conflict, NoQuorum, Unknown
 from swarmtui.client.requests import write_watchdog, writes
-from swarmtui.client.requests.writes import Session
+from swarmtui.client.requests.writes import WriteSession
 from swarmtui.objects.operations import Put, Transaction
 from swarmtui.objects.records import KeyValue
 from swarmtui.store import sessions as stored
@@ -201,7 +201,7 @@ async def test_cancelled_writes_do_not_fill_the_session(world, cluster):
 @pytest.mark.slow
 @given(st.lists(st.booleans()), st.randoms())
 def test_lowest_is_always_the_lowest_unanswered_serial(steps: list[bool], random) -> None:
-    session, open_serials, given_out = Session(1), set(), 0
+    session, open_serials, given_out = WriteSession(1), set(), 0
     for begins in steps:
         if begins or not open_serials:
             given_out += 1

@@ -2,7 +2,7 @@
 
 from types import SimpleNamespace
 
-from swarmtui.client.routing.survey import Contact, Survey
+from swarmtui.client.routing.survey import Contact, ManagerReports
 
 
 def report(name: str, role: str, leader: str, heard: str, term: int = 1) -> SimpleNamespace:
@@ -23,8 +23,8 @@ def followers(names: str, leader: str) -> list[SimpleNamespace]:
     return [report(name, "follower", leader, name + leader) for name in names]
 
 
-def survey(*reports: SimpleNamespace, relay: str = "") -> Survey:
-    return Survey({report.node_id: report for report in reports}, relay)
+def survey(*reports: SimpleNamespace, relay: str = "") -> ManagerReports:
+    return ManagerReports({report.node_id: report for report in reports}, relay)
 
 
 def test_a_confirmed_read_counts_for_more_than_naming_a_leader_or_hearing_many_managers():

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from swarmtui.commands.framework.command import Context, Place
-from swarmtui.commands.framework.output import Recorder
+from swarmtui.commands.framework.output import CollectedOutput
 from swarmtui.interpreter.execution import with_global_options
 from swarmtui.interpreter.grammar import parse, split_line
 from tests.commands.fake_answers import NOW
@@ -33,13 +33,13 @@ def cluster(machine: FakeMachine) -> FakeCluster:
 
 
 @pytest.fixture
-def run_command(machine: FakeMachine, tmp_path: Path) -> Callable[..., Awaitable[Recorder]]:
+def run_command(machine: FakeMachine, tmp_path: Path) -> Callable[..., Awaitable[CollectedOutput]]:
     """`await run_command("service ls")` returns the recorded output, or raises the command's error."""
 
-    async def run(line: str, *, read_input: bytes = b"", **changes: Any) -> Recorder:
+    async def run(line: str, *, read_input: bytes = b"", **changes: Any) -> CollectedOutput:
         parsed = parse(split_line(line))
         assert parsed.command is not None
-        out = run.out = Recorder()  # type: ignore[attr-defined] # what was shown before an error
+        out = run.out = CollectedOutput()  # type: ignore[attr-defined] # what was shown before an error
         start = changes.get("start", tmp_path)
         place = Place(None, start, run.environment, is_terminal=changes.get("is_terminal", False))
         place, arguments = with_global_options(parsed, place)
@@ -47,7 +47,7 @@ def run_command(machine: FakeMachine, tmp_path: Path) -> Callable[..., Awaitable
             out=out,
             place=place,
             machine=machine,
-            found=machine.cluster,
+            connected_cluster=machine.cluster,
             read_input=lambda limit: read_input[:limit],
             confirm=changes.get("confirm"),
             wall=run.wall,

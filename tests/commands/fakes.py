@@ -11,7 +11,7 @@ import attrs
 
 from swarmtui.client.errors import ClientError, Conflict, NoQuorum, NotReached, Refused
 from swarmtui.client.nodes import Nodes
-from swarmtui.commands.framework.effects import View
+from swarmtui.commands.framework.effects import TargetView
 from swarmtui.health.assessment import Quorum
 from swarmtui.health.partitions import cut_pairs, sorted_pairs
 from swarmtui.health.status import ClusterStatus, service_status
@@ -136,9 +136,11 @@ class FakeCluster:
     def find_node(self, name: str) -> Node | None:
         return next((node for node in self.store.all(Node) if node.name == name), None)
 
-    async def view(self) -> View:
+    async def view(self) -> TargetView:
         store = self.store
-        return View(await self.status(), tuple(store.all(Node)), tuple(store.all(Service)), tuple(store.all(Task)))
+        return TargetView(
+            await self.status(), tuple(store.all(Node)), tuple(store.all(Service)), tuple(store.all(Task))
+        )
 
     def add_service(self, service: Service) -> Service:
         self.write(Create(service))

@@ -17,7 +17,7 @@ from typing import NoReturn
 
 import attrs
 
-from swarmtui.console.drawing.log_boxes import Entry
+from swarmtui.console.drawing.log_boxes import EntryState
 from swarmtui.console.live.cluster_link import best_records_source, should_switch_source
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.node_condition import NodeCondition
@@ -422,10 +422,10 @@ class Onlooker:
             self.fail(statement, picture)
         for row in figure.rows:
             for index, box in zip(figure.indexes, row.boxes, strict=True):
-                if box.entry is Entry.COMMITTED and index > self.cluster.observer.last_committed_index:
+                if box.entry is EntryState.COMMITTED and index > self.cluster.observer.last_committed_index:
                     self.fail(f"entry {index} is not committed", picture)
                 is_the_committed_one = index in committed and committed[index].term == box.term
-                if box.entry is Entry.CONFLICTING and is_the_committed_one:
+                if box.entry is EntryState.CONFLICTING and is_the_committed_one:
                     self.fail(f"entry {index} of term {box.term} will not be overwritten", picture)
 
     def _check_tasks(self, picture: Picture) -> None:

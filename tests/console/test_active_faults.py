@@ -8,7 +8,7 @@ import attrs
 import pytest
 
 from swarmtui.console.actions.risk import predict
-from swarmtui.console.keys.commands import Invocation, NotApplicable, Target, describe_partition_side, invocation_for
+from swarmtui.console.keys.commands import Invocation, KeyTarget, NotApplicable, describe_partition_side, invocation_for
 from swarmtui.console.model.observations import HostSeen
 from swarmtui.console.panes.badge import health_badge
 from swarmtui.console.panes.status_line import StatusLine
@@ -57,7 +57,7 @@ def test_the_header_lists_a_paused_task_and_a_cut_between_services(observed) -> 
 
 def test_p_pauses_and_resumes_a_task_or_its_service_and_heal_says_that_it_does_not(observed) -> None:
     task_id = pause(observed.cluster, "web.2")
-    targets = Target("task", "web.2", task_id), Target("service", "web")
+    targets = KeyTarget("task", "web.2", task_id), KeyTarget("service", "web")
     picture = observed.picture()
     assert [invocation_for("pause", one, picture).words for one in targets] == [("resume", "web.2"), ("resume", "web")]
     assert (picture.service("web").running, picture.service("web").text) == (4, "1 of 5 paused")

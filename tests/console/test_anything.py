@@ -16,7 +16,7 @@ from swarmtui.console.model.lanes import Lane, lane_cells
 from swarmtui.console.model.log_book import LogBook
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.health.partitions import largest_side_size
-from swarmtui.health.quorum import Quorum, QuorumHealth
+from swarmtui.health.quorum import QuorumHealth, QuorumState
 from swarmtui.objects.membership import majority
 from swarmtui.wire.node_calls import LogLine, LogLines
 from tests.console.fake_cluster import ScriptedCluster
@@ -74,7 +74,7 @@ def test_the_largest_side_is_what_a_naive_count_finds(size: int, data) -> None:
 
 @given(st.integers(1, 9), st.integers(0, 9), st.booleans())
 def test_the_health_label_agrees_with_the_quorum_sentence(voters: int, up: int, held: bool) -> None:
-    quorum = Quorum(voters, min(up, voters), held)
+    quorum = QuorumState(voters, min(up, voters), held)
     text = f"{quorum.health_label} {quorum.description}"
     assert ("no writes" in text) == (quorum.up < quorum.needed or not held)
     if quorum.health is QuorumHealth.MAY_FAIL:

@@ -9,7 +9,7 @@ import pytest
 from rich.cells import cell_len
 from textual.events import Key
 
-from swarmtui.commands.framework.effects import Effect, Ending, Voters
+from swarmtui.commands.framework.effects import PredictedEffect, ServiceOutage, Voters
 from swarmtui.console.drawing.ink import fit_name, one_line
 from swarmtui.console.keys.commands import Invocation, confirmation_for
 from swarmtui.console.modals.confirm import Confirm
@@ -274,8 +274,8 @@ def test_the_focus_is_restored_after_a_typed_command_unless_it_opened_a_pane(ui)
 def test_a_confirmation_about_many_services_keeps_its_buttons_visible(ui, size) -> None:
     async def scene(app, cluster, pilot):
         picture = app.state.live_picture()
-        endings = tuple(Ending(f"service-{number}", 1, 1) for number in range(12))
-        effect = Effect("", loses_quorum=True, endings=endings, voters=Voters(3, 2, 5, 3))
+        endings = tuple(ServiceOutage(f"service-{number}", 1, 1) for number in range(12))
+        effect = PredictedEffect("", loses_quorum=True, endings=endings, voters=Voters(3, 2, 5, 3))
         question = confirmation_for(Invocation(("kill", "n1")), effect, picture)
         assert "8 more services lose their last replica too." in question.lines
         app.push_screen(Confirm(question))

@@ -9,7 +9,7 @@ import pytest
 
 from swarmtui.console.drawing.connection_graph import connection_legend, connection_row
 from swarmtui.console.drawing.ink import to_ascii
-from swarmtui.console.model.connection_book import Connections
+from swarmtui.console.model.connection_book import ConnectionTotals
 from swarmtui.console.model.costs import describe_cost
 from swarmtui.console.model.news import News
 from swarmtui.console.model.observations import ConnectionsSeen, RecordsSeen
@@ -51,29 +51,31 @@ def plain(spans) -> str:
 @pytest.mark.parametrize(
     ("connections", "text"),
     [
-        (Connections(accepted=41), "41 connections, none failed"),
-        (Connections(accepted=1, waited=1, longest_wait_s=2), "1 connection, none failed, 1 waited up to 2.0 s"),
-        (Connections(accepted=4, failed=2), "6 connections, 2 failed"),
-        (Connections(accepted=4, waiting=2), "6 connections, 2 kept waiting"),
-        (Connections(accepted=4, broken=1), "4 connections, 1 open connection broke"),
-        (Connections(broken=3), "3 open connections broke"),
-        (Connections(accepted=9, closed_s=1.5), "port closed for 1.5 s"),
-        (Connections(failed=1, closed_s=5, is_closed=True), "port closed for 5.0 s so far, 1 connection failed"),
+        (ConnectionTotals(accepted=41), "41 connections, none failed"),
+        (ConnectionTotals(accepted=1, waited=1, longest_wait_s=2), "1 connection, none failed, 1 waited up to 2.0 s"),
+        (ConnectionTotals(accepted=4, failed=2), "6 connections, 2 failed"),
+        (ConnectionTotals(accepted=4, waiting=2), "6 connections, 2 kept waiting"),
+        (ConnectionTotals(accepted=4, broken=1), "4 connections, 1 open connection broke"),
+        (ConnectionTotals(broken=3), "3 open connections broke"),
+        (ConnectionTotals(accepted=9, closed_s=1.5), "port closed for 1.5 s"),
+        (ConnectionTotals(failed=1, closed_s=5, is_closed=True), "port closed for 5.0 s so far, 1 connection failed"),
     ],
 )
-def test_none_failed_is_said_only_if_every_connection_is_accounted_for(connections: Connections, text: str) -> None:
+def test_none_failed_is_said_only_if_every_connection_is_accounted_for(
+    connections: ConnectionTotals, text: str
+) -> None:
     assert describe_cost(connections) == text
 
 
 def test_each_outcome_has_its_own_symbol_also_in_ascii() -> None:
     outcomes = [
-        Connections(accepted=6),
-        Connections(accepted=6, to_old=6),
-        Connections(accepted=6, to_old=3, to_new=3),
-        Connections(accepted=6, to_new=6),
-        Connections(accepted=6, waited=1),
-        Connections(accepted=6, failed=1),
-        Connections(accepted=6, closed_s=0.5),
+        ConnectionTotals(accepted=6),
+        ConnectionTotals(accepted=6, to_old=6),
+        ConnectionTotals(accepted=6, to_old=3, to_new=3),
+        ConnectionTotals(accepted=6, to_new=6),
+        ConnectionTotals(accepted=6, waited=1),
+        ConnectionTotals(accepted=6, failed=1),
+        ConnectionTotals(accepted=6, closed_s=0.5),
     ]
     row = plain(connection_row([None, {}, *({"web": outcome} for outcome in outcomes)], 9))
     assert row == "·_▇░▒▓◐✗╳"
@@ -81,7 +83,7 @@ def test_each_outcome_has_its_own_symbol_also_in_ascii() -> None:
 
 
 def test_one_closed_port_does_not_hide_that_another_is_served() -> None:
-    second = {"web": Connections(accepted=6), "api": Connections(closed_s=1.0)}
+    second = {"web": ConnectionTotals(accepted=6), "api": ConnectionTotals(closed_s=1.0)}
     assert connection_row([second], 1) == (("▇", "bad"),)
     assert plain(connection_legend([second])) == "port closed: api"
 

@@ -18,7 +18,7 @@ from swarmtui.console.help_text import help_lines
 from swarmtui.console.keys.commands import Invocation
 from swarmtui.console.keys.table import ALIASES, KEYS
 from swarmtui.console.keys.user_keys import parse_custom_keys
-from swarmtui.console.layouts import Layout, initial_layout
+from swarmtui.console.layouts import ScreenLayout, initial_layout
 from swarmtui.console.model.observations import TaskUsage, UsageSeen
 from swarmtui.console.model.picture import Banner
 from swarmtui.console.panes.line_widget import LineWidget
@@ -65,9 +65,9 @@ def test_services_are_read_scaled_and_rolled_back_in_their_layout(ui, tmp_path):
         assert {cluster.tasks[task].service_name for _, task in cluster.followed} == {"flaky", "ticker"}
 
     ui(scene, (120, 35), toasts=True, directory=tmp_path)
-    assert initial_layout(fake_manifest(), tmp_path) is Layout.SERVICES
-    assert initial_layout(fake_manifest(), tmp_path / "another") is Layout.RAFT
-    assert initial_layout(attrs.evolve(fake_manifest(), cluster_file="Procfile"), None) is Layout.SERVICES
+    assert initial_layout(fake_manifest(), tmp_path) is ScreenLayout.SERVICES
+    assert initial_layout(fake_manifest(), tmp_path / "another") is ScreenLayout.RAFT
+    assert initial_layout(attrs.evolve(fake_manifest(), cluster_file="Procfile"), None) is ScreenLayout.SERVICES
 
 
 def test_a_crashed_program_is_started_from_its_last_output_which_then_follows_it(ui):

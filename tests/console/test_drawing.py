@@ -9,8 +9,8 @@ from hypothesis import strategies as st
 
 from swarmtui.console.drawing.cluster import cluster_rows
 from swarmtui.console.drawing.ink import Line, line_width, to_ascii
-from swarmtui.console.drawing.log_boxes import Box, BoxRow, Entry, legend, legend_of_signs, log_boxes
-from swarmtui.console.drawing.node_card import Card, Standing, node_card, wrap_words
+from swarmtui.console.drawing.log_boxes import Box, BoxRow, EntryState, legend, legend_of_signs, log_boxes
+from swarmtui.console.drawing.node_card import Card, CardStyle, node_card, wrap_words
 from swarmtui.console.drawing.write_graph import Second, bar_rows, leader_row
 from swarmtui.console.panes.output_view import wrap_line
 
@@ -20,9 +20,9 @@ def text_of(lines: Sequence[Line]) -> list[str]:
 
 
 def test_cards_links_and_a_wall_can_be_read_without_colours() -> None:
-    leader = Card("n1", Standing.LEADER, "◆ LEADER", 3, votes=(True, True, False), tasks=(("web", ""),))
-    follower = Card("n2", Standing.FOLLOWER, "follower", 3, timer=0.6, follows="n1", link_label="voted for n1")
-    dead = Card("n3", Standing.DEAD, "✗ KILLED", 2, is_selected=True)
+    leader = Card("n1", CardStyle.LEADER, "◆ LEADER", 3, votes=(True, True, False), tasks=(("web", ""),))
+    follower = Card("n2", CardStyle.FOLLOWER, "follower", 3, timer=0.6, follows="n1", link_label="voted for n1")
+    dead = Card("n3", CardStyle.DEAD, "✗ KILLED", 2, is_selected=True)
     assert text_of(cluster_rows([[leader, follower], [dead]], 49, 1, ["", "cut off"])) == [
         "┏━ n1 ━━━━━━━━┓ ╭─ n2 ────────╮ ╳ ╭╌ ▸ n3 ╌╌╌╌╌╌╮",
         "┃ ◆ LEADER    ┃ │ follower    │ ╳ ╎ ✗ KILLED    ╎",
@@ -34,7 +34,7 @@ def test_cards_links_and_a_wall_can_be_read_without_colours() -> None:
 
 
 def test_every_standing_has_a_border_of_its_own_in_ascii() -> None:
-    standings = (Standing.LEADER, Standing.FOLLOWER, Standing.CANDIDATE, Standing.DEAD)
+    standings = (CardStyle.LEADER, CardStyle.FOLLOWER, CardStyle.CANDIDATE, CardStyle.DEAD)
     tops = {to_ascii(text_of(node_card(Card("n1", standing, "role"), 15))[0]) for standing in standings}
     assert len(tops) == len(standings)
     assert "?" not in "".join(tops)
@@ -42,7 +42,7 @@ def test_every_standing_has_a_border_of_its_own_in_ascii() -> None:
 
 @given(st.text(max_size=30).filter(str.isprintable), st.integers(9, 30), st.integers(0, 10**12), st.integers(0, 9))
 def test_a_card_is_exactly_as_large_as_asked(name: str, width: int, term: int, tasks: int) -> None:
-    card = Card(name, Standing.CANDIDATE, "▲ candidate", term, votes=(True,) * 7, tasks=((name, ""),) * tasks)
+    card = Card(name, CardStyle.CANDIDATE, "▲ candidate", term, votes=(True,) * 7, tasks=((name, ""),) * tasks)
     assert [line_width(line) for line in node_card(card, width, 2)] == [width] * 6
 
 
@@ -52,11 +52,11 @@ def test_tasks_that_do_not_fit_are_counted() -> None:
 
 
 def test_boxes_differ_by_shape_and_left_out_entries_are_marked() -> None:
-    old, new = Box(Entry.COMMITTED, 1), Box(Entry.COMMITTED, 3)
+    old, new = Box(EntryState.COMMITTED, 1), Box(EntryState.COMMITTED, 3)
     rows = [
-        BoxRow((("n1", ""),), (old, new, Box(Entry.UNCOMMITTED, 3, is_changed=True)), (("leader", ""),)),
-        BoxRow((("n2", ""),), (old, Box(Entry.CONFLICTING, 2), Box(Entry.MISSING))),
-        BoxRow((("n3", ""),), (Box(Entry.COMPACTED), new, Box(Entry.UNKNOWN))),
+        BoxRow((("n1", ""),), (old, new, Box(EntryState.UNCOMMITTED, 3, is_changed=True)), (("leader", ""),)),
+        BoxRow((("n2", ""),), (old, Box(EntryState.CONFLICTING, 2), Box(EntryState.MISSING))),
+        BoxRow((("n3", ""),), (Box(EntryState.COMPACTED), new, Box(EntryState.UNKNOWN))),
     ]
     assert text_of(log_boxes([4, 5, 90], rows, 40)) == [
         "index  4   5     90",
@@ -87,7 +87,7 @@ def test_wrapping_loses_nothing(text: str, width: int) -> None:
 
 
 def test_long_indexes_label_the_same_columns_after_each_write():
-    row = BoxRow((("n1", ""),), (Box(Entry.COMMITTED, 2),) * 8)
+    row = BoxRow((("n1", ""),), (Box(EntryState.COMMITTED, 2),) * 8)
     for last in range(1010, 1014):
         labels = text_of(log_boxes(range(last - 7, last + 1), [row], 80))[0]
         assert labels.rstrip() == f"index     {last - 6}    {last - 4}    {last - 2}    {last}"

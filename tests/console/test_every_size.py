@@ -11,8 +11,8 @@ import attrs
 import pytest
 from rich.cells import cell_len
 
-from swarmtui.console.arrangement import WRITES, Needs, arrange
-from swarmtui.console.layouts import EVENTS, OUTPUT, RAFT, SERVICES, TASKS, Layout
+from swarmtui.console.arrangement import WRITES, PaneNeeds, arrange
+from swarmtui.console.layouts import EVENTS, OUTPUT, RAFT, SERVICES, TASKS, ScreenLayout
 from swarmtui.console.panes.too_small import HEIGHT_MIN, WIDTH_MIN
 from tests.console.driver import lines_after, on_cluster, press
 
@@ -27,10 +27,10 @@ def node_heights(managers: int, workers: int, height: int) -> list[range]:
     return [range(6, 9 + (height >= 36)), range(7, 10 + (height >= 36)), range(min(table, 6), table + 1)]
 
 
-def needs_for(width: int, height: int, managers: int, dice: random.Random) -> Needs:
+def needs_for(width: int, height: int, managers: int, dice: random.Random) -> PaneNeeds:
     active = dice.choice(PANES)
-    return Needs(
-        layout=Layout.RAFT,
+    return PaneNeeds(
+        layout=ScreenLayout.RAFT,
         width=width,
         height=height - BARS,
         active=active,
@@ -47,9 +47,11 @@ def needs_for(width: int, height: int, managers: int, dice: random.Random) -> Ne
     )
 
 
-def in_each_layout(needs: Needs) -> Iterator[Needs]:
-    for layout in Layout:
-        yield attrs.evolve(needs, layout=layout, active=max(needs.active, RAFT if layout is Layout.RAFT else SERVICES))
+def in_each_layout(needs: PaneNeeds) -> Iterator[PaneNeeds]:
+    for layout in ScreenLayout:
+        yield attrs.evolve(
+            needs, layout=layout, active=max(needs.active, RAFT if layout is ScreenLayout.RAFT else SERVICES)
+        )
 
 
 def test_the_services_of_a_replay_at_100x30_get_their_rows_before_the_writes() -> None:

@@ -11,8 +11,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from swarmtui.console.arrangement import NODES, Needs, arrange
-from swarmtui.console.layouts import EVENTS, OUTPUT, PANES, Layout
+from swarmtui.console.arrangement import NODES, PaneNeeds, arrange
+from swarmtui.console.layouts import EVENTS, OUTPUT, PANES, ScreenLayout
 from swarmtui.console.modals.text import TextPage
 from swarmtui.console.model.event_book import merge_repeats
 from swarmtui.console.model.node_condition import NodeCondition
@@ -365,11 +365,13 @@ def test_locating_a_hit_gives_up_on_a_slow_pattern() -> None:
     assert search.problem == "pattern too slow"
 
 
-@given(st.data(), st.sampled_from(Layout), st.integers(60, 220), st.integers(7, 60), st.sampled_from(PANES))
-def test_panes_fill_the_screen_without_overlap(data, layout: Layout, width: int, height: int, active: int) -> None:
-    if layout is Layout.SWARM:
+@given(st.data(), st.sampled_from(ScreenLayout), st.integers(60, 220), st.integers(7, 60), st.sampled_from(PANES))
+def test_panes_fill_the_screen_without_overlap(
+    data, layout: ScreenLayout, width: int, height: int, active: int
+) -> None:
+    if layout is ScreenLayout.SWARM:
         active, height = max(2, active), max(14, height)  # this layout has no log and no lesson panel
-    needs = Needs(
+    needs = PaneNeeds(
         layout=layout,
         width=width,
         height=height,

@@ -8,7 +8,7 @@ from textual.driver import Driver
 from swarmtui.console.model.output_book import OutputBook
 from swarmtui.console.model.services import ServiceState
 from swarmtui.console.panes.badge import health_badge
-from swarmtui.health.troubles import Kind, Trouble
+from swarmtui.health.troubles import Trouble, TroubleKind
 from swarmtui.wire.task_calls import OutputLine, OutputLines
 from tests.console.driver import press, wait_for_text
 from tests.console.scenes import scripted
@@ -20,7 +20,7 @@ def test_a_service_has_one_colour_in_badge_and_row(ui):
         await pilot.pause()
         view, pane = app.view(), app.main_screen.panes[2]
         cases = [(state, None) for state in ServiceState if state is not ServiceState.IN_TROUBLE]
-        states = dict.fromkeys(Kind, ServiceState.IN_TROUBLE) | {Kind.TASK_PAUSED: ServiceState.PAUSED}
+        states = dict.fromkeys(TroubleKind, ServiceState.IN_TROUBLE) | {TroubleKind.TASK_PAUSED: ServiceState.PAUSED}
         cases += [(state, Trouble("agent", kind, "why", "")) for kind, state in states.items()]
         for state, trouble in cases:
             for running in (0, 1):

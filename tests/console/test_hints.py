@@ -5,7 +5,7 @@ import re
 import pytest
 from textual.widgets import Input, Label
 
-from swarmtui.console.drawing.log_boxes import Entry
+from swarmtui.console.drawing.log_boxes import EntryState
 from swarmtui.console.panes.log_figure import log_figure
 from swarmtui.console.panes.log_grid import LogGrid
 from swarmtui.console.view import View
@@ -91,7 +91,7 @@ def test_a_recording_shows_no_unknown_entries_for_healthy_followers(observed):
     cluster.fetch_log("n1", last - 5, last)
     figure = log_figure(view_of(observed, held_at=observed.now), 100, 6)
     assert list(figure.indexes) == list(range(last - 5, last + 1))
-    assert {box.entry for row in figure.rows[:4] for box in row.boxes} == {Entry.COMMITTED}
+    assert {box.entry for row in figure.rows[:4] for box in row.boxes} == {EntryState.COMMITTED}
 
 
 @pytest.mark.slow

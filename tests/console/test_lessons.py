@@ -12,8 +12,8 @@ from hypothesis import strategies as st
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.teaching.catalogue import find_lesson
 from swarmtui.commands.teaching.player import Player
-from swarmtui.console.arrangement import NODES, STORY, WRITES, Needs
-from swarmtui.console.layouts import EVENTS, PANES, Layout
+from swarmtui.console.arrangement import NODES, STORY, WRITES, PaneNeeds
+from swarmtui.console.layouts import EVENTS, PANES, ScreenLayout
 from swarmtui.console.lesson_app import LessonApp
 from swarmtui.console.lesson_picture import arrange_lesson
 from swarmtui.console.terminal.screen_files import screen_text
@@ -62,8 +62,8 @@ def test_a_lesson_is_played_to_its_end_with_keys():
 
 @given(st.integers(7, 60), st.sampled_from(PANES), st.integers(1, 9), st.booleans(), st.booleans())
 def test_a_lessons_panes_fill_the_screen_without_the_graph(height, active, managers, lists_entries, shows_story):
-    needs = Needs(
-        layout=Layout.RAFT,
+    needs = PaneNeeds(
+        layout=ScreenLayout.RAFT,
         width=80,
         height=height,
         active=active,

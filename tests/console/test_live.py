@@ -25,7 +25,7 @@ from swarmtui.client.discovery import read_manifest
 from swarmtui.console.app import ConsoleApp
 from swarmtui.console.live.cluster_link import ClusterLink
 from swarmtui.console.model.node_condition import NodeCondition
-from swarmtui.console.model.picture import Connection
+from swarmtui.console.model.picture import ConnectionState
 from swarmtui.console.start import open_console
 from swarmtui.health.quorum import QuorumHealth
 from tests.cluster.conftest import RealCluster, ended
@@ -186,7 +186,7 @@ def test_the_console_stays_live_while_the_host_is_stopped(live: RealCluster) -> 
         os.kill(live.host_pid(), signal.SIGSTOP)
         try:
             await console.until("the host's silence said", lambda p: not p.host_answers)
-            assert console.picture.connection is Connection.LIVE
+            assert console.picture.connection is ConnectionState.LIVE
             assert console.picture.quorum.health is QuorumHealth.HEALTHY
         finally:
             os.kill(live.host_pid(), signal.SIGCONT)

@@ -14,7 +14,7 @@ import pytest
 from swarmtui.client.recording_file import RecordingReader
 from swarmtui.console.history.journals import prepend_journals
 from swarmtui.console.history.timeline import Timeline
-from swarmtui.console.model.connection_book import Connections
+from swarmtui.console.model.connection_book import ConnectionTotals
 from swarmtui.console.model.observations import HostSeen
 from swarmtui.console.model.picture import Picture
 from tests.cluster.conftest import RealCluster, ended
@@ -52,8 +52,8 @@ def request(port: int) -> str:
         return response.read().decode().split()[0]
 
 
-def all_connections(picture: Picture) -> Connections:
-    result = Connections()
+def all_connections(picture: Picture) -> ConnectionTotals:
+    result = ConnectionTotals()
     for services in picture.connections.values():
         result = result.followed_by(services["web"])
     return result

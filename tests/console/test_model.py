@@ -13,9 +13,9 @@ from swarmtui.console.actions.risk import predict
 from swarmtui.console.keys.commands import Invocation
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.observations import HostSeen, NodeLost
-from swarmtui.console.model.picture import Connection
+from swarmtui.console.model.picture import ConnectionState
 from swarmtui.health.partitions import largest_side_size
-from swarmtui.health.quorum import Quorum, QuorumHealth
+from swarmtui.health.quorum import QuorumHealth, QuorumState
 from swarmtui.objects.older_wording import abbreviate
 from swarmtui.objects.records import Service, UpdateStatus
 from swarmtui.objects.states import TaskState, UpdateState
@@ -49,7 +49,7 @@ def test_the_model_imports_no_ui_async_or_io_library() -> None:
 def test_each_quorum_state_has_its_label_and_sentence(
     voters: int, up: int, held: bool, word: str, sentence: str
 ) -> None:
-    quorum = Quorum(voters, up, held)
+    quorum = QuorumState(voters, up, held)
     assert (quorum.health_label, quorum.description) == (word, sentence)
 
 
@@ -79,7 +79,7 @@ def test_a_healthy_cluster_says_who_leads_and_that_services_run(observed) -> Non
     assert (picture.leadership.name, picture.leadership.term) == ("n1", 7)
     assert [service.name for service in picture.services] == ["agent", "flaky", "ticker", "web"]
     assert not any(service.is_below_desired for service in picture.services)
-    assert picture.connection is Connection.LIVE
+    assert picture.connection is ConnectionState.LIVE
 
 
 def test_killing_the_leader_is_summed_up_in_measured_figures(observed) -> None:
@@ -193,7 +193,7 @@ def test_the_picture_is_stale_when_all_nodes_are_silent(observed) -> None:
     for _ in range(10):
         observed.cluster.step(1.0)
     picture = observed.picture()
-    assert picture.connection is Connection.STALE
+    assert picture.connection is ConnectionState.STALE
     assert picture.connection_since == pytest.approx(last_heard)
     assert picture.quorum.health is QuorumHealth.UNKNOWN
     assert picture.services  # the last known state is still shown

@@ -10,7 +10,7 @@ import random
 
 import pytest
 
-from swarmtui.health.quorum import Quorum
+from swarmtui.health.quorum import QuorumState
 from swarmtui.raft.options import RaftOptions
 from swarmtui.sim.cluster import SimulatedCluster
 from swarmtui.sim.parameters import Parameters
@@ -73,6 +73,6 @@ def test_the_console_makes_no_false_claim_under_random_faults(seed: int) -> None
     assert leader.core is not None
     voters = len(leader.core.members.voters)
     assert picture.leadership.name == leader.id
-    assert picture.quorum == Quorum(voters, voters, held=True)
+    assert picture.quorum == QuorumState(voters, voters, held=True)
     assert {task.id for task in picture.tasks if task.is_running} == onlooker.history[-1].tasks
     assert onlooker.checks > 90

@@ -5,8 +5,8 @@ from __future__ import annotations
 import attrs
 import pytest
 
-from swarmtui.commands.framework.effects import Effect
-from swarmtui.console.keys.commands import Target, confirmation_for, invocation_for
+from swarmtui.commands.framework.effects import PredictedEffect
+from swarmtui.console.keys.commands import KeyTarget, confirmation_for, invocation_for
 from swarmtui.console.modals.confirm import Confirm
 from swarmtui.console.modals.text import TextPage
 from swarmtui.console.modals.why import WhyPage
@@ -141,7 +141,7 @@ def test_esc_leaves_the_target_as_it_is(ui) -> None:
         await pilot.press("2", "end")
         for _ in range(3):
             await pilot.press("escape")
-            assert app.main_screen.target == Target("service", "web", "webid")
+            assert app.main_screen.target == KeyTarget("service", "web", "webid")
         await pilot.press("0", "slash", "x", "escape")
         await settle(app, pilot)
         assert app.main_screen.target.kind == "node"
@@ -217,9 +217,9 @@ def test_a_read_only_console_refuses_typed_changes_and_runs_reads(ui) -> None:
 def test_a_name_shared_by_a_node_and_a_service_gets_a_prefix(observed) -> None:
     add_service(observed.cluster, "n1")
     picture = observed.picture()
-    assert invocation_for("kill", Target("service", "n1", "n1id"), picture).words == ("kill", "service/n1")
-    assert invocation_for("kill", Target("node", "n1"), picture).words == ("kill", "node/n1")
-    assert invocation_for("kill", Target("service", "web", "webid"), picture).words == ("kill", "web")
+    assert invocation_for("kill", KeyTarget("service", "n1", "n1id"), picture).words == ("kill", "service/n1")
+    assert invocation_for("kill", KeyTarget("node", "n1"), picture).words == ("kill", "node/n1")
+    assert invocation_for("kill", KeyTarget("service", "web", "webid"), picture).words == ("kill", "web")
 
 
 def test_a_key_on_an_exited_task_does_not_hit_its_replacement(observed) -> None:
@@ -227,13 +227,13 @@ def test_a_key_on_an_exited_task_does_not_hit_its_replacement(observed) -> None:
     observed.cluster.change(flaky, TaskState.FAILED, "task: non-zero exit (1)")
     observed.cluster.place("flaky", 1, "n3", observed.now)
     observed.cluster.emit_records()
-    refused = invocation_for("kill", Target("task", "flaky.1", flaky.id), observed.picture())
+    refused = invocation_for("kill", KeyTarget("task", "flaky.1", flaky.id), observed.picture())
     assert refused.reason == "this attempt of flaky.1 has exited; select the current one in Tasks (3)"
 
 
 def test_a_harmless_effect_has_no_question(observed) -> None:
-    order = invocation_for("kill", Target("node", "n4"), observed.picture())
-    assert confirmation_for(order, Effect(), observed.picture()) is None
+    order = invocation_for("kill", KeyTarget("node", "n4"), observed.picture())
+    assert confirmation_for(order, PredictedEffect(), observed.picture()) is None
 
 
 def test_the_key_bar_names_the_automatically_selected_leader(ui) -> None:

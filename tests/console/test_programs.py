@@ -3,15 +3,15 @@
 import attrs
 import pytest
 
-from swarmtui.console.keys.commands import Target
-from swarmtui.console.model.exit_marks import Mark, marks_of
+from swarmtui.console.keys.commands import KeyTarget
+from swarmtui.console.model.exit_marks import ExitMark, marks_of
 from swarmtui.console.model.observations import EventSeen, NodeLost, TaskUsage, UsageSeen
 from swarmtui.console.model.output_book import OUTPUT_LINES_MAX, OutputBook
 from swarmtui.console.model.services import Override, ServiceState
 from swarmtui.console.panes.key_bar import key_label
 from swarmtui.console.panes.program_list import state_text
 from swarmtui.console.view import View
-from swarmtui.health.troubles import Kind, Trouble
+from swarmtui.health.troubles import Trouble, TroubleKind
 from swarmtui.objects.events import Event
 from swarmtui.objects.states import TaskState
 from swarmtui.util.durations import clock_text
@@ -138,7 +138,7 @@ def test_cleared_lines_and_marks_stay_away_when_they_are_read_again():
         book.clear()
         book.reset("web")
         book.set_label("a", "web", 0)
-        book.add_mark(Mark("a", 2.0, "stopped", "quiet"))
+        book.add_mark(ExitMark("a", 2.0, "stopped", "quiet"))
         book.add(OutputLines("a", lines))
     assert [row.text for row in book.rows] == ["new"]
 
@@ -240,7 +240,7 @@ def test_after_down_the_key_bar_offers_to_start_the_cluster(ui):
 
 
 def test_a_partition_is_not_offered_for_a_service_without_a_task(observed):
-    picture, target = observed.picture(), Target("service", "ticker")
+    picture, target = observed.picture(), KeyTarget("service", "ticker")
     for running, label in ((1, "partition"), (0, "")):
         services = (attrs.evolve(picture.service("ticker"), running=running),)
         view = View(attrs.evolve(picture, services=services), observed.model.log, (), OutputBook(), observed.now)
@@ -251,7 +251,7 @@ def test_the_list_counts_the_failing_services_that_are_out_of_sight(ui):
     async def scene(app, cluster, pilot):
         await press(app, pilot, "v")
         view, pane = app.view(), app.main_screen.service_list
-        good, trouble = view.picture.service("ticker"), Trouble("ticker", Kind.FAILED, "why", "")
+        good, trouble = view.picture.service("ticker"), Trouble("ticker", TroubleKind.FAILED, "why", "")
         services = (*[good] * 40, attrs.evolve(good, trouble=trouble, state=ServiceState.IN_TROUBLE))
         pane.count = pane.load(attrs.evolve(view, picture=attrs.evolve(view.picture, services=services)))
         assert pane.title_detail()[0] == (" ✗ 1 more ", "bad")
@@ -273,4 +273,4 @@ def test_a_task_that_has_ended_is_not_offered_to_be_killed(observed):
     crash(observed.cluster, "ticker")
     (task,) = observed.picture().tasks_by_service["ticker"]
     view = View(observed.picture(), observed.model.log, (), OutputBook(), observed.now)
-    assert key_label("target.kill", "kill", Target("task", task.name, task.id), view) == ""
+    assert key_label("target.kill", "kill", KeyTarget("task", task.name, task.id), view) == ""

@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 
 from swarmtui.console.drawing.ink import to_ascii
 from swarmtui.console.drawing.move_arrows import Arrow, arrow_row
-from swarmtui.console.drawing.node_card import CARD_WIDTH_MIN, FOOTER_EDGES, Card, Standing, node_card
+from swarmtui.console.drawing.node_card import CARD_WIDTH_MIN, FOOTER_EDGES, Card, CardStyle, node_card
 from swarmtui.console.drawing.task_boxes import Rank, TaskBox, boxes_on_card, row_width
 from swarmtui.console.panes.node_tasks import why_moved, with_selection
 from swarmtui.console.panes.task_list import TaskList
@@ -67,7 +67,7 @@ def test_one_row_leads_to_every_destination() -> None:
 
 @given(st.integers(1, 10**12), st.integers(CARD_WIDTH_MIN, 26))
 def test_a_term_is_shown_whole_or_not_at_all(term, width) -> None:
-    footer = text_of(node_card(Card("n1", Standing.FOLLOWER, "follower", term), width))[-1]
+    footer = text_of(node_card(Card("n1", CardStyle.FOLLOWER, "follower", term), width))[-1]
     assert re.findall(r"\d+…?", footer) == [str(term)] * (width >= len(f" t{term} ") + FOOTER_EDGES)
 
 

@@ -7,7 +7,7 @@ import pytest
 
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.observations import HostSeen, MarkSeen, NodeLost, RecordsSeen
-from swarmtui.console.model.picture import Connection
+from swarmtui.console.model.picture import ConnectionState
 from swarmtui.console.model.services import ServiceState
 from swarmtui.console.panes.badge import health_badge
 from swarmtui.explain.services import explain_service
@@ -149,7 +149,7 @@ def test_services_stopped_with_down_are_neither_lost_nor_starting(observed, is_n
         observed.model.apply_observation(NodeLost(name, "connection refused", refused=True), observed.now)
     observed.model.apply_observation(HostSeen(None, "nobody listens"), observed.now)
     picture = observed.picture()
-    assert picture.connection is Connection.DOWN
+    assert picture.connection is ConnectionState.DOWN
     assert {service.text for service in picture.services} == {"stopped with swarmtui down"}
     assert not any(task.is_lost or task.is_running for task in picture.tasks)
     assert {node.condition for node in picture.nodes} == {NodeCondition.STOPPED}

@@ -11,7 +11,7 @@ import trio
 
 from swarmtui.docker_swarm.client import connect
 from swarmtui.docker_swarm.logs import follow_logs
-from swarmtui.docker_swarm.poller import Link, Poller, PollTiming, Update
+from swarmtui.docker_swarm.poller import PollResult, PollState, PollTiming, SwarmPoller
 
 QUICK = PollTiming(interval_s=0.02, interval_min_s=0.01, retry_max_s=0.1, overdue_s=60)
 WAIT_LIMIT_S = 100
@@ -37,13 +37,13 @@ class Reports(list):
 
 class Observer(Reports):
     def __init__(self, swarm, nursery: trio.Nursery, timing: PollTiming) -> None:
-        self.swarm, self.poller, self._nursery = swarm, Poller(swarm, timing), nursery
+        self.swarm, self.poller, self._nursery = swarm, SwarmPoller(swarm, timing), nursery
         nursery.start_soon(self.poller.run, self.append)
 
-    async def state(self, state: Link) -> Update:
+    async def state(self, state: PollState) -> PollResult:
         return await self.next(lambda update: update.state is state)
 
-    async def event(self, text: str) -> Update:
+    async def event(self, text: str) -> PollResult:
         return await self.next(lambda update: any(text in event.text for event in update.events))
 
     def follow(self, service_id: str) -> Reports:

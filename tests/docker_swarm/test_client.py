@@ -9,13 +9,13 @@ import trio
 from swarmtui.docker_swarm import client
 from swarmtui.docker_swarm.client import DockerSwarm, connect
 from swarmtui.docker_swarm.errors import (
-    NoLeader,
+    ChangeUnconfirmed,
+    NoSwarmLeader,
     NotAManager,
-    OutcomeUnknown,
     ReadOnly,
-    Refused,
     SwarmError,
-    Unreachable,
+    SwarmRefused,
+    SwarmUnreachable,
     WrongSwarm,
 )
 from swarmtui.docker_swarm.transport import docker_invocation
@@ -62,7 +62,7 @@ async def test_variables_and_the_current_context_do_not_redirect(fake_swarm, mon
         monkeypatch.setenv("DOCKER_CONTEXT", "other")
         async with connect("prod") as swarm:
             await swarm.snapshot()
-        with pytest.raises(Unreachable, match="invalid Docker context name ''"):
+        with pytest.raises(SwarmUnreachable, match="invalid Docker context name ''"):
             await DockerSwarm("").open()
         assert not other.requests
 
@@ -76,13 +76,13 @@ async def test_the_default_context_is_the_one_that_docker_lists(fake_swarm, monk
 
 
 async def test_connection_errors_name_their_cause(fake_swarm, monkeypatch, tmp_path):
-    with pytest.raises(Unreachable, match="the Docker context typo does not exist"):
+    with pytest.raises(SwarmUnreachable, match="the Docker context typo does not exist"):
         await DockerSwarm("typo").open()
     fake_swarm.socket.unlink()
-    with pytest.raises(Unreachable, match=r"^cannot reach prod: .*d\.sock.*$"):
+    with pytest.raises(SwarmUnreachable, match=r"^cannot reach prod: .*d\.sock.*$"):
         await DockerSwarm("prod").open()
     monkeypatch.setenv("PATH", str(tmp_path))
-    with pytest.raises(Unreachable, match="docker command: it is not installed"):
+    with pytest.raises(SwarmUnreachable, match="docker command: it is not installed"):
         await DockerSwarm("prod").open()
     assert not docker_children()
 
@@ -94,7 +94,7 @@ async def test_an_engine_that_is_not_a_manager_is_rejected_with_the_reason(fake_
             ("locked", NotAManager, "swarm unlock"),
             ("active", NotAManager, "worker node.*192.0.2.3"),
             ("error", NotAManager, "certificate expired"),
-            ("pending", NoLeader, "still connecting"),
+            ("pending", NoSwarmLeader, "still connecting"),
         ]:
             fake_swarm.swarm_info = {"LocalNodeState": state, "ControlAvailable": False, "Error": "certificate expired"}
             with pytest.raises(error, match=text):
@@ -131,7 +131,7 @@ async def test_an_unconfirmed_write_is_unknown_and_not_repeated(fake_swarm, faul
     fail = fake_swarm.disconnect if fault == "disconnect" else lambda: (500, {"message": NO_LEADER})
     fake_swarm.intercept = lambda request: fail() if request.method == "DELETE" else None
     async with connect("prod", write=True) as swarm:
-        with pytest.raises(OutcomeUnknown):
+        with pytest.raises(ChangeUnconfirmed):
             await swarm.delete("/services/web")
     assert [one.method for one in fake_swarm.requests].count("DELETE") == 1
 
@@ -148,7 +148,7 @@ async def test_invalid_or_late_responses_raise_swarm_errors(fake_swarm, monkeypa
                 await swarm.snapshot()
         monkeypatch.setattr(client, "RESPONSE_LIMIT_S", 0.05)
         fake_swarm.hang()
-        with pytest.raises(Unreachable, match="prod does not respond"):
+        with pytest.raises(SwarmUnreachable, match="prod does not respond"):
             await swarm.snapshot()
 
 
@@ -164,7 +164,7 @@ async def test_secret_values_do_not_leave_the_client(fake_swarm):
         fake_swarm.set_task(fake_swarm.tasks_of("web")[-1], "rejected", error)
         snapshot, shown = await swarm.snapshot(), json.dumps([await swarm.get("/services"), await swarm.get("/tasks")])
         fake_swarm.intercept = lambda request: (400, {"message": error}) if request.body else None
-        with pytest.raises(Refused, match="PASSWORD=<hidden") as refusal:
+        with pytest.raises(SwarmRefused, match="PASSWORD=<hidden") as refusal:
             await swarm.post("/services/web/update", None, spec)
     assert "hunter" not in f"{snapshot} {shown} {refusal.value}"
     assert '"max-size": "1m"' in shown

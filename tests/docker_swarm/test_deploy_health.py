@@ -7,8 +7,8 @@ import pytest
 from swarmtui.commands.docker_swarm.deploy_health import STEADY_MAX_S, STUCK_S, ServiceHealth, TaskReport
 from swarmtui.commands.docker_swarm.deploy_wait import StackWatch
 from swarmtui.commands.framework.errors import TryLater
-from swarmtui.commands.framework.output import Note, Recorder
-from swarmtui.docker_swarm.errors import NoLeader
+from swarmtui.commands.framework.output import CollectedOutput, Note
+from swarmtui.docker_swarm.errors import NoSwarmLeader
 from swarmtui.health.slot_progress import SlotMark
 
 WEB = {"Spec": {"Mode": {"Replicated": {"Replicas": 1}}, "TaskTemplate": {}}}
@@ -70,9 +70,9 @@ def test_crashes_before_the_deploy_or_before_the_database_was_up_are_no_crash_lo
 async def test_a_lasting_outage_is_reported_once_and_ends_the_wait(autojump_clock):
     class Leaderless:
         async def get(self, *_):
-            raise NoLeader("no leader")
+            raise NoSwarmLeader("no leader")
 
-    out = Recorder()
+    out = CollectedOutput()
     with pytest.raises(TryLater, match="its state is unknown: no leader"):
         await StackWatch(Leaderless(), "shop", out, quiet=False).wait(["shop_web"], float("inf"))
     assert out.items == [Note("no leader; still waiting")]

@@ -5,7 +5,7 @@ import trio
 
 from swarmtui.docker_swarm import logs
 from swarmtui.docker_swarm.client import connect
-from swarmtui.docker_swarm.logs import LogGap, LogLine, LogParser, open_logs
+from swarmtui.docker_swarm.logs import LogGap, LogParser, SwarmLogLine, open_logs
 from swarmtui.engine.responses import LINE_BYTES_MAX
 from tests.docker_swarm.observing import Reports, observing
 
@@ -67,7 +67,7 @@ async def test_following_resumes_without_losing_or_repeating_lines(fake_swarm, m
         fake_swarm.recover()
         fake_swarm.log(task, "after")
         await lines.next(lambda line: line.text == "after")
-    assert [line.text for line in lines if isinstance(line, LogLine)] == ["before", "during", "after"]
+    assert [line.text for line in lines if isinstance(line, SwarmLogLine)] == ["before", "during", "after"]
 
 
 async def test_following_skips_a_replay_names_a_dead_node_and_ends_with_the_service(fake_swarm, monkeypatch):

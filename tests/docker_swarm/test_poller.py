@@ -4,7 +4,7 @@ import attrs
 import pytest
 import trio
 
-from swarmtui.docker_swarm.poller import Link
+from swarmtui.docker_swarm.poller import PollState
 from tests.docker_swarm.observing import QUICK, observing
 
 RARELY_ALL_TASKS = attrs.evolve(QUICK, all_tasks_min_s=1000)
@@ -52,29 +52,29 @@ async def test_an_event_brings_the_poll_forward(fake_swarm):
 @pytest.mark.parametrize(
     ("fault", "arguments", "state"),
     [
-        ("hang", [], Link.UNREACHABLE),
-        ("disconnect", [], Link.UNREACHABLE),
-        ("lose_leader", [], Link.NO_LEADER),
-        ("lose_leader", [True], Link.NO_LEADER),
+        ("hang", [], PollState.UNREACHABLE),
+        ("disconnect", [], PollState.UNREACHABLE),
+        ("lose_leader", [], PollState.NO_LEADER),
+        ("lose_leader", [True], PollState.NO_LEADER),
     ],
 )
 async def test_the_last_snapshot_stays_during_an_outage(fake_swarm, fault, arguments, state):
     async with observing("prod", attrs.evolve(QUICK, overdue_s=0.1, probe_s=0.1)) as seen:
-        await seen.state(Link.LIVE)
+        await seen.state(PollState.LIVE)
         getattr(fake_swarm, fault)(*arguments)
         update = await seen.state(state)
         assert (len(update.snapshot.nodes), update.removed) == (3, ())
         fake_swarm.add_service("web")
         fake_swarm.recover()
-        assert (await seen.event("service web created")).state is Link.LIVE
+        assert (await seen.event("service web created")).state is PollState.LIVE
 
 
 async def test_the_poller_can_start_without_a_leader(fake_swarm):
     fake_swarm.lose_leader()
     async with observing("prod") as seen:
-        assert (seen[0].state, seen[0].snapshot) == (Link.NO_LEADER, None)
+        assert (seen[0].state, seen[0].snapshot) == (PollState.NO_LEADER, None)
         fake_swarm.recover()
-        assert (await seen.state(Link.LIVE)).snapshot.cluster.id == fake_swarm.cluster_id
+        assert (await seen.state(PollState.LIVE)).snapshot.cluster.id == fake_swarm.cluster_id
 
 
 async def test_another_swarm_is_not_shown_after_reconnecting(fake_swarm):

@@ -5,7 +5,7 @@ import time
 import pytest
 
 from swarmtui.docker_swarm.client import connect, filters
-from swarmtui.docker_swarm.errors import Refused
+from swarmtui.docker_swarm.errors import SwarmRefused
 from swarmtui.docker_swarm.logs import open_logs
 from swarmtui.docker_swarm.poller import PollTiming
 from swarmtui.objects.jobs import run_progress
@@ -42,7 +42,7 @@ async def responses(context):
             lambda: swarm.post("/services/global/update", {"version": "1"}, service["Spec"]),
             lambda: swarm.post("/services/global/update", rollback, service["Spec"]),
         ):
-            with pytest.raises(Refused) as refusal:
+            with pytest.raises(SwarmRefused) as refusal:
                 await request()
             errors.append((refusal.value.status, str(refusal.value).replace(service["ID"], "ID")))
         snapshot = await swarm.snapshot()

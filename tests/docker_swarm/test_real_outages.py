@@ -4,9 +4,9 @@ import pytest
 import trio
 
 from swarmtui.docker_swarm.client import DockerSwarm
-from swarmtui.docker_swarm.errors import NoLeader, NotAManager
-from swarmtui.docker_swarm.logs import LogLine, open_logs
-from swarmtui.docker_swarm.poller import Link, PollTiming
+from swarmtui.docker_swarm.errors import NoSwarmLeader, NotAManager
+from swarmtui.docker_swarm.logs import SwarmLogLine, open_logs
+from swarmtui.docker_swarm.poller import PollState, PollTiming
 from swarmtui.objects.counting import down_nodes, replica_counts
 from tests.docker_swarm.observing import observing
 from tests.docker_swarm.real_swarm import real_swarm, wait_until
@@ -47,26 +47,26 @@ async def test_polling_and_logs_survive_a_dead_worker_a_killed_leader_and_a_lost
 
             await trio.to_thread.run_sync(leader.kill)
             killed_at = trio.current_time()
-            await seen.state(Link.NO_LEADER)
+            await seen.state(PollState.NO_LEADER)
             print(f"stale after {trio.current_time() - killed_at:.1f} s")
             assert (await seen.event("is the leader")).snapshot.quorum.leader.name in ("n2", "n3")
             await seen.next(lambda update: update.snapshot.quorum.failures_tolerated == 0)
 
             await trio.to_thread.run_sync(third.kill)
             stale = await seen.next(lambda update: "has no leader" in update.reason)
-            with pytest.raises(NoLeader):
+            with pytest.raises(NoSwarmLeader):
                 await DockerSwarm("n2").open()
-            assert (seen[-1].state, seen[-1].snapshot) == (Link.NO_LEADER, stale.snapshot)
+            assert (seen[-1].state, seen[-1].snapshot) == (PollState.NO_LEADER, stale.snapshot)
             assert len(stale.snapshot.nodes) == 4
 
             await trio.to_thread.run_sync(third.start)
-            back = (await seen.state(Link.LIVE)).snapshot
+            back = (await seen.state(PollState.LIVE)).snapshot
             (survivor,) = (task.id for task in start.tasks if task.node_id == seen.swarm.node_id)
             await lines.next(
-                lambda line: isinstance(line, LogLine) and line.task_id == survivor and line.time > back.time
+                lambda line: isinstance(line, SwarmLogLine) and line.task_id == survivor and line.time > back.time
             )
     assert max(running(update) for update in seen if update.snapshot) == 4
-    numbers = [int(line.text) for line in lines if isinstance(line, LogLine) and line.task_id == survivor]
+    numbers = [int(line.text) for line in lines if isinstance(line, SwarmLogLine) and line.task_id == survivor]
     assert numbers == list(range(1, len(numbers) + 1))
 
 
@@ -79,6 +79,6 @@ async def test_a_missing_or_locked_swarm_is_reported(monkeypatch):
         node.docker("swarm", "init", "--autolock", "--advertise-addr", node.ip)
         async with observing("n1", PollTiming()) as seen:
             node.kill()
-            await seen.state(Link.UNREACHABLE)
+            await seen.state(PollState.UNREACHABLE)
             node.start()
             await seen.next(lambda update: "the swarm at n1 is locked" in update.reason)

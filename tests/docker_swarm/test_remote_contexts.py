@@ -12,8 +12,8 @@ import psutil
 import pytest
 
 from swarmtui.docker_swarm.client import DockerSwarm, connect
-from swarmtui.docker_swarm.errors import Unreachable
-from swarmtui.docker_swarm.poller import Link
+from swarmtui.docker_swarm.errors import SwarmUnreachable
+from swarmtui.docker_swarm.poller import PollState
 from tests.docker_swarm.fake_engine import FakeHandler, serving, write_context
 from tests.docker_swarm.observing import docker_children, observing
 from tests.docker_swarm.real_swarm import wait_until
@@ -96,7 +96,7 @@ async def test_a_broken_ssh_connection_comes_back(fake_swarm, sshd, tmp_path):
                 session.kill()
         update = await seen.next(lambda update: "Permission denied" in update.reason)
         assert update.reason == "cannot reach remote: root@127.0.0.1: Permission denied (publickey)."
-        assert (update.state, len(update.snapshot.nodes)) == (Link.UNREACHABLE, 3)
+        assert (update.state, len(update.snapshot.nodes)) == (PollState.UNREACHABLE, 3)
         fake_swarm.add_service("web")
         (tmp_path / "revoked").rename(tmp_path / "user.pub")
         await seen.event("service web created")
@@ -114,7 +114,7 @@ async def test_only_the_first_connection_may_prompt(sshd, tmp_path, monkeypatch)
     known_hosts.unlink()
     async with connect("remote") as swarm:
         known_hosts.unlink()
-        with pytest.raises(Unreachable, match="host key is unknown"):
+        with pytest.raises(SwarmUnreachable, match="host key is unknown"):
             async with swarm.stream("/events"):
                 pass
 
@@ -157,11 +157,11 @@ async def test_a_tls_context_verifies_the_server_and_reconnects(fake_swarm, tmp_
             f"{endpoint},ca={tmp_path}/{authority}.pem",
         )
     with serving(server, fake_swarm):
-        with pytest.raises(Unreachable, match=r"cannot reach untrusted: .*unknown authority"):
+        with pytest.raises(SwarmUnreachable, match=r"cannot reach untrusted: .*unknown authority"):
             await DockerSwarm("untrusted").open()
         async with observing("secure") as seen:
             fake_swarm.disconnect()
-            await seen.state(Link.UNREACHABLE)
+            await seen.state(PollState.UNREACHABLE)
             fake_swarm.add_service("web")
             fake_swarm.recover()
             await seen.event("service web created")

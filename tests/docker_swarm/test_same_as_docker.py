@@ -17,7 +17,7 @@ from swarmtui.commands.docker_swarm.deploy_secrets import DIGEST_LABEL
 from swarmtui.commands.machine.machine import ThisMachine
 from swarmtui.docker_swarm.client import version_numbers
 from swarmtui.objects.stacks import STACK_LABEL
-from swarmtui.project.export.conversions import Reason
+from swarmtui.project.export.conversions import ConversionReason
 from swarmtui.project.export.wider_access import UNSUPPORTED
 from tests.commands.docker_swarm.conftest import Shell
 from tests.docker_swarm.real_swarm import wait_until
@@ -35,32 +35,38 @@ CONTAINER = "TaskTemplate.ContainerSpec"
 NETWORK_FIELDS = ("Name", "Driver", "Options", "Labels", "Internal", "Attachable", "IPAM")
 
 EXCEPTIONS = {
-    Reason.ENV_FILE: {
+    ConversionReason.ENV_FILE: {
         f"env_file: environment.{name}": f"service app_env_file {CONTAINER}.Env.{name}"
         for name in ("COMMENT", "QUOTED", "DOLLAR")
     },
-    Reason.VARIABLES: {
+    ConversionReason.VARIABLES: {
         "variables: user": f"service app_variables {CONTAINER}.User",
         **{
             f"variables: environment.{name}": f"service app_variables {CONTAINER}.Env.{name}"
             for name in ("PASSWORD", "FROM_DOT_ENV", "NESTED")
         },
     },
-    Reason.MERGE: {
+    ConversionReason.MERGE: {
         "merge: read_only": f"service app_merge {CONTAINER}.ReadOnly",
         "merge: ports": "service app_merge EndpointSpec.Ports",
         "merge: environment.PASSWORD": f"service app_merge {CONTAINER}.Env.PASSWORD",
         ": volumes.data.labels": f"service app_merge {CONTAINER}.Mounts",
     },
-    Reason.RESTART: {"restart: restart": "service app_restart TaskTemplate.RestartPolicy"},
-    Reason.TMPFS: {"tmpfs: tmpfs": f"service app_tmpfs {CONTAINER}.Mounts"},
-    Reason.BOUND_PORT: {"bound_port: ports": "service app_bound_port EndpointSpec.Ports"},
-    Reason.UNUSED: {": configs.unused": "config app_unused"},
+    ConversionReason.RESTART: {"restart: restart": "service app_restart TaskTemplate.RestartPolicy"},
+    ConversionReason.TMPFS: {"tmpfs: tmpfs": f"service app_tmpfs {CONTAINER}.Mounts"},
+    ConversionReason.BOUND_PORT: {"bound_port: ports": "service app_bound_port EndpointSpec.Ports"},
+    ConversionReason.UNUSED: {": configs.unused": "config app_unused"},
 }
 """For `stacks/exceptions`: each value that a deploy must report, as `SERVICE: KEY`, and the stored field it affects."""
 
 
-WITH_OWN_TEST = {Reason.LINKED_FILE, Reason.KEPT, Reason.DIGEST, Reason.PORTS, Reason.WIDER_ACCESS}
+WITH_OWN_TEST = {
+    ConversionReason.LINKED_FILE,
+    ConversionReason.KEPT,
+    ConversionReason.DIGEST,
+    ConversionReason.PORTS,
+    ConversionReason.WIDER_ACCESS,
+}
 
 
 class Stack:
@@ -167,7 +173,7 @@ def test_the_specs_are_dockers_after_a_takeover_and_after_a_first_deploy(stack, 
         tasks = stack.swarm.running_tasks("app_running")
     output = stack.deploy()
     assert_same(dockers, stack.stored())
-    assert not any(reason in output for reason in Reason)
+    assert not any(reason in output for reason in ConversionReason)
     if is_running:
         assert stack.swarm.running_tasks("app_running") == tasks
 
@@ -177,7 +183,7 @@ def test_the_specs_are_dockers_after_a_takeover_and_after_a_first_deploy(stack, 
 
 
 def test_each_exception_changes_only_the_values_that_the_diff_names(stack):
-    assert {*Reason} - {*EXCEPTIONS} == WITH_OWN_TEST
+    assert {*ConversionReason} - {*EXCEPTIONS} == WITH_OWN_TEST
     stack.use("exceptions")
     dockers = stack.deploy_with_docker()
     stack.remove()
@@ -210,7 +216,8 @@ def test_the_diff_says_where_the_paths_of_a_linked_file_start(stack):
     link.symlink_to("release/stack.yml")
     output = stack.shell(f"stack deploy --dry-run --resolve-image=never -c {link} app").out
     assert (
-        f"directory is {stack.directory}/release instead of Docker's {stack.directory}: {Reason.LINKED_FILE}" in output
+        f"directory is {stack.directory}/release instead of Docker's {stack.directory}: {ConversionReason.LINKED_FILE}"
+        in output
     )
 
 
@@ -261,8 +268,8 @@ def test_a_stack_of_0_6_keeps_its_passwords_ports_and_tasks(stack):
     output = stack.deploy()
     assert_same(before, stack.stored())
     assert "is replaced" not in output.replace("no task is replaced", "")
-    assert f"ports is 15432 instead of Docker's free port: {Reason.KEPT}" in output
-    assert f"environment.OCTAL differs from docker stack deploy: {Reason.KEPT}" in output
+    assert f"ports is 15432 instead of Docker's free port: {ConversionReason.KEPT}" in output
+    assert f"environment.OCTAL differs from docker stack deploy: {ConversionReason.KEPT}" in output
     assert "01234567" not in output
 
 

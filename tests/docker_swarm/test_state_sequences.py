@@ -14,7 +14,7 @@ import pytest
 import trio
 
 from swarmtui.docker_swarm.client import connect
-from swarmtui.health.troubles import Kind, diagnose_service
+from swarmtui.health.troubles import TroubleKind, diagnose_service
 from swarmtui.health.verdict import judge_services
 from swarmtui.objects.slots.crash_loops import EXITS_MIN
 from tests.commands.docker_swarm.conftest import Shell
@@ -114,9 +114,9 @@ class Sequence:
         tasks = self.tasks()
         slots = {task["Slot"] for task in tasks if task["DesiredState"] == "running"}
         if sum(task["Status"]["State"] == "failed" and task["Slot"] in slots for task in tasks) >= EXITS_MIN:
-            yield Kind.CRASHING
+            yield TroubleKind.CRASHING
         if self.service().get("UpdateStatus", {}).get("State", "").endswith("paused"):
-            yield Kind.PAUSED
+            yield TroubleKind.PAUSED
 
     async def _standings(self):
         async with connect(self.swarm.context) as swarm:

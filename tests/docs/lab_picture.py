@@ -2,7 +2,7 @@
 
 import asyncio
 
-from swarmtui.lab.run import Run
+from swarmtui.lab.run import LabRun
 from swarmtui.lab.screen.app import LabApp
 from swarmtui.lab.script import find_script
 from tests.docs.pictures import IMAGES, ROOT
@@ -10,7 +10,7 @@ from tests.docs.screen_image import screenshot
 
 
 async def draw() -> None:
-    run = Run(find_script("figure-8", ROOT).with_setting("without", "commit-own-term"))
+    run = LabRun(find_script("figure-8", ROOT).with_setting("without", "commit-own-term"))
     while not run.violations:
         run.next_page()
     app = LabApp(run)

@@ -8,8 +8,8 @@ import attrs
 
 from swarmtui.engine.one_writer import (
     DataUse,
+    ProjectRun,
     Relation,
-    Run,
     Runner,
     refusal_text,
     relation_between,
@@ -22,8 +22,8 @@ BOTH = (False, True)
 def test_runs_are_of_one_project_if_they_share_a_name_a_directory_or_a_repository() -> None:
     own_runners = (Runner.CLUSTER, Runner.TEMPORARY_CLUSTER, Runner.ONE_OFF)
     for ours, theirs, name, directory, repository in itertools.product(own_runners, Runner, *[BOTH] * 3):
-        one = Run(ours, "1", "my-shop", "/shop", "commit")
-        other = Run(theirs, "2", "my_shop" * name, "/shop" if directory else "/other", "commit" * repository)
+        one = ProjectRun(ours, "1", "my-shop", "/shop", "commit")
+        other = ProjectRun(theirs, "2", "my_shop" * name, "/shop" if directory else "/other", "commit" * repository)
         runners = {ours, theirs}
         if directory and Runner.ONE_OFF in runners and runners <= {Runner.ONE_OFF, Runner.CLUSTER}:
             expected = Relation.SAME_RUN
@@ -34,7 +34,7 @@ def test_runs_are_of_one_project_if_they_share_a_name_a_directory_or_a_repositor
 
 
 def test_facts_that_are_unknown_on_both_sides_relate_nothing() -> None:
-    assert relation_between(Run(Runner.ONE_OFF), Run(Runner.OTHER)) is Relation.UNRELATED
+    assert relation_between(ProjectRun(Runner.ONE_OFF), ProjectRun(Runner.OTHER)) is Relation.UNRELATED
 
 
 def test_another_run_of_the_projects_database_is_refused_and_other_writers_are_reported() -> None:
@@ -45,7 +45,7 @@ def test_another_run_of_the_projects_database_is_refused_and_other_writers_are_r
             data="directory /shop/pgdata",
             key="./pgdata",
             container="shop-db-1",
-            run=Run(runner, "2", "shop", "/other"),
+            run=ProjectRun(runner, "2", "shop", "/other"),
             relation=relation,
             is_running=is_running,
             database_sign=sign,
@@ -62,7 +62,7 @@ def test_another_run_of_the_projects_database_is_refused_and_other_writers_are_r
 
 
 def test_a_container_of_compose_run_is_stopped_by_name_and_never_restarted() -> None:
-    run = Run(Runner.COMPOSE, project="shop")
+    run = ProjectRun(Runner.COMPOSE, project="shop")
     use = DataUse(
         data="volume v",
         key="v",

@@ -9,7 +9,7 @@ from swarmtui.explain import rules
 from swarmtui.explain.cluster import explain_cluster
 from swarmtui.explain.elections import describe_leaderless_terms, explain_term
 from swarmtui.explain.events import explain_event
-from swarmtui.explain.facts import Standing
+from swarmtui.explain.facts import ReportedRaftState
 from swarmtui.explain.tasks import _describe_node_timeout
 from swarmtui.host.faults import FaultKind, FaultTable
 from swarmtui.objects.events import Event
@@ -39,7 +39,7 @@ def candidacy(term: int, voters: str, why: Why) -> list[Event]:
 
 
 def won_after(*events: Event):
-    return attrs.evolve(facts([*events, *election()], n5=Standing("leader", 7)), leader="n5")
+    return attrs.evolve(facts([*events, *election()], n5=ReportedRaftState("leader", 7)), leader="n5")
 
 
 @pytest.mark.parametrize(

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from swarmtui.explain import rules
 from swarmtui.explain.entries import Copy, explain_entry
-from swarmtui.explain.facts import Standing
+from swarmtui.explain.facts import ReportedRaftState
 from tests.explain.test_raft import facts
 
 MAJORITY = ("n2", "n3", "n4")
 RED = (2, "transactions", "put colour = red")
-NEW_LEADER = Standing("leader", 3, last=6, commit=6)
+NEW_LEADER = ReportedRaftState("leader", 3, last=6, commit=6)
 COUNTED = "knew it to be on disk"
 
 
@@ -34,7 +34,7 @@ def test_a_node_that_does_not_report_the_term_of_the_commit_is_not_said_to_have_
 
 def test_an_old_entry_on_a_majority_may_still_be_overwritten():
     """Figure 8 (c)."""
-    known = facts(**dict.fromkeys(MAJORITY, Standing("follower", 4, last=5, commit=4)))
+    known = facts(**dict.fromkeys(MAJORITY, ReportedRaftState("follower", 4, last=5, commit=4)))
     explanation = explain_entry(5, dict.fromkeys(MAJORITY, Copy(*RED)), known)
     assert "on 3 of 5 managers, but a leader of term 4 does not count copies" in explanation.answer[1]
     assert explanation.rules == [rules.OWN_TERM]

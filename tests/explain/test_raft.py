@@ -12,7 +12,7 @@ from swarmtui.explain.elections import REASON_TEXTS, describe_win, explain_term
 from swarmtui.explain.entries import Copy, describe_truncations, explain_entry
 from swarmtui.explain.events import explain_event
 from swarmtui.explain.explanation import Explanation
-from swarmtui.explain.facts import Facts, Standing
+from swarmtui.explain.facts import Facts, ReportedRaftState
 from swarmtui.explain.nodes import explain_node
 from swarmtui.node.reporting.refusals import event_data
 from swarmtui.objects.events import EVENT_KINDS, Event
@@ -44,7 +44,7 @@ def election(**more: object) -> list[Event]:
     ]
 
 
-def facts(events=(), **standings: Standing) -> Facts:
+def facts(events=(), **standings: ReportedRaftState) -> Facts:
     return Facts(100.0, events=events, standings=standings, voters=VOTERS, utc=True)
 
 
@@ -100,7 +100,7 @@ def test_a_refusal_reads_the_same_from_both_ends(why, text, section):
 
 def test_split_votes_are_counted_and_unknown_terms_are_reported_as_unknown():
     events = [became("n1", Role.CANDIDATE), became("n2", Role.CANDIDATE), narrated("n3", "vote granted", to="n1")]
-    known = facts(events, n1=Standing("follower", 8))
+    known = facts(events, n1=ReportedRaftState("follower", 8))
     assert explain_term(7, known).answer == [
         "Nobody won term 7: n1 and n2 split the votes. 3 of 5 votes are needed, and n1 got 2, n2 got 1."
     ]
@@ -119,9 +119,9 @@ def test_the_committed_entry_is_explained_even_if_a_minority_holds_another():
     lost = narrated("n2", "truncated", after=40, last=43, entries=[[41, 6, "put a = 1"]])
     known = facts(
         [lost],
-        n1=Standing("leader", 6, last=43, commit=40),
-        n2=Standing("follower", 7, last=40, commit=40),
-        n5=Standing("leader", 7, last=41, commit=41),
+        n1=ReportedRaftState("leader", 6, last=43, commit=40),
+        n2=ReportedRaftState("follower", 7, last=40, commit=40),
+        n5=ReportedRaftState("leader", 7, last=41, commit=41),
     )
     copies = {"n1": Copy(6, "transactions", "put a = 1"), "n5": Copy(7, "transactions", "put a = 2", VOTERS[2:])}
     text = "\n".join(explain_entry(41, copies, known).lines(200))

@@ -5,7 +5,7 @@ from __future__ import annotations
 import attrs
 import pytest
 
-from swarmtui.explain.facts import Facts, Standing
+from swarmtui.explain.facts import Facts, ReportedRaftState
 from swarmtui.explain.services import explain_service
 from swarmtui.explain.tasks import explain_task, why_not_replaced
 from swarmtui.objects.records import Cluster, Node, Service, Task, UpdateStatus
@@ -15,7 +15,7 @@ from tests.manager.minicluster import MiniCluster, Program
 
 def facts_of(cluster: MiniCluster) -> Facts:
     records = [record for cls in (Cluster, Node, Service, Task) for record in cluster.store.all(cls)]
-    standings = {name: Standing("follower") for name, agent in cluster.agents.items() if agent.alive}
+    standings = {name: ReportedRaftState("follower") for name, agent in cluster.agents.items() if agent.alive}
     return Facts(cluster.moment.wall, records, standings=standings, voters=list(cluster.agents), leader="n3")
 
 

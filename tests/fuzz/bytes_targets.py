@@ -189,8 +189,8 @@ def damaged_segment_seeds() -> list[bytes]:
 
 def launcher_frame(data: bytes) -> None:
     source = Source(data)
-    reader = launcher_frames.FrameReader()
-    with suppress(launcher_frames.BadFrame):
+    reader = launcher_frames.LauncherFrameReader()
+    with suppress(launcher_frames.BadLauncherFrame):
         while not source.is_exhausted:
             for _ in reader.feed(source.take(1 + source.below(64))):
                 pass

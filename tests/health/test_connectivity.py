@@ -6,8 +6,8 @@ from itertools import combinations, permutations
 
 import pytest
 
-from swarmtui.health.connectivity import Connectivity, Writes
-from swarmtui.health.quorum import Quorum
+from swarmtui.health.connectivity import Connectivity, WriteAvailability
+from swarmtui.health.quorum import QuorumState
 from swarmtui.objects.membership import majority
 from swarmtui.sim.cluster import SimulatedCluster
 from swarmtui.sim.parameters import Parameters
@@ -37,7 +37,7 @@ def connectivity(size: int, cuts: str) -> Connectivity:
 )
 def test_the_worst_choice_of_failures_is_counted(size, cuts, tolerance):
     found = connectivity(size, cuts)
-    assert Quorum(size, found.reach, held=True, connectivity=found).tolerance == tolerance
+    assert QuorumState(size, found.reach, held=True, connectivity=found).tolerance == tolerance
 
 
 def all_cuts(size: int) -> list[str]:
@@ -57,7 +57,7 @@ def commits(cluster: SimulatedCluster) -> bool:
     return cluster.run_until(cluster.now + SETTLE_S, lambda: len(cluster.observer.committed) > before)
 
 
-def compare_with_raft(size: int, cuts: str, killed: tuple[str, ...], seed: int) -> set[tuple[Writes, bool]]:
+def compare_with_raft(size: int, cuts: str, killed: tuple[str, ...], seed: int) -> set[tuple[WriteAvailability, bool]]:
     """Cut the links, then kill the managers. Return each step's prediction, and whether writes went on."""
     predicted = connectivity(size, cuts)
     cluster = SimulatedCluster(seed, Parameters(nodes=size, duration_s=1000.0, fault_s=1e9, proposals_rate=5.0))
@@ -74,7 +74,7 @@ def compare_with_raft(size: int, cuts: str, killed: tuple[str, ...], seed: int) 
     works = commits(cluster)
     assert works or len(killed) > predicted.may_fail, (cuts, killed)
     outcomes.add((predicted.without(killed).writes, works))
-    assert not outcomes & {(Writes.CONTINUE, False), (Writes.STOP, True)}, (cuts, killed)
+    assert not outcomes & {(WriteAvailability.CONTINUE, False), (WriteAvailability.STOP, True)}, (cuts, killed)
     return outcomes
 
 
@@ -87,6 +87,6 @@ def test_raft_does_what_is_predicted_for_every_set_of_cuts(size, failures):
     for seed, cuts in enumerate(all_cuts(size)):
         for killed in combinations(sorted(connectivity(size, "").live), failures):
             outcomes |= compare_with_raft(size, cuts, killed, seed)
-    assert outcomes >= {(Writes.CONTINUE, True), (Writes.STOP, False)}
+    assert outcomes >= {(WriteAvailability.CONTINUE, True), (WriteAvailability.STOP, False)}
     if size == 5:  # "may" is needed: both happen
-        assert outcomes >= {(Writes.MAY_STOP, True), (Writes.MAY_STOP, False)}
+        assert outcomes >= {(WriteAvailability.MAY_STOP, True), (WriteAvailability.MAY_STOP, False)}

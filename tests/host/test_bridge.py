@@ -15,8 +15,8 @@ from swarmtui.engine.hosts_file import BRIDGE_NAME, NAMES_NAME, HostsFile
 from swarmtui.engine.virtual_machine import local_bridge_address
 from swarmtui.host.bridge import BridgePorts, process_ports
 from swarmtui.host.events import EventRing
-from swarmtui.host.feed import View
-from swarmtui.host.network.guard import Guard
+from swarmtui.host.feed import ManagerView
+from swarmtui.host.network.guard import PortGuard
 from swarmtui.host.network.task_network import TaskNetwork
 from swarmtui.host.ports import PublishedPorts
 from swarmtui.objects.records import Service, Task, TaskStatus
@@ -28,13 +28,13 @@ from tests.support.waiting import until
 BRIDGE, CONTAINER, STRANGER = "127.0.0.2", "127.0.0.3", "127.0.0.4"
 
 
-def view_of(web: PortConfig) -> View:
+def view_of(web: PortConfig) -> ManagerView:
     db = TaskSpec(runtime=Runtime.CONTAINER)
     specs = (
         ServiceSpec(name="web", endpoint_spec=EndpointSpec((web,))),
         ServiceSpec(name="db", task_template=db, endpoint_spec=EndpointSpec((PortConfig(5432, 5432),))),
     )
-    return View(services={spec.name: Service(id=spec.name, spec=spec) for spec in specs})
+    return ManagerView(services={spec.name: Service(id=spec.name, spec=spec) for spec in specs})
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="bridges are Linux's")
@@ -52,7 +52,7 @@ async def test_a_bridge_port_opens_once_its_program_listens_and_only_to_its_netw
     (tmp_path / BRIDGE_NAME).write_text(f"{BRIDGE}/31")
     proxy = TaskNetwork(tmp_path, "bridge", lambda: view, set, EventRing()).proxy
     ports = PublishedPorts(
-        lambda: view, lambda node_id: None, EventRing(), proxy, Guard("bridge", tmp_path, EventRing())
+        lambda: view, lambda node_id: None, EventRing(), proxy, PortGuard("bridge", tmp_path, EventRing())
     )
     nursery.start_soon(BridgePorts(tmp_path, lambda: view, trio.Event, lambda write: write(), ports, proxy).run)
     await until((tmp_path / NAMES_NAME).exists, "the names")

@@ -9,7 +9,7 @@ import pytest
 import trio
 
 from swarmtui.host.ending_order import EXIT_MARGIN_S, dependents_limit_s, stop_dependents
-from swarmtui.host.feed import View
+from swarmtui.host.feed import ManagerView
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Service, Task, TaskStatus
 from swarmtui.objects.specs import ContainerSpec, Dependency, Hook, ServiceSpec, TaskSpec
@@ -22,7 +22,7 @@ class Scene:
     def __init__(self, *hanging: str, **more: tuple[str, ...]) -> None:
         needs = {"db": (), "api": ("db",), "proxy": ("api",), "alone": (), **more}
         self.ended: list[str] = []
-        self.view = View()
+        self.view = ManagerView()
         self.hanging, self.changed = hanging, trio.Event()
         self.stop_requests: list[str] = []
         self.asked_at: dict[str, float] = {}

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from swarmtui.host.feed import View
+from swarmtui.host.feed import ManagerView
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.wire.node_calls import RecordsChanged
@@ -14,7 +14,7 @@ def service(name: str) -> Service:
 
 def test_a_change_in_several_parts_is_applied_only_when_complete() -> None:
     """A partial list would close the published ports of the services that had not arrived yet."""
-    view = View()
+    view = ManagerView()
     view.apply(RecordsChanged(5, True, (service("a"), service("b"))))
     view.apply(RecordsChanged(9, True, (service("a"),), more=True))
     assert (view.index, set(view.services)) == (5, {"a", "b"})

@@ -14,11 +14,11 @@ import trio
 
 from swarmtui.host import ports as ports_module
 from swarmtui.host.events import EventRing
-from swarmtui.host.feed import Feed, View
-from swarmtui.host.network.guard import Guard
+from swarmtui.host.feed import Feed, ManagerView
+from swarmtui.host.network.guard import PortGuard
 from swarmtui.host.network.task_network import TaskNetwork
 from swarmtui.host.ports import PublishedPorts
-from swarmtui.host.supervisor import NotReached
+from swarmtui.host.supervisor import NodeCallFailed
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.objects.records import AnyRecord, Cluster, Service, Task, TaskStatus
 from swarmtui.objects.specs import ContainerSpec, EndpointSpec, PortConfig, ReplicatedMode, ServiceSpec, TaskSpec
@@ -41,7 +41,7 @@ class PublishedService:
     nursery: trio.Nursery
     directory: Path = Path(os.devnull)
     task_address: str = "127.0.0.1"
-    view: View = attrs.field(factory=View)
+    view: ManagerView = attrs.field(factory=ManagerView)
     dead: set[str] = attrs.field(factory=set)
     killed: set[str] = attrs.field(factory=set)
     events: EventRing = attrs.field(factory=EventRing)
@@ -53,7 +53,7 @@ class PublishedService:
     def __attrs_post_init__(self) -> None:
         self.events = EventRing(on_event=lambda event: self.event_texts.append(event.text))
         self.network = TaskNetwork(self.directory, CLUSTER_ID, lambda: self.view, set, self.events)
-        guard = Guard(CLUSTER_ID, self.directory, self.events)
+        guard = PortGuard(CLUSTER_ID, self.directory, self.events)
         self.ports = PublishedPorts(lambda: self.view, self.power, self.events, self.network.proxy, guard)
         self.publish("web", self.port)
 
@@ -497,7 +497,7 @@ class Managers:
         self.channels[node.name] = send
         async for change in receive:
             if change is None:
-                raise NotReached("gone")
+                raise NodeCallFailed("gone")
             on_change(change)
 
     async def tell(self, name: str, index: int, *records: AnyRecord, reset: bool = False) -> None:

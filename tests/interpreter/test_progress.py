@@ -8,7 +8,7 @@ import re
 
 import pytest
 
-from swarmtui.commands.framework.output import Failure, Line, Note, Progress, ProgressLine, ProjectProgress
+from swarmtui.commands.framework.output import Failure, Line, Note, ProgressLine, ProjectProgress, WaitProgress
 from swarmtui.health.slot_progress import SlotMark
 from swarmtui.interpreter.formats import Format, parse_format
 from swarmtui.interpreter.progress import LiveProgress
@@ -159,7 +159,7 @@ def test_a_pipe_gets_no_repetitions_from_services_that_take_turns():
     error = io.StringIO()
     terminal = Terminal(io.StringIO(), error)
     for name in ("web", "db") * 3:
-        terminal.show(Progress(name, (), 0, 1))
+        terminal.show(WaitProgress(name, (), 0, 1))
     assert error.getvalue().splitlines() == ["web: 0 of 1 ready", "db: 0 of 1 ready"]
 
 

@@ -4,10 +4,10 @@ import random
 from contextlib import suppress
 
 from swarmtui.lab.moves import InvalidMove, default_next_move
-from swarmtui.lab.run import Run
+from swarmtui.lab.run import LabRun
 
 
-def make_random_move(run: Run, rng: random.Random) -> None:
+def make_random_move(run: LabRun, rng: random.Random) -> None:
     cluster, position = run.cluster, run.position
     while run.position == position:
         node, other = rng.sample(list(cluster.nodes), 2)

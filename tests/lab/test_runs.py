@@ -10,25 +10,25 @@ import attrs
 import pytest
 
 from swarmtui.lab.challenges import CHALLENGES
-from swarmtui.lab.client import Outcome
+from swarmtui.lab.client import RequestOutcome
 from swarmtui.lab.moves import default_next_move
 from swarmtui.lab.rules import RULES
-from swarmtui.lab.run import Run
+from swarmtui.lab.run import LabRun
 from swarmtui.lab.screen.keys import draw_keys
 from swarmtui.lab.screen.layout import draw_body, draw_header
-from swarmtui.lab.screen.view import View
+from swarmtui.lab.screen.view import LabView
 from swarmtui.lab.script import Script, find_script, parse_script
 from tests.lab.random_moves import make_random_move
 
 SIZES = ((80, 23), (80, 24), (100, 36), (140, 23), (160, 48))
 
 
-def scene(name: str, without: str = "") -> Run:
-    return Run(attrs.evolve(find_script(name, Path()), without=without))
+def scene(name: str, without: str = "") -> LabRun:
+    return LabRun(attrs.evolve(find_script(name, Path()), without=without))
 
 
-def screen_lines(run: Run, width: int = 160, height: int = 48, **selections) -> list[str]:
-    view = View(run, **{"is_stepping": True, **selections})
+def screen_lines(run: LabRun, width: int = 160, height: int = 48, **selections) -> list[str]:
+    view = LabView(run, **{"is_stepping": True, **selections})
     keys = draw_keys(view, width)
     assert sum(ink == "key" for _, ink in keys) <= 8
     spans = [draw_header(run, width), *draw_body(view, width, height - 2).lines, keys]
@@ -38,14 +38,14 @@ def screen_lines(run: Run, width: int = 160, height: int = 48, **selections) -> 
     return lines
 
 
-def caption(run: Run, **selections) -> str:
+def caption(run: LabRun, **selections) -> str:
     """Return the text in the caption frame of an 80x24 screen."""
     rows = takewhile(lambda line: line.startswith("│"), screen_lines(run, 80, 24, **selections)[2:])
     return " ".join(" ".join(rows).replace("│", "").split())
 
 
-def played(moves: str, without: str = "") -> Run:
-    run = Run(Script(without=without))
+def played(moves: str, without: str = "") -> LabRun:
+    run = LabRun(Script(without=without))
     for move in moves.split("; "):
         run.make_move(move)
     return run
@@ -185,7 +185,7 @@ def test_a_rejection_shows_the_hint_by_which_the_leader_skips_back():
 def test_a_long_script_copies_the_cluster_only_a_few_times(monkeypatch):
     copies, dumps = [], pickle.dumps
     monkeypatch.setattr(pickle, "dumps", lambda cluster: copies.append(cluster) or dumps(cluster))
-    run = Run(parse_script("", "timeout n1\nsettle\n" + "write n1\nsettle\n" * 520))
+    run = LabRun(parse_script("", "timeout n1\nsettle\n" + "write n1\nsettle\n" * 520))
     run.play_all()
     assert len(copies) <= 4
     run.go_to(990)
@@ -210,29 +210,29 @@ def test_the_next_page_returns_to_the_scene_after_other_moves():
     assert screen_lines(run, is_stepping=False) == screen_lines(undisturbed, is_stepping=False)
 
 
-def without_later_moves(run: Run) -> list[str]:
+def without_later_moves(run: LabRun) -> list[str]:
     """Return the screen without the move count and the keys, which depend on moves that were undone."""
     return [line for line in screen_lines(run)[:-1] if "─ move " not in line]
 
 
 @pytest.mark.slow
 def test_stepping_back_and_reopening_give_the_same_screens():
-    run, rng, screens = Run(Script(nodes=5)), random.Random(1), {}
+    run, rng, screens = LabRun(Script(nodes=5)), random.Random(1), {}
     for position in range(1, 121):
         make_random_move(run, rng)
         screens[position] = without_later_moves(run)
-    for one in (Run(parse_script("", run.text())), run):
+    for one in (LabRun(parse_script("", run.text())), run):
         for position in rng.sample(list(screens), 15):
             one.go_to(position)
             assert without_later_moves(one) == screens[position]
 
 
-def play_randomly(seed: int, without: str) -> Run:
-    run, rng = Run(Script(nodes=3 + seed % 3, without=without)), random.Random(seed)
+def play_randomly(seed: int, without: str) -> LabRun:
+    run, rng = LabRun(Script(nodes=3 + seed % 3, without=without)), random.Random(seed)
     for _ in range(500):
         make_random_move(run, rng)
         if not run.violations:
-            for write in run.cluster.client.requests_with_outcome(Outcome.ACKNOWLEDGED):
+            for write in run.cluster.client.requests_with_outcome(RequestOutcome.ACKNOWLEDGED):
                 assert any(node.has_entry(write.index, write.term) for node in run.cluster.nodes.values())
         if rng.random() < 0.1:
             screen_lines(run, *rng.choice(SIZES))
@@ -248,7 +248,7 @@ def test_random_moves_violate_nothing_and_the_cluster_recovers(seeds):
     for seed in range(seeds):
         run = play_randomly(seed, "")
         cluster = run.cluster
-        acknowledged += len(cluster.client.requests_with_outcome(Outcome.ACKNOWLEDGED))
+        acknowledged += len(cluster.client.requests_with_outcome(RequestOutcome.ACKNOWLEDGED))
         for id, node in cluster.nodes.items():
             run.make_move(f"sync {id}" if node.core else f"restart {id}")
         if cluster.separated:
@@ -265,14 +265,14 @@ def test_random_moves_violate_nothing_and_the_cluster_recovers(seeds):
 def test_random_moves_without_a_rule_replay_to_the_same_verdict(rule):
     for seed in range(3):
         run = play_randomly(seed, rule)
-        again = Run(parse_script("", run.text()))
+        again = LabRun(parse_script("", run.text()))
         again.play_all()
         assert again.played == run.played
 
 
 def test_sentences_explain_where_commit_index_differs_from_figure_2():
     votes = "timeout n1, deliver n1>n2, deliver n1>n3, deliver n2>n1, deliver n3>n1"
-    run = Run(parse_script("test", ""))
+    run = LabRun(parse_script("test", ""))
     for move in f"{votes}, read n1, deliver n1>n2, deliver n1>n3, deliver n2>n1".split(", "):
         run.make_move(move)
     while "n3 accepts the heartbeat" not in " ".join(screen_lines(run)):
@@ -304,7 +304,7 @@ def test_the_entry_that_figure_8_asks_about_is_listed_with_its_copies(number):
 
 
 def test_the_header_names_both_leaders_of_one_term():
-    run = Run(find_script("double-vote", Path()))
+    run = LabRun(find_script("double-vote", Path()))
     run.play_all()
     run.replay_without_rule("vote-once")
     run.play_all()
@@ -324,7 +324,7 @@ def test_an_old_leaders_answer_is_a_violation_only_if_its_value_is_outdated(newe
 @pytest.mark.parametrize("size", [(80, 24), (100, 30), (120, 35)])
 def test_no_hint_of_a_challenge_is_cut_off(size):
     for name, challenge in CHALLENGES.items():
-        run = Run(find_script(name, Path()))
+        run = LabRun(find_script(name, Path()))
         for number, hint in enumerate(challenge.hints, 1):
             words = " ".join(screen_lines(run, *size, hint=number)).replace("│", " ").split()
             assert hint in " ".join(words)

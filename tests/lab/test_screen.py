@@ -8,7 +8,7 @@ import pytest
 from textual.widgets import OptionList
 
 from swarmtui.console.terminal.screen_files import screen_text
-from swarmtui.lab.run import Run
+from swarmtui.lab.run import LabRun
 from swarmtui.lab.screen.app import LabApp, LabScreen
 from swarmtui.lab.screen.keys import KEYS
 from swarmtui.lab.script import Script, find_script
@@ -25,7 +25,7 @@ def own_directory(tmp_path, monkeypatch):
 
 def drive(script: Script, user, size=(80, 24)) -> None:
     async def main():
-        app = LabApp(Run(script))
+        app = LabApp(LabRun(script))
         async with app.run_test(size=size) as pilot:
             await pilot.pause()
             await user(app, pilot)
@@ -71,7 +71,7 @@ def test_a_challenge_is_solved_and_saved():
 
     drive(find_script("break-vote-once", Path()), user)
     [answer] = Path().glob("*.lab")
-    run = Run(find_script(answer.name, Path()))
+    run = LabRun(find_script(answer.name, Path()))
     run.play_all()
     assert run.moves_to_solve == 3
 

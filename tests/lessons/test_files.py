@@ -12,7 +12,7 @@ from swarmtui.cli.lesson import check_command
 from swarmtui.commands.teaching.catalogue import find_lesson, load_tour, packaged_lessons
 from swarmtui.lessons import lesson_file
 from swarmtui.lessons.lesson_file import parse_lesson
-from swarmtui.lessons.variables import Condition, fill_placeholders
+from swarmtui.lessons.variables import LessonCondition, fill_placeholders
 from swarmtui.parsing.tables import InvalidClusterFile
 from swarmtui.parsing.toml import key_lines
 
@@ -94,7 +94,7 @@ def test_a_mistake_is_named_with_its_line(wrong, message):
     ],
 )
 def test_conditions_are_evaluated_against_the_variables(condition, holds):
-    assert Condition.parse(condition).holds({"term": "10", "old": "2"}) is holds
+    assert LessonCondition.parse(condition).holds({"term": "10", "old": "2"}) is holds
 
 
 def test_values_and_joined_nodes_are_not_reported_as_unknown_nodes():

@@ -7,7 +7,7 @@ from collections.abc import Callable
 import attrs
 
 from swarmtui.manager.reconciler import Moment
-from swarmtui.objects.jobs import Run, job_status_of, run_progress
+from swarmtui.objects.jobs import JobRun, job_status_of, run_progress
 from swarmtui.objects.operations import Create, Update
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.specs import (
@@ -61,7 +61,7 @@ class Jobs(MiniCluster):
         return job_status_of(self.job).iteration
 
     @property
-    def progress(self) -> Run:
+    def progress(self) -> JobRun:
         return run_progress(self.job, self.tasks("job"))
 
     def order(self, change: Callable[[Service], Service]) -> None:

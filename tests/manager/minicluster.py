@@ -13,7 +13,7 @@ from collections.abc import Callable
 
 import attrs
 
-from swarmtui.manager.dispatcher.dispatcher import Confirm, Probe, Send
+from swarmtui.manager.dispatcher.dispatcher import ConfirmLeadership, Probe, SendToAgent
 from swarmtui.manager.driver import Batch
 from swarmtui.manager.leadership import SessionBroken, SessionKey
 from swarmtui.manager.manager import Manager
@@ -438,11 +438,11 @@ class MiniCluster:
         for effect in self.manager.effects(self.moment):
             busy = True
             match effect:
-                case Send(key, message):
+                case SendToAgent(key, message):
                     agent = self.agents.get(key.node_id)
                     if agent is not None and agent.session == key.session and agent.alive:
                         agent.inbox.append(message)
-                case Confirm(keys):
+                case ConfirmLeadership(keys):
                     self.manager.dispatcher.on_leadership_confirmed(keys)
                 case Probe(node_id, _):
                     self.manager.health.on_probe_result(node_id, not self.agents[node_id].alive, self.moment)

@@ -10,10 +10,10 @@ import pytest
 from swarmtui.manager.membership import (
     AddMember,
     Membership,
+    MembershipRefusal,
     MembershipRequest,
     Memberships,
     MoveMember,
-    Refusal,
     RemoveMember,
 )
 from swarmtui.manager.reconciler import Moment
@@ -35,7 +35,9 @@ from swarmtui.objects.transactions import encode_transactions
 from swarmtui.raft.reasons import REASONS
 from swarmtui.store import Store
 
-QUORUM = Refusal("quorum", "after this change 2 voters decide, 2 of them are needed, and n1 hears 1 (n1; not n3)")
+QUORUM = MembershipRefusal(
+    "quorum", "after this change 2 voters decide, 2 of them are needed, and n1 hears 1 (n1; not n3)"
+)
 
 
 class FakeMembership:
@@ -192,8 +194,10 @@ def test_a_refusal_is_logged_once_and_retried_with_backoff(harness: RoleManagerH
     assert harness.node("n3").role is NodeRole.MANAGER
 
 
-LEAVES = Refusal("leader-leaves", "n1 leads and would leave: leadership is being handed to n2, ask again there")
-HANDED = Refusal("transfer", "leadership is being handed to n2")
+LEAVES = MembershipRefusal(
+    "leader-leaves", "n1 leads and would leave: leadership is being handed to n2, ask again there"
+)
+HANDED = MembershipRefusal("transfer", "leadership is being handed to n2")
 
 
 class FailingHandover:
@@ -203,7 +207,7 @@ class FailingHandover:
         self.transfer_s = transfer_s
         self.begun: list[float] = []
 
-    def answer(self, now: float) -> Refusal:
+    def answer(self, now: float) -> MembershipRefusal:
         if self.begun and now < self.begun[-1] + self.transfer_s:
             return HANDED
         self.begun.append(now)

@@ -26,10 +26,10 @@ MUTATIONS = (
         file="swarmtui/store/transaction_rules.py",
         old="""    stored = table.get(record.id)
     if stored is not None:
-        raise Refusal(Verdict.EXISTS""",
+        raise TransactionRefused(Verdict.EXISTS""",
         new="""    stored = table.get(record.id)
     if False:
-        raise Refusal(Verdict.EXISTS""",
+        raise TransactionRefused(Verdict.EXISTS""",
         tests=(*OPERATIONS, *APPLY),
     ),
     Mutation(
@@ -100,8 +100,8 @@ MUTATIONS = (
         name="half-a-transaction-stays",
         rule="a transaction happens whole or not at all",
         file="swarmtui/store/transaction_rules.py",
-        old="    except Refusal as refusal:\n        draft.roll_back()",
-        new="    except Refusal as refusal:",
+        old="    except TransactionRefused as refusal:\n        draft.roll_back()",
+        new="    except TransactionRefused as refusal:",
         tests=OPERATIONS,
     ),
     Mutation(

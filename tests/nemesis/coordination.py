@@ -16,8 +16,8 @@ from swarmtui.client.kv import KeyList, Keys
 from swarmtui.client.replicated_state import ReplicatedState
 from swarmtui.objects.operations import Remove, Result, Transaction
 from swarmtui.objects.records import KeyValue
-from swarmtui.sim.checkers.history import Ending, Kind, Operation
-from swarmtui.sim.checkers.lock_history import Hold
+from swarmtui.sim.checkers.history import Operation, OperationEnding, OperationKind
+from swarmtui.sim.checkers.lock_history import LockHold
 from swarmtui.sim.checkers.watch_history import Watched
 from tests.nemesis.recorder import REFUSED_S, SHARED, Record
 
@@ -71,8 +71,10 @@ class Watcher:
             nonlocal version
             value, began = f"{self.name} after {version}".encode(), trio.current_time()
             version = await self.cluster.kv.put(LAST_KEY, value)
-            write = Operation(client=self.name, key=LAST_KEY, kind=Kind.PUT, began=began, value=value, version=version)
-            self.record.history.append(attrs.evolve(write, ended=trio.current_time(), ending=Ending.DONE))
+            write = Operation(
+                client=self.name, key=LAST_KEY, kind=OperationKind.PUT, began=began, value=value, version=version
+            )
+            self.record.history.append(attrs.evolve(write, ended=trio.current_time(), ending=OperationEnding.DONE))
 
         version = 0
         await write_last_key()
@@ -128,4 +130,4 @@ class LockUser:
                 # If this process was held up, the lock promises nothing beyond the end of its lease.
                 ended = trio.current_time() + min(0.0, fence.left_s())
                 if ended > began:
-                    self.record.holds.append(Hold(self.name, began, ended, fence.version))
+                    self.record.holds.append(LockHold(self.name, began, ended, fence.version))

@@ -16,8 +16,8 @@ import swarmtui
 from swarmtui.client.errors import ClientError, Conflict, Refused, Unknown
 from swarmtui.objects.operations import Put, Remove, Transaction, Verdict
 from swarmtui.objects.records import KeyValue
-from swarmtui.sim.checkers.history import Ending, Kind, Operation
-from swarmtui.sim.checkers.lock_history import Hold
+from swarmtui.sim.checkers.history import Operation, OperationEnding, OperationKind
+from swarmtui.sim.checkers.lock_history import LockHold
 from swarmtui.sim.checkers.watch_history import Watched
 from swarmtui.wire.node_calls import Fate, GetKey, Outcome, Propose, Proposed, Records
 from swarmtui.wire.rpc import FAILED_RULES
@@ -25,7 +25,16 @@ from swarmtui.wire.rpc import FAILED_RULES
 TIMEOUT_S = 4.0  # per operation; a write's outcome is unknown after this
 THINK_S = 0.03  # the mean pause between a client's operations
 REFUSED_S = 0.1  # the pause after a refusal, so as not to flood a cluster without a leader
-KINDS = (Kind.GET, Kind.GET, Kind.GET, Kind.PUT, Kind.PUT, Kind.CAS, Kind.CAS, Kind.DELETE)
+KINDS = (
+    OperationKind.GET,
+    OperationKind.GET,
+    OperationKind.GET,
+    OperationKind.PUT,
+    OperationKind.PUT,
+    OperationKind.CAS,
+    OperationKind.CAS,
+    OperationKind.DELETE,
+)
 CREATE_SHARE = 0.15  # the share of operations that create a new key, which is never written again
 CREATED = "created/"
 SHARED = "key-"  # the prefix of the keys that all clients use
@@ -41,7 +50,7 @@ class Record:
     answered_at: list[float] = attrs.field(factory=list)
     refused_keys: set[str] = attrs.field(factory=set)  # keys whose creation was refused
     watches: list[Watched] = attrs.field(factory=list)
-    holds: list[Hold] = attrs.field(factory=list)
+    holds: list[LockHold] = attrs.field(factory=list)
 
     def longest_gap_s(self) -> float:
         """Return the longest time without an acknowledged write."""
@@ -76,10 +85,10 @@ class Client:
         with trio.move_on_after(TIMEOUT_S + 1.0):
             try:
                 observed = await (
-                    self._get(request, manager) if request.kind is Kind.GET else self._write(request, manager)
+                    self._get(request, manager) if request.kind is OperationKind.GET else self._write(request, manager)
                 )
             except Conflict as error:
-                observed = self._ended(request, Ending.CONFLICT, version=error.found)
+                observed = self._ended(request, OperationEnding.CONFLICT, version=error.found)
             except Unknown:
                 pass
             except Refused as error:
@@ -95,12 +104,12 @@ class Client:
         kind, key = self.rng.choice(KINDS), self.rng.choice(self.keys)
         expected: int | None = None
         if self.rng.random() < CREATE_SHARE:
-            kind, key, expected = Kind.CAS, f"{CREATED}{self.name}.{self.turn}", 0
-        elif kind is Kind.CAS or (kind is Kind.DELETE and self.rng.random() < 0.5):
+            kind, key, expected = OperationKind.CAS, f"{CREATED}{self.name}.{self.turn}", 0
+        elif kind is OperationKind.CAS or (kind is OperationKind.DELETE and self.rng.random() < 0.5):
             expected = self.seen.get(key, 0)
-            if kind is Kind.DELETE and not expected:
+            if kind is OperationKind.DELETE and not expected:
                 expected = None
-        value = f"{self.name}.{self.turn}".encode() if kind in (Kind.PUT, Kind.CAS) else None
+        value = f"{self.name}.{self.turn}".encode() if kind in (OperationKind.PUT, OperationKind.CAS) else None
         began = trio.current_time()
         return Operation(client=self.name, key=key, kind=kind, began=began, value=value, expected=expected)
 
@@ -117,7 +126,7 @@ class Client:
         assert found is None or isinstance(found, KeyValue)
         return self._ended(
             request,
-            Ending.DONE,
+            OperationEnding.DONE,
             value=None if found is None else found.value,
             version=0 if found is None else found.version,
         )
@@ -126,7 +135,7 @@ class Client:
         transaction = transaction_of(request)
         if not manager:
             result = await self.cluster.transact(transaction, timeout_s=TIMEOUT_S)
-            return self._ended(request, Ending.DONE, version=result.index)
+            return self._ended(request, OperationEnding.DONE, version=result.index)
         answer = await self.cluster.ask(manager, Propose.of(transaction, timeout_s=TIMEOUT_S), TIMEOUT_S)
         assert isinstance(answer, Proposed)
         return self._outcome(request, answer.outcomes[0])
@@ -136,22 +145,22 @@ class Client:
         if outcome.fate is Fate.UNKNOWN:
             return request
         if outcome.fate is Fate.DONE and result is not None:
-            return self._ended(request, Ending.DONE, version=result.index)
+            return self._ended(request, OperationEnding.DONE, version=result.index)
         if result is not None and result.verdict is Verdict.CONFLICT:
-            return self._ended(request, Ending.CONFLICT, version=result.found)
+            return self._ended(request, OperationEnding.CONFLICT, version=result.found)
         return self._refused(request, outcome.rule)
 
     # ---- recording ----
 
-    def _ended(self, request: Operation, ending: Ending, **observed: object) -> Operation:
+    def _ended(self, request: Operation, ending: OperationEnding, **observed: object) -> Operation:
         return attrs.evolve(request, ended=trio.current_time(), ending=ending, **observed)
 
     def _refused(self, request: Operation, rule: str) -> Operation | None:
         """Return the operation to record for a refusal, or None if it certainly had no effect."""
-        if rule in FAILED_RULES and request.kind is not Kind.GET:
+        if rule in FAILED_RULES and request.kind is not OperationKind.GET:
             return request
         if rule == Verdict.ABSENT:
-            return self._ended(request, Ending.ABSENT)
+            return self._ended(request, OperationEnding.ABSENT)
         self.record.refusals[rule] += 1
         if request.key.startswith(CREATED):
             self.record.refused_keys.add(request.key)
@@ -160,17 +169,17 @@ class Client:
     def _record_result(self, observed: Operation) -> None:
         record = self.record
         record.counts[f"{observed.kind} {observed.ending}"] += 1
-        if observed.kind is Kind.GET and observed.has_unknown_outcome:
+        if observed.kind is OperationKind.GET and observed.has_unknown_outcome:
             return
         record.history.append(observed)
-        if observed.kind is not Kind.GET and observed.ending is Ending.DONE:
+        if observed.kind is not OperationKind.GET and observed.ending is OperationEnding.DONE:
             record.answered_at.append(observed.ended)
         if observed.version is not None:
-            self.seen[observed.key] = 0 if observed.kind is Kind.DELETE else observed.version
+            self.seen[observed.key] = 0 if observed.kind is OperationKind.DELETE else observed.version
 
 
 def transaction_of(request: Operation) -> Transaction:
-    if request.kind is Kind.DELETE:
+    if request.kind is OperationKind.DELETE:
         return Transaction((Remove(KeyValue.TABLE, request.key, version=request.expected),))
     assert request.value is not None
     return Transaction((Put(request.key, request.value, request.expected),))

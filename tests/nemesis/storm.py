@@ -25,8 +25,8 @@ from swarmtui.objects.records import KeyValue, Task
 from swarmtui.objects.states import TaskState
 from swarmtui.raft.errors import InvariantViolation
 from swarmtui.sim.checkers.explanation import explain
-from swarmtui.sim.checkers.history import Ending, Kind, Operation
-from swarmtui.sim.checkers.linearizability import Verdict, check_history, find_misordered_versions
+from swarmtui.sim.checkers.history import Operation, OperationEnding, OperationKind
+from swarmtui.sim.checkers.linearizability import LinearizabilityVerdict, check_history, find_misordered_versions
 from swarmtui.sim.checkers.lock_history import check_holds
 from swarmtui.sim.checkers.watch_history import check_watch
 from swarmtui.util.exception_groups import open_unwrapping_nursery
@@ -207,10 +207,10 @@ async def final_reads(cluster: swarmtui.Cluster, record: Record, keys: list[str]
             Operation(
                 client="last",
                 key=key,
-                kind=Kind.GET,
+                kind=OperationKind.GET,
                 began=began,
                 ended=trio.current_time(),
-                ending=Ending.DONE,
+                ending=OperationEnding.DONE,
                 value=None if found is None else found.value,
                 version=0 if found is None else found.version,
             )
@@ -235,7 +235,11 @@ def check_replicas_agree(found: dict[str, dict[str, tuple[int, bytes]]], record:
             differing = sorted(key for key in {*kept, *other} if kept.get(key) != other.get(key))
             raise Violation(f"{first} and {name} hold different values of {', '.join(differing)}")
     for one in record.history:
-        if one.key.startswith(CREATED) and one.ending is Ending.DONE and kept.get(one.key) != (one.version, one.value):
+        if (
+            one.key.startswith(CREATED)
+            and one.ending is OperationEnding.DONE
+            and kept.get(one.key) != (one.version, one.value)
+        ):
             raise Violation(f"acknowledged, but {kept.get(one.key)} is there: {one}")
     impossible = sorted(record.refused_keys & set(kept))
     if impossible:
@@ -269,7 +273,7 @@ def judge_history(history: list[Operation]) -> dict[str, int]:
         raise Violation(f"versions do not follow real time:\n  {pair[0]}\n  {pair[1]}")
     counts: dict[str, int] = {}
     for judgement in check_history(history):
-        if judgement.verdict is Verdict.VIOLATED:
+        if judgement.verdict is LinearizabilityVerdict.VIOLATED:
             raise Violation(explain([one for one in history if one.key == judgement.key]))
         if not judgement.key.startswith(CREATED):
             counts[str(judgement.verdict)] = counts.get(str(judgement.verdict), 0) + 1

@@ -8,7 +8,7 @@ import trio
 import trio.testing
 
 from swarmtui.node.replication.peers import REDIAL_FIRST_S, PeerEvents, Peers
-from swarmtui.wire.dial import DialFailed, HungUp, Refused
+from swarmtui.wire.dial import DialFailed, DialRefused, HungUp
 
 
 class RefusalLog:
@@ -42,13 +42,13 @@ async def run_dials(*answers: Exception, can_spare: bool = False) -> tuple[list[
 
 
 async def test_a_refused_dial_is_reported_immediately(autojump_clock):
-    _, refusals = await run_dials(Refused("nobody"))
+    _, refusals = await run_dials(DialRefused("nobody"))
     assert refusals[0] == 0
 
 
 async def test_a_peer_that_hangs_up_is_redialled_immediately(autojump_clock):
     """A dying process closes its listener last, so the first dial is accepted and dropped, and the next is refused."""
-    _, refusals = await run_dials(HungUp("reset"), Refused("nobody"))
+    _, refusals = await run_dials(HungUp("reset"), DialRefused("nobody"))
     assert refusals
     assert refusals[0] < REDIAL_FIRST_S / 4
 
@@ -60,7 +60,7 @@ async def test_a_peer_that_always_hangs_up_is_not_dialled_in_a_tight_loop(autoju
 
 
 async def test_a_node_that_can_spare_a_dead_peer_leaves_the_machine_to_the_election(autojump_clock):
-    dials, _ = await run_dials(HungUp("reset"), Refused("nobody"), can_spare=True)
+    dials, _ = await run_dials(HungUp("reset"), DialRefused("nobody"), can_spare=True)
     assert dials == [0]
 
 
@@ -77,7 +77,7 @@ async def test_a_refused_dial_is_not_reported_if_the_peer_has_connected_meanwhil
         connection = SimpleNamespace(identity=SimpleNamespace(node_id="id2"))
         nursery.start_soon(lambda: peers.adopt(connection, dialled_here=False))  # the peer dialled in meanwhile
         await trio.testing.wait_all_tasks_blocked()
-        raise Refused("nobody")
+        raise DialRefused("nobody")
 
     async def serve(_connection) -> None:
         await trio.sleep_forever()

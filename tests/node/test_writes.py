@@ -5,8 +5,8 @@ from types import SimpleNamespace
 import pytest
 import trio
 
-from swarmtui.node.node import Node
-from swarmtui.node.replication.writes import LOST_LEADER_S, Lost, NotSent, WriteRouter
+from swarmtui.node.node import RunningNode
+from swarmtui.node.replication.writes import LOST_LEADER_S, Lost, WriteNotSent, WriteRouter
 from swarmtui.objects.operations import Put, Result, Transaction, Verdict
 from swarmtui.raft.configuration import Configuration, Member
 from swarmtui.wire.node_calls import Fate, Outcome, Propose, Proposed
@@ -85,7 +85,9 @@ async def test_what_was_forwarded_is_not_forwarded_again(autojump_clock):
 
 
 async def test_a_write_that_was_certainly_not_appended_is_retried(autojump_clock):
-    peer = Peer(NotSent("no connection"), Outcome(Fate.REFUSED, rule="not-leader", reason="n1 does not lead"), DONE)
+    peer = Peer(
+        WriteNotSent("no connection"), Outcome(Fate.REFUSED, rule="not-leader", reason="n1 does not lead"), DONE
+    )
     assert (await writes(FakeConsensus(), peer).propose(CALL)).outcomes == (DONE,)
     assert len(peer.calls) == 3
 
@@ -97,7 +99,7 @@ async def test_a_forwarded_write_without_an_answer_is_unknown_and_not_retried(au
     assert len(peer.calls) == 1
 
 
-@pytest.mark.parametrize(("rule", "meaning"), [("internal", Lost), ("too-large", Lost), ("overload", NotSent)])
+@pytest.mark.parametrize(("rule", "meaning"), [("internal", Lost), ("too-large", Lost), ("overload", WriteNotSent)])
 async def test_a_leaders_refusal_counts_as_lost_only_if_the_write_may_have_been_applied(rule, meaning):
     class Leader:
         async def call(self, call: Propose, timeout_s: float) -> Proposed:
@@ -105,7 +107,7 @@ async def test_a_leaders_refusal_counts_as_lost_only_if_the_write_may_have_been_
 
     node = SimpleNamespace(_callers={"id1": Leader()})
     with pytest.raises(meaning, match="why"):
-        await Node._forward(node, "id1", CALL, 1.0)
+        await RunningNode._forward(node, "id1", CALL, 1.0)
 
 
 async def test_a_conflict_is_not_retried(autojump_clock):

@@ -2,10 +2,19 @@
 
 from __future__ import annotations
 
-from swarmtui.objects.traffic import OUTSIDE, Conditions, Delay, End, EndKind, Place, TrafficRule, conditions_between
+from swarmtui.objects.traffic import (
+    OUTSIDE,
+    Conditions,
+    Delay,
+    End,
+    EndKind,
+    TaskPlace,
+    TrafficRule,
+    conditions_between,
+)
 
-WEB1, WEB2 = Place("n1", "web", "1"), Place("n2", "web", "2")
-DB, WORKER = Place("n1", "db", "1"), Place("n2", "worker", "1")
+WEB1, WEB2 = TaskPlace("n1", "web", "1"), TaskPlace("n2", "web", "2")
+DB, WORKER = TaskPlace("n1", "db", "1"), TaskPlace("n2", "worker", "1")
 CUT, SLOW = Conditions(is_cut=True), Delay(100.0)
 
 

@@ -18,7 +18,7 @@ import pytest
 from swarmtui.agent.launcher import trees as launcher_trees
 from swarmtui.commands.machine import port_holders
 from swarmtui.platforms import files, portable, ports, procfs
-from swarmtui.platforms.process_table import Process, Table
+from swarmtui.platforms.process_table import Process, ProcessTable
 from tests.support.ports import free_port
 
 
@@ -64,11 +64,11 @@ def test_without_a_subreaper_an_orphan_needs_the_tasks_session_or_mark(monkeypat
         (71, 70, 70, "other/n/t"),
         (80, 1, 80, ""),
     ]
-    table = Table({pid: Process(pid, parent, session, session, pid, False) for pid, parent, session, _ in rows})
+    table = ProcessTable({pid: Process(pid, parent, session, session, pid, False) for pid, parent, session, _ in rows})
     monkeypatch.setattr(launcher_trees, "ADOPTS_ORPHANS", False)
     monkeypatch.setattr(launcher_trees, "os", SimpleNamespace(getpid=lambda: 50))
     monkeypatch.setattr(launcher_trees, "read_mark", {row[0]: row[3] for row in rows}.get)
-    found = launcher_trees.task_processes(launcher_trees.Root(60, "c/n/t", 60), [], 50, table)
+    found = launcher_trees.task_processes(launcher_trees.RootProcess(60, "c/n/t", 60), [], 50, table)
     assert sorted(process.pid for process in found) == [60, 61, 62, 63]
 
 

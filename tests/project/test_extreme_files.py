@@ -17,7 +17,7 @@ from swarmtui.commands.teaching.catalogue import packaged_lessons
 from swarmtui.console.theming import BrokenTheme, parse_theme
 from swarmtui.lessons.lesson_file import parse_lesson
 from swarmtui.objects.codec import encode
-from swarmtui.parsing.located import Source
+from swarmtui.parsing.located import SourceFile
 from swarmtui.parsing.tables import InvalidClusterFile
 from swarmtui.parsing.yaml import read_yaml
 from swarmtui.project.export.stack_file import build_swarm_file
@@ -138,7 +138,7 @@ def test_a_procfile_ignores_an_invalid_port_variable():
 @pytest.mark.parametrize("use", ["*text", "{*text : 1}"], ids=["value", "key"])
 def test_aliases_of_a_long_string_are_limited(use: str) -> None:
     def read(count: int) -> None:
-        read_yaml(f"x-text: &text {'x' * 50_000}\nx-uses: [{', '.join([use] * count)}]", Source("compose.yaml"))
+        read_yaml(f"x-text: &text {'x' * 50_000}\nx-uses: [{', '.join([use] * count)}]", SourceFile("compose.yaml"))
 
     read(100)
     with pytest.raises(InvalidClusterFile, match="aliases expand to more than"):

@@ -7,7 +7,7 @@ from swarmtui.objects.records import Service, Task, TaskStatus
 from swarmtui.objects.specs import EndpointSpec, PortConfig, ReplicatedMode, RestartPolicy
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.updates import apply_start, apply_stop
-from swarmtui.pytest_plugin.reset import State, newly_completed, services_to_restart, services_to_start
+from swarmtui.pytest_plugin.reset import ClusterBaseline, newly_completed, services_to_restart, services_to_start
 from tests.health.test_convergence import NODES, WEB, task
 
 RUNNING = task(1, TaskState.RUNNING)
@@ -42,7 +42,10 @@ def ended(state: TaskState, *, by_user: bool = False) -> Task:
 def test_only_what_should_run_and_will_not_is_started(
     first: Service, now: Service, tasks: list[Task], is_started: bool
 ) -> None:
-    assert services_to_start(State([first]), State([now], [RUNNING, *tasks], NODES)) == ["web"] * is_started
+    assert (
+        services_to_start(ClusterBaseline([first]), ClusterBaseline([now], [RUNNING, *tasks], NODES))
+        == ["web"] * is_started
+    )
 
 
 @pytest.mark.parametrize(
@@ -54,31 +57,34 @@ def test_a_service_is_restarted_if_its_crashes_would_count_in_the_next_test(
     template = attrs.evolve(WEB.spec.task_template, restart_policy=RestartPolicy(max_attempts=max_attempts))
     web = attrs.evolve(WEB, spec=attrs.evolve(WEB.spec, task_template=template))
     crashed = attrs.evolve(ended(TaskState.FAILED, by_user=by_user), spec=template)
-    assert services_to_restart(State([web], [RUNNING, crashed], NODES)) == ["web"] * is_restarted
-    assert services_to_restart(State([web], [RUNNING], NODES)) == []
+    assert services_to_restart(ClusterBaseline([web], [RUNNING, crashed], NODES)) == ["web"] * is_restarted
+    assert services_to_restart(ClusterBaseline([web], [RUNNING], NODES)) == []
 
 
 def test_a_script_that_completed_after_a_failure_is_not_restarted() -> None:
     failed = attrs.evolve(ended(TaskState.FAILED), id="failed", spec_version=1)
     completed = attrs.evolve(ended(TaskState.COMPLETE), spec_version=2)
-    assert services_to_restart(State([WEB], [RUNNING, failed, completed], NODES)) == []
+    assert services_to_restart(ClusterBaseline([WEB], [RUNNING, failed, completed], NODES)) == []
 
 
 def test_a_script_that_had_completed_at_first_is_not_repeated_although_it_has_a_port() -> None:
-    state = State([SERVER], [RUNNING, attrs.evolve(ended(TaskState.COMPLETE), ports=PORTS)], NODES)
+    state = ClusterBaseline([SERVER], [RUNNING, attrs.evolve(ended(TaskState.COMPLETE), ports=PORTS)], NODES)
     assert services_to_start(state, state) == []
 
 
 def test_a_task_that_exits_with_0_is_noticed_once_and_only_if_it_is_not_replaced() -> None:
     complete = ended(TaskState.COMPLETE)
-    before, now = State([WEB], [attrs.evolve(complete, status=RUNNING.status)]), State([WEB], [complete])
+    before, now = (
+        ClusterBaseline([WEB], [attrs.evolve(complete, status=RUNNING.status)]),
+        ClusterBaseline([WEB], [complete]),
+    )
     assert newly_completed(before, now) == {complete.id}
     assert newly_completed(now, now) == set()
     successor = attrs.evolve(before.tasks[0], id="next", spec_version=complete.spec_version + 1)
-    assert newly_completed(before, State([WEB], [complete, successor])) == set()
+    assert newly_completed(before, ClusterBaseline([WEB], [complete, successor])) == set()
 
 
-FIRST = State([WEB], [RUNNING], NODES, node_pids=frozenset({10, 11}))
+FIRST = ClusterBaseline([WEB], [RUNNING], NODES, node_pids=frozenset({10, 11}))
 
 
 @pytest.mark.parametrize(

@@ -14,7 +14,7 @@ import attrs
 
 from swarmtui.client.cluster import Cluster
 from swarmtui.commands.framework.command import Command, Completes, Context, Needs, Parameter, Place, Risk
-from swarmtui.commands.framework.output import Recorder
+from swarmtui.commands.framework.output import CollectedOutput
 from swarmtui.commands.machine.machine import ThisMachine
 from swarmtui.commands.registry import REGISTRY
 from swarmtui.interpreter.grammar import parse
@@ -103,10 +103,10 @@ async def execute(words: list[str], directory: Path) -> str:
     assert parsed.command is not None
     assert parsed.arguments is not None
     machine = ThisMachine()
-    context = Context(out=Recorder(), place=Place(None, directory, {}), machine=machine)
+    context = Context(out=CollectedOutput(), place=Place(None, directory, {}), machine=machine)
     try:
         async with machine.connect(directory) as cluster:
-            context.found = cluster
+            context.connected_cluster = cluster
             await parsed.command.run(context, parsed.arguments)
     except Exception as group:
         error = primary_error(group)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import attrs
 import pytest
 
-from swarmtui.sim.clients.kv import Client
+from swarmtui.sim.clients.kv import KvClient
 from swarmtui.sim.cluster import SimulatedCluster, SimulationFailure
 from swarmtui.sim.nodes.requests import Requests
 from swarmtui.sim.parameters import NetworkParameters, Parameters
@@ -59,18 +59,18 @@ def test_reads_of_local_state_are_noticed(monkeypatch: pytest.MonkeyPatch):
 
 def test_reporting_a_timeout_as_a_refusal_is_noticed(monkeypatch: pytest.MonkeyPatch):
     """A write that timed out may still be applied, so reporting it as failed is eventually wrong."""
-    monkeypatch.setattr(Client, "_on_timeout", lambda client, number: client._on_refused(number, "timeout"))
+    monkeypatch.setattr(KvClient, "_on_timeout", lambda client, number: client._on_refused(number, "timeout"))
     assert "histories are linearizable" in first_failure()
 
 
 @pytest.mark.slow
 def test_a_retry_without_a_session_is_noticed(monkeypatch: pytest.MonkeyPatch):
     """Without a session, a retry after a timeout may be applied twice."""
-    arrive = Client._on_request_received
+    arrive = KvClient._on_request_received
 
     def twice(client, node, number, asked, transaction):
         arrive(client, node, number, asked, transaction)
         client.cluster.after(0.3, arrive, client, node, number, asked, transaction)
 
-    monkeypatch.setattr(Client, "_on_request_received", twice)
+    monkeypatch.setattr(KvClient, "_on_request_received", twice)
     assert "histories are linearizable" in first_failure()

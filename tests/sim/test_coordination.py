@@ -8,12 +8,12 @@ import attrs
 import pytest
 
 from swarmtui.client.key_changes import ChangeReader, KeyChange
-from swarmtui.client.lock_claim import Claim, Standing
+from swarmtui.client.lock_claim import ClaimState, LockClaim
 from swarmtui.objects.operations import Put
 from swarmtui.objects.records import KeyValue
 from swarmtui.raft.errors import InvariantViolation
-from swarmtui.sim.checkers.history import Ending, Kind, Operation
-from swarmtui.sim.checkers.lock_history import Hold, check_holds
+from swarmtui.sim.checkers.history import Operation, OperationEnding, OperationKind
+from swarmtui.sim.checkers.lock_history import LockHold, check_holds
 from swarmtui.sim.checkers.watch_history import Watched, check_watch
 from swarmtui.sim.cluster import SimulatedCluster, SimulationFailure
 from swarmtui.sim.scenarios import ATTESTED_FROM, LOCKS_FROM, parameters_for_seed
@@ -61,18 +61,18 @@ def test_a_gap_without_its_marker_is_noticed(monkeypatch: pytest.MonkeyPatch):
 
 @pytest.mark.slow
 def test_a_waiter_that_overlooks_its_own_lease_is_noticed(monkeypatch: pytest.MonkeyPatch):
-    standing = Claim.standing
+    standing = LockClaim.standing
 
-    def overlook(claim: Claim, keys) -> Standing:
-        return Standing.WAITING if standing(claim, keys) is Standing.HOLDING else standing(claim, keys)
+    def overlook(claim: LockClaim, keys) -> ClaimState:
+        return ClaimState.WAITING if standing(claim, keys) is ClaimState.HOLDING else standing(claim, keys)
 
-    monkeypatch.setattr(Claim, "standing", overlook)
+    monkeypatch.setattr(LockClaim, "standing", overlook)
     assert "every waiter gets the lock" in first_failure()
 
 
 @pytest.mark.slow
 def test_taking_the_lock_without_a_comparison_is_noticed(monkeypatch: pytest.MonkeyPatch):
-    monkeypatch.setattr(Claim, "_create", lambda claim, key: Put(key, b"", None, claim.lease.id))
+    monkeypatch.setattr(LockClaim, "_create", lambda claim, key: Put(key, b"", None, claim.lease.id))
     assert re.search("a lock has one holder|fencing tokens increase", first_failure())
 
 
@@ -101,11 +101,11 @@ def deletion(key: str, version: int, missed: bool = False) -> KeyChange:
 )
 def test_each_rule_of_a_watch(changes: list[KeyChange], broken: str):
     history = [
-        Operation(client="c", key=key, kind=kind, began=0.0, ending=Ending.DONE, value=value, version=version)
+        Operation(client="c", key=key, kind=kind, began=0.0, ending=OperationEnding.DONE, value=value, version=version)
         for key, kind, value, version in [
-            ("a", Kind.DELETE, None, 6),
-            ("b", Kind.PUT, b"7", 7),
-            ("b", Kind.PUT, b"8", 8),
+            ("a", OperationKind.DELETE, None, 6),
+            ("b", OperationKind.PUT, b"7", 7),
+            ("b", OperationKind.PUT, b"8", 8),
         ]
     ]
     watch = Watched("w", "", 5, {"a": 4}, changes, final={"b": 8})
@@ -119,11 +119,11 @@ def test_each_rule_of_a_watch(changes: list[KeyChange], broken: str):
 @pytest.mark.parametrize(
     ("second", "waiting", "broken"),
     [
-        (Hold("b", 1.5, 3.0, 9), [], "one holder"),
-        (Hold("b", 2.0, 3.0, 5), [], "tokens increase"),
-        (Hold("b", 2.0, 3.0, 9), ["c"], "every waiter"),
+        (LockHold("b", 1.5, 3.0, 9), [], "one holder"),
+        (LockHold("b", 2.0, 3.0, 5), [], "tokens increase"),
+        (LockHold("b", 2.0, 3.0, 9), ["c"], "every waiter"),
     ],
 )
-def test_each_rule_of_a_lock(second: Hold, waiting: list[str], broken: str):
+def test_each_rule_of_a_lock(second: LockHold, waiting: list[str], broken: str):
     with pytest.raises(InvariantViolation, match=broken):
-        check_holds([second, Hold("a", 1.0, 2.0, 5)], waiting)
+        check_holds([second, LockHold("a", 1.0, 2.0, 5)], waiting)

@@ -10,8 +10,13 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from swarmtui.sim.checkers.explanation import explain, shrink_history
-from swarmtui.sim.checkers.history import NEVER, Kind
-from swarmtui.sim.checkers.linearizability import Verdict, check_history, check_key_history, find_misordered_versions
+from swarmtui.sim.checkers.history import NEVER, OperationKind
+from swarmtui.sim.checkers.linearizability import (
+    LinearizabilityVerdict,
+    check_history,
+    check_key_history,
+    find_misordered_versions,
+)
 from tests.sim.histories import (
     can_be_ordered,
     cas,
@@ -123,13 +128,13 @@ BAD = {
 
 @pytest.mark.parametrize("name", GOOD)
 def test_good_history_is_accepted(name):
-    assert check_key_history(GOOD[name]).verdict is Verdict.LINEARIZABLE
+    assert check_key_history(GOOD[name]).verdict is LinearizabilityVerdict.LINEARIZABLE
     assert can_be_ordered(GOOD[name])
 
 
 @pytest.mark.parametrize("name", BAD)
 def test_bad_history_is_refused_and_explained(name):
-    assert check_key_history(BAD[name]).verdict is Verdict.VIOLATED
+    assert check_key_history(BAD[name]).verdict is LinearizabilityVerdict.VIOLATED
     assert not can_be_ordered(BAD[name])
     assert "one of these had to come next" in explain(BAD[name])
 
@@ -140,7 +145,7 @@ def test_bad_history_is_refused_and_explained(name):
 def test_sequential_run_with_overlap_is_linearizable(seed, count, unknown):
     history = overlapping_run(random.Random(seed), count, unknown)
     judgement = check_key_history(history)
-    assert judgement.verdict is Verdict.LINEARIZABLE
+    assert judgement.verdict is LinearizabilityVerdict.LINEARIZABLE
     placed = {one.client for one in judgement.order}
     assert placed >= {one.client for one in history if not one.has_unknown_outcome}
 
@@ -153,7 +158,7 @@ def test_the_checker_agrees_with_brute_force(seed, count):
     history = overlapping_run(rng, count, 0.3)
     for _ in range(3):
         history = mutated(rng, history)
-        expected = Verdict.LINEARIZABLE if can_be_ordered(history) else Verdict.VIOLATED
+        expected = LinearizabilityVerdict.LINEARIZABLE if can_be_ordered(history) else LinearizabilityVerdict.VIOLATED
         assert check_key_history(history).verdict is expected, [str(one) for one in history]
 
 
@@ -163,9 +168,9 @@ def test_the_checker_agrees_with_brute_force(seed, count):
 def test_a_shrunk_history_is_still_not_linearizable(seed):
     rng = random.Random(seed)
     history = mutated(rng, overlapping_run(rng, 40, 0.2))
-    if check_key_history(history).verdict is Verdict.VIOLATED:
+    if check_key_history(history).verdict is LinearizabilityVerdict.VIOLATED:
         smallest = shrink_history(history)
-        assert check_key_history(smallest).verdict is Verdict.VIOLATED
+        assert check_key_history(smallest).verdict is LinearizabilityVerdict.VIOLATED
         assert len(smallest) <= len(history)
 
 
@@ -180,7 +185,7 @@ def test_explanation_names_the_stale_read_and_leaves_out_the_rest():
 def test_keys_are_checked_independently():
     bad = [attrs.evolve(one, key="other") for one in BAD["a lost write"]]
     verdicts = {one.key: one.verdict for one in check_history([*GOOD["one after the other"], *bad])}
-    assert verdicts == {"k": Verdict.LINEARIZABLE, "other": Verdict.VIOLATED}
+    assert verdicts == {"k": LinearizabilityVerdict.LINEARIZABLE, "other": LinearizabilityVerdict.VIOLATED}
 
 
 def test_versions_of_different_keys_follow_real_time():
@@ -189,21 +194,21 @@ def test_versions_of_different_keys_follow_real_time():
     assert find_misordered_versions([first, put(0.5, 3, "b", 4)]) is None
     second = put(2, 3, "b", 4)
     assert find_misordered_versions([first, second]) == (first, second)
-    assert check_key_history([second]).verdict is Verdict.LINEARIZABLE  # each key alone is linearizable
+    assert check_key_history([second]).verdict is LinearizabilityVerdict.LINEARIZABLE  # each key alone is linearizable
 
 
 def test_the_verdict_is_undecided_at_the_step_limit():
     rng = random.Random(1)
     history = [put(rng.uniform(0, 1), 10, f"{n}") for n in range(40)] + [get(11, 12, "nobody", 3)]
     judgement = check_key_history(history, steps_max=2000)
-    assert judgement.verdict is Verdict.UNDECIDED
+    assert judgement.verdict is LinearizabilityVerdict.UNDECIDED
     assert judgement.steps < 20_000
 
 
 @pytest.mark.slow
 def test_long_history_with_many_unknown_writes_is_quick():
     history = overlapping_run(random.Random(5), 3000, 0.1, repeated=0.0)
-    assert sum(1 for one in history if one.has_unknown_outcome and one.kind is not Kind.GET) > 100
+    assert sum(1 for one in history if one.has_unknown_outcome and one.kind is not OperationKind.GET) > 100
     judgement = check_key_history(history)
-    assert judgement.verdict is Verdict.LINEARIZABLE
+    assert judgement.verdict is LinearizabilityVerdict.LINEARIZABLE
     assert judgement.steps < 100 * len(history)

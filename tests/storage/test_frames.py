@@ -11,8 +11,8 @@ from swarmtui.storage.frames import (
     HEAD_BYTES,
     SECTOR,
     Bad,
-    End,
-    Frame,
+    LogEnd,
+    LogFrame,
     Newer,
     encode_frame,
     frame_size,
@@ -37,12 +37,12 @@ def segment(some: list[bytes], start: int = 32) -> tuple[bytearray, list[int]]:
     return data, offsets
 
 
-def read_all(data: bytes, start: int = 32) -> tuple[list[bytes], End | Bad | Newer]:
+def read_all(data: bytes, start: int = 32) -> tuple[list[bytes], LogEnd | Bad | Newer]:
     found: list[bytes] = []
     offset, chain = start, SEED
     while True:
         frame = read_frame(bytes(data), offset, len(found), chain, SEED)
-        if not isinstance(frame, Frame):
+        if not isinstance(frame, LogFrame):
             return found, frame
         found.append(frame.body)
         offset, chain = frame.next_offset, frame.chain
@@ -51,7 +51,7 @@ def read_all(data: bytes, start: int = 32) -> tuple[list[bytes], End | Bad | New
 @given(st.lists(bodies, max_size=4))
 def test_encoded_frames_are_read_back(some: list[bytes]) -> None:
     data, offsets = segment(some)
-    assert read_all(data) == (some, End(offsets[-1]))
+    assert read_all(data) == (some, LogEnd(offsets[-1]))
     assert all(offset % ALIGNMENT == 0 for offset in offsets)
 
 
@@ -77,7 +77,7 @@ def test_a_frame_cut_at_any_byte_is_torn(some: list[bytes], last: bytes, data: s
     cut = offsets[-2] + data.draw(st.integers(0, frame_bytes - 1))
     found, end = read_all(bytes(whole[:cut]) + bytes(SEGMENT - cut))
     assert found == some
-    assert isinstance(end, End)
+    assert isinstance(end, LogEnd)
     assert end.offset == offsets[-2]
 
 
@@ -88,7 +88,7 @@ def test_a_segment_cut_at_any_byte_keeps_its_complete_frames() -> None:
         found, end = read_all(bytes(whole[:cut]) + bytes(SEGMENT - cut))
         complete = sum(1 for at, body in zip(offsets, some, strict=False) if cut >= at + HEAD_BYTES + len(body) + 1)
         assert found == some[:complete]
-        assert isinstance(end, End), (cut, end)
+        assert isinstance(end, LogEnd), (cut, end)
 
 
 @given(st.lists(bodies, max_size=2), bodies, st.data())
@@ -107,7 +107,7 @@ def test_a_frame_of_which_any_sectors_are_missing_is_torn(some: list[bytes], las
     found, end_found = read_all(whole)
     if missing:
         assert found == some
-        assert isinstance(end_found, End)
+        assert isinstance(end_found, LogEnd)
     else:
         assert found == [*some, last]
 
@@ -148,7 +148,7 @@ def test_a_zeroed_sector_before_a_whole_frame_is_damage() -> None:
 def test_a_frame_with_the_wrong_number_chain_or_seed_is_bad() -> None:
     frame, _ = encode_frame([b"body"], 5, SEED, SEED)
     data = frame + bytes(1000)
-    assert isinstance(read_frame(data, 0, 5, SEED, SEED), Frame)
+    assert isinstance(read_frame(data, 0, 5, SEED, SEED), LogFrame)
     assert isinstance(read_frame(data, 0, 4, SEED, SEED), Bad)
     assert isinstance(read_frame(data, 0, 5, SEED + 1, SEED), Bad)
     assert isinstance(read_frame(data, 0, 5, SEED, SEED + 1), Bad)
@@ -166,4 +166,4 @@ def test_frames_inside_a_value_are_not_mistaken_for_real_ones() -> None:
     whole, offsets = segment([b"a", inner * 3])
     cut = offsets[1] + HEAD_BYTES + 100
     found, end = read_all(bytes(whole[:cut]) + bytes(SEGMENT - cut))
-    assert (found, type(end)) == ([b"a"], End)
+    assert (found, type(end)) == ([b"a"], LogEnd)

@@ -9,7 +9,7 @@ from contextlib import asynccontextmanager
 import outcome
 import trio
 
-from swarmtui.storage.worker import DiskWorker, Job
+from swarmtui.storage.worker import DiskJob, DiskWorker
 from tests.virtual.network import TICK_S, after_short_delay
 
 
@@ -22,7 +22,7 @@ class VirtualDiskWorker(DiskWorker):
 
     def begin(self, done, work, *arguments) -> None:
         self._waiting += 1
-        self._submitted.send_nowait(Job(work, arguments, done))
+        self._submitted.send_nowait(DiskJob(work, arguments, done))
 
     def attempt(self, done, timeout_s, work, *arguments) -> None:
         self.begin(done, work, *arguments)

@@ -23,7 +23,7 @@ from swarmtui.host.events import EventRing
 from swarmtui.host.forking.early_nodes import EarlyNodes
 from swarmtui.host.host import Host
 from swarmtui.host.provision.node_directories import reconcile_manifest
-from swarmtui.node.node import Node
+from swarmtui.node.node import RunningNode
 from swarmtui.node.power_pipe import Handover
 from swarmtui.node.run import build_node, run_with_journal
 from swarmtui.objects.codec import from_plain
@@ -58,7 +58,7 @@ class VirtualNode:
         self._directory = directory
         self._environment = environment
         self._launcher = VirtualLauncher(world, directory.name)
-        self.node: Node | None = None  # until it has started
+        self.node: RunningNode | None = None  # until it has started
         self.pipe = PowerPipe()
         self.process = world.start_process(directory.name, self._main)
         self.process.at_exit[self] = self._kill_tasks

@@ -13,7 +13,7 @@ from contextlib import asynccontextmanager
 import trio
 
 from swarmtui.wire.certificates import Credentials, Identity
-from swarmtui.wire.dial import DialFailed, HungUp, Refused
+from swarmtui.wire.dial import DialFailed, DialRefused, HungUp
 from tests.virtual.processes import CURRENT, Process
 
 TICK_S = 1 / 2048  # Delays end on a multiple of this, so that one turn of the event loop handles many of them.
@@ -151,7 +151,7 @@ class Network:
     async def probe(self, address: str) -> None:
         await trio.sleep_until(after_short_delay(random))
         if not self.is_listening(address):
-            raise Refused(f"{address}: connection refused")
+            raise DialRefused(f"{address}: connection refused")
 
     async def open(self, address: str, credentials: Credentials, node_id: str) -> tuple[MemoryStream, Identity]:
         await self.probe(address)

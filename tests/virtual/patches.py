@@ -117,7 +117,7 @@ def _patch_chance(patch: pytest.MonkeyPatch, seed: int) -> None:
 def _patch_scans(patch: pytest.MonkeyPatch) -> None:
     """Hide this machine's real processes and ports, which would make a run slow and unrepeatable."""
     _replace(patch, processes, "pids", list)
-    _replace(patch, bypasses, "scan_task_sockets", lambda *_, **__: bypasses.Survey())
+    _replace(patch, bypasses, "scan_task_sockets", lambda *_, **__: bypasses.SocketScan())
     _replace(patch, ports, "bind_error", lambda *_: 0)
     _replace(patch, ports, "is_unclaimed", lambda host, port, **_: not DIALLER.get().is_listening(f"{host}:{port}"))
     patch.setattr(psutil, "process_iter", lambda *_: iter(()))

@@ -9,7 +9,7 @@ import pytest
 from swarmtui.client.temporary import StartRequest
 from swarmtui.commands.deploy import cluster_files
 from swarmtui.commands.framework.command import Context, Place
-from swarmtui.commands.framework.output import Recorder
+from swarmtui.commands.framework.output import CollectedOutput
 from swarmtui.commands.machine.machine import ThisMachine
 from swarmtui.commands.temporary.project import read_isolated_project
 from tests.virtual.projects import compose
@@ -73,6 +73,6 @@ async def test_every_command_reads_the_same_project(
     assert (sorted(re.findall(r"(?m)^  (\w+):$", exported)), value in exported) == (services.split(), True)
     if not options:
         place = Place(None, world.project, world.environment | shell)
-        read_isolated_project(Context(out=Recorder(), place=place, machine=ThisMachine()), StartRequest())
+        read_isolated_project(Context(out=CollectedOutput(), place=place, machine=ThisMachine()), StartRequest())
         assert read[0] == (services.split(), True)
         assert read[-1] == (sorted({*services.split(), "tool"}), True)  # it also needs the ports of other profiles

@@ -13,7 +13,7 @@ from swarmtui.raft.messages import TimeoutNow
 from swarmtui.wire.calls import PeerRole
 from swarmtui.wire.channels import Channel
 from swarmtui.wire.connection import Connection
-from swarmtui.wire.dial import DIAL_TIMEOUT_S, DialFailed, Refused, dial, parse_address, probe
+from swarmtui.wire.dial import DIAL_TIMEOUT_S, DialFailed, DialRefused, dial, parse_address, probe
 from swarmtui.wire.faults import LinkFaults
 from swarmtui.wire.listener import ListenerLimits, serve
 from swarmtui.wire.messages import Request
@@ -181,13 +181,13 @@ async def test_a_dial_raises_refused_only_if_nothing_listens(certified, nursery)
     await listening.bind(("127.0.0.1", 0))
     address = f"127.0.0.1:{listening.getsockname()[1]}"
     n1 = certified.credentials(PeerRole.MANAGER, N1)
-    with pytest.raises(Refused):
+    with pytest.raises(DialRefused):
         await dial(address, n1, N2)
     assert await probe(address)
     listening.listen()
     with trio.fail_after(DIAL_TIMEOUT_S), pytest.raises(DialFailed, match=r"timed out after 0\.2 s") as caught:
         await dial(address, n1, N2, timeout_s=0.2)
-    assert not isinstance(caught.value, Refused)
+    assert not isinstance(caught.value, DialRefused)
     assert not await probe(address)
     listening.close()
 

@@ -10,7 +10,7 @@ from swarmtui.objects.operations import Advance, Create, Put, Remove, Require, T
 from swarmtui.objects.records import Config, KeyValue, Lease, Node, Secret, Service, Task
 from swarmtui.objects.specs import ContainerSpec, NodeSpec, ServiceSpec, TaskSpec
 from swarmtui.objects.transactions import Bundle
-from swarmtui.wire.admission import Refusal
+from swarmtui.wire.admission import RefusedInput
 from swarmtui.wire.calls import ALLOWED, Call, PeerRole
 from swarmtui.wire.certificates import Identity
 from swarmtui.wire.faults import LinkFaults
@@ -95,7 +95,7 @@ async def test_a_forbidden_call_of_a_task_is_refused_unhandled_and_reported(call
     task = Identity(CLUSTER, PeerRole.TASK, N1, "n1")
     left, right = memory_pair(task, identity(PeerRole.MANAGER, N2))
     asked: list[Call] = []
-    refusals: list[Refusal] = []
+    refusals: list[RefusedInput] = []
 
     async def answer(call: Call, who: Identity) -> Done:
         asked.append(call)

@@ -34,7 +34,7 @@ from swarmtui.engine.labels import (
     Owner,
 )
 from swarmtui.engine.named_volumes import find_volume, is_named_volume
-from swarmtui.engine.one_writer import DataUse, Relation, Run, Runner, relation_between
+from swarmtui.engine.one_writer import DataUse, ProjectRun, Relation, Runner, relation_between
 from swarmtui.engine.responses import Json
 from swarmtui.engine.virtual_machine import bind_source, local_path
 from swarmtui.objects.manifest import Manifest
@@ -72,7 +72,7 @@ class _Overlap(Struct, frozen=True):
     own: _Wanted
     container: Json
     target: str
-    run: Run
+    run: ProjectRun
     relation: Relation
     directory: Path | None  # the one that both can write to
 
@@ -182,7 +182,7 @@ def _may_write(container: Json) -> bool:
     return container["State"] in _LIVE_STATES or (container["State"] == "created" and TASK in _labels(container))
 
 
-def _read_run(labels: Mapping[str, str]) -> Run:
+def _read_run(labels: Mapping[str, str]) -> ProjectRun:
     if CLUSTER in labels:
         if DIRECTORY not in labels and (home := registered_directory(labels[CLUSTER])):  # from before 0.8.0
             with suppress(UnreadableCluster):
@@ -190,12 +190,14 @@ def _read_run(labels: Mapping[str, str]) -> Run:
         has_no_cluster = labels[CLUSTER] in ("", labels.get(TASK))
         runner = Runner.ONE_OFF if has_no_cluster else Runner.CLUSTER
         runner = Runner.TEMPORARY_CLUSTER if TEMPORARY in labels else runner
-        return Run(runner, labels[CLUSTER], labels.get(PROJECT, ""), labels.get(DIRECTORY, ""))
+        return ProjectRun(runner, labels[CLUSTER], labels.get(PROJECT, ""), labels.get(DIRECTORY, ""))
     # The project label alone proves nothing: every container inherits it from an image that Compose built.
     if COMPOSE_HASHES.intersection(labels):
         directory = labels.get(COMPOSE_DIRECTORY, "")
-        return Run(Runner.COMPOSE, "", labels.get(COMPOSE_PROJECT, ""), directory and os.path.realpath(directory))
-    return Run(Runner.OTHER)
+        return ProjectRun(
+            Runner.COMPOSE, "", labels.get(COMPOSE_PROJECT, ""), directory and os.path.realpath(directory)
+        )
+    return ProjectRun(Runner.OTHER)
 
 
 def _repository(directory: str) -> str:

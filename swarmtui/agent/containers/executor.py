@@ -29,7 +29,7 @@ from swarmtui.engine.image_platform import is_for_platform
 from swarmtui.engine.image_pull import PullProgress
 from swarmtui.engine.labels import container_name
 from swarmtui.engine.registry_login import read_registry_login
-from swarmtui.objects.health import Kind, merge_health_checks
+from swarmtui.objects.health import CheckKind, merge_health_checks
 from swarmtui.objects.image_pins import describe_lost_image
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import ContainerSpec, HealthConfig, PortConfig
@@ -107,7 +107,7 @@ class ContainerExecutor:
     def _expand_health_check(self, task: Task) -> HealthConfig | None:
         """Return the health check with its templates expanded. `Task.Port` becomes 0, which means the first port."""
         check = task.spec.container_spec.healthcheck
-        if check is None or check.test[:1] == (Kind.OUTPUT,):
+        if check is None or check.test[:1] == (CheckKind.OUTPUT,):
             return check
         expanded = tuple(expand_templates(word, task, self._env.node, 0, str) for word in check.test)
         return attrs.evolve(check, test=expanded)
@@ -199,7 +199,7 @@ async def _ensure_image(
 def _image_health_check(image: dict[str, Any]) -> HealthConfig:
     settings = (image.get("Config") or {}).get("Healthcheck") or {}
     test = tuple(map(str, settings.get("Test") or ()))
-    if test[:1] not in ((Kind.COMMAND,), (Kind.SHELL,)):
+    if test[:1] not in ((CheckKind.COMMAND,), (CheckKind.SHELL,)):
         test = ()
     numbers = [
         int(settings.get(key) or 0) for key in ("Interval", "Timeout", "Retries", "StartPeriod", "StartInterval")

@@ -36,7 +36,7 @@ from swarmtui.agent.launcher.client import Child, LauncherLink, LauncherLost, La
 from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.agent.task.executor import Exit, OnProgress, TaskAction, TaskFailed
 from swarmtui.agent.task.volume_claims import WritableVolume
-from swarmtui.engine.api import Engine, EngineAway, EngineRefused, Output, Signals
+from swarmtui.engine.api import ContainerOutput, Engine, EngineAway, EngineRefused, Signals
 from swarmtui.engine.labels import RUN, TASK
 from swarmtui.engine.signal_numbers import signal_number
 from swarmtui.objects.quantities import SECOND_NS
@@ -80,7 +80,7 @@ class ContainerWorkload:
         self._id = ""
         self._recording: Child | None = None
         self._pipes: dict[int, trio.lowlevel.FdStream] = {}  # 1 is stdout and 2 is stderr, as in the engine
-        self._output: Output | None = None
+        self._output: ContainerOutput | None = None
         self._signals: Signals | None = None
         self._networking = Networking()
         self._discovery = Discovery(engine, env, plan, {})

@@ -36,7 +36,7 @@ HOSTS = "/etc/hosts"
 PEER_POLL_S = 1.0
 
 
-class Peer(Struct, frozen=True):
+class NamespaceOwner(Struct, frozen=True):
     """A container whose network namespace this task joins. It gets a new namespace each time it starts."""
 
     service: str
@@ -62,7 +62,7 @@ class Networking(Struct, frozen=True):
     mode: str = "default"
     endpoints: Mapping[str, Mapping[str, Any]] = {}
     hosts: HostsFile | None = None
-    peer: Peer | None = None
+    peer: NamespaceOwner | None = None
     named: Mapping[str, NamedEndpoint] = {}
 
     def add_to(self, config: Mapping[str, Any]) -> dict[str, Any]:
@@ -205,7 +205,7 @@ async def _create_hosts_file(bridge: str, env: TaskEnvironment, plan: ContainerP
     return hosts
 
 
-async def _wait_for_peer(engine: Engine, service: str, cluster_id: str) -> Peer:
+async def _wait_for_peer(engine: Engine, service: str, cluster_id: str) -> NamespaceOwner:
     """Wait until the service has a running container. Return the newest, because an update stops the older ones."""
     with trio.move_on_after(PEER_LIMIT_S):
         while not (running := await _running_peers(engine, service, cluster_id)):  # noqa: ASYNC110  (polls the engine)
@@ -214,12 +214,12 @@ async def _wait_for_peer(engine: Engine, service: str, cluster_id: str) -> Peer:
     raise EngineRefused(404, f"cannot share the network of {service}: it has no running container")
 
 
-async def _running_peers(engine: Engine, service: str, cluster_id: str) -> list[Peer]:
+async def _running_peers(engine: Engine, service: str, cluster_id: str) -> list[NamespaceOwner]:
     listed = await engine.list_containers({CLUSTER: cluster_id, SERVICE: service}, status=("running", "paused"))
     peers = []
     for id in (one["Id"] for one in listed if one["Labels"].get(NODE)):  # Those of `swarmtui run` have no node label.
         try:
-            peers.append(Peer(service, cluster_id, id, (await engine.inspect(id))["State"]["StartedAt"]))
+            peers.append(NamespaceOwner(service, cluster_id, id, (await engine.inspect(id))["State"]["StartedAt"]))
         except EngineRefused as error:
             if error.status != 404:  # An update may have removed it since the listing.
                 raise

@@ -14,7 +14,7 @@ from swarmtui.agent.launcher.client import LauncherLink
 from swarmtui.agent.processes.probes import Probe, make_builtin_probe
 from swarmtui.agent.task.port_probes import NotConnected, NothingListens
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
-from swarmtui.objects.health import Kind
+from swarmtui.objects.health import CheckKind
 from swarmtui.objects.states import PublishMode
 from swarmtui.util import loopback
 
@@ -46,10 +46,10 @@ def make_container_probe(
     match plan.check.test if plan.check is not None else ():
         case ():
             return _always_pass
-        case (Kind.SHELL, line):
-            return _CommandProbe(engine, container, (SHELL, "-c", line)).run
-        case (Kind.COMMAND, *argv):
-            return _CommandProbe(engine, container, tuple(argv)).run
+        case (CheckKind.SHELL, line):
+            return _ContainerProbe(engine, container, (SHELL, "-c", line)).run
+        case (CheckKind.COMMAND, *argv):
+            return _ContainerProbe(engine, container, tuple(argv)).run
         case test:
             take_unstored = partial(launcher.take_unstored_output, plan.task.id)
             return make_builtin_probe(test, partial(_connect, plan), plan.output, take_unstored, loopback.HANG_UP_S)
@@ -78,7 +78,7 @@ async def _always_pass() -> str:
     return ""
 
 
-class _CommandProbe:
+class _ContainerProbe:
     """A health check that runs a command in the container.
 
     The engine kills its own checks at their timeout, but has no request to kill ours. So each run marks its processes

@@ -37,12 +37,12 @@ class TooManyClients(Exception):
     """The limit on attached clients is reached."""
 
 
-class Attachment:
+class AttachedClient:
     """One client. `stream` is the listening socket at `path` until the client connects, and then the connection."""
 
     def __init__(self, running: RunningTask, stream: socket.socket, path: str) -> None:
         self.running, self.stream, self.path = running, stream, path
-        self.frames = frames.FrameReader()
+        self.frames = frames.LauncherFrameReader()
         self.unsent = b""
         self.read_at = time.monotonic()
         self.has_missed_output = False
@@ -66,7 +66,7 @@ class Attachments:
 
     def __init__(self, poll: select.poll) -> None:
         self._poll = poll
-        self._attachments: dict[int, Attachment] = {}  # keyed by descriptor
+        self._attachments: dict[int, AttachedClient] = {}  # keyed by descriptor
         self._inputs: dict[int, RunningTask] = {}  # tasks with pending input, keyed by descriptor
 
     def open_socket(self, running: RunningTask) -> str:
@@ -89,7 +89,7 @@ class Attachments:
             listener.close()
             os.rmdir(directory)
             raise
-        self._register(Attachment(running, listener, path))
+        self._register(AttachedClient(running, listener, path))
         return path
 
     def serve(self, ready: dict[int, int]) -> None:
@@ -109,7 +109,7 @@ class Attachments:
                         self._receive(attachment)
             except BlockingIOError:
                 continue
-            except (OSError, frames.BadFrame):
+            except (OSError, frames.BadLauncherFrame):
                 self._disconnect(attachment)
 
     def send_output(self, running: RunningTask, data: bytes) -> None:
@@ -142,57 +142,57 @@ class Attachments:
                 self._disconnect(attachment)
         self._close_input(running)
 
-    def _clients_attached_to(self, running: RunningTask) -> list[Attachment]:
+    def _clients_attached_to(self, running: RunningTask) -> list[AttachedClient]:
         return [attachment for attachment in self._attachments.values() if attachment.running is running]
 
     # ---- connecting ----
 
-    def _register(self, attachment: Attachment) -> None:
+    def _register(self, attachment: AttachedClient) -> None:
         self._attachments[attachment.stream.fileno()] = attachment
         self._poll.register(attachment.stream, select.POLLIN)
 
-    def _accept(self, attachment: Attachment) -> None:
+    def _accept(self, attachment: AttachedClient) -> None:
         connection, _ = attachment.stream.accept()
         self._disconnect(attachment)
         connection.setblocking(False)
-        connected = Attachment(attachment.running, connection, "")
+        connected = AttachedClient(attachment.running, connection, "")
         self._register(connected)
         if unfinished_line := attachment.running.recorder.unfinished_line:  # such as a prompt
             self._send_frame(connected, {"shown": unfinished_line.decode("latin-1")})
 
-    def _disconnect(self, attachment: Attachment) -> None:
+    def _disconnect(self, attachment: AttachedClient) -> None:
         del self._attachments[attachment.stream.fileno()]
         self._poll.unregister(attachment.stream)
         attachment.close()
 
     # ---- input and output ----
 
-    def _send_frame(self, attachment: Attachment, frame: frames.Frame) -> None:
+    def _send_frame(self, attachment: AttachedClient, frame: frames.Frame) -> None:
         if attachment.path:
             return
         attachment.unsent += frames.pack(frame)
         with contextlib.suppress(OSError):  # A client that has gone is dropped at the next read.
             self._flush(attachment)
 
-    def _flush(self, attachment: Attachment) -> None:
+    def _flush(self, attachment: AttachedClient) -> None:
         with contextlib.suppress(BlockingIOError):
             while attachment.unsent:
                 attachment.unsent = attachment.unsent[attachment.stream.send(attachment.unsent) :]
                 attachment.read_at = time.monotonic()
         self._update_poll(attachment)
 
-    def _update_poll(self, attachment: Attachment) -> None:
+    def _update_poll(self, attachment: AttachedClient) -> None:
         has_room = bool(attachment.path) or len(attachment.running.pending_input) < INPUT_BYTES_MAX
         events = (select.POLLIN if has_room else select.POLLHUP) | (select.POLLOUT if attachment.unsent else 0)
         self._poll.modify(attachment.stream, events)
 
-    def _receive(self, attachment: Attachment) -> None:
+    def _receive(self, attachment: AttachedClient) -> None:
         data = attachment.stream.recv(RECEIVE_BYTES)
         if not data:
             raise ConnectionResetError
         for frame in attachment.frames.feed(data):
             if frame is None:
-                raise frames.BadFrame("not a JSON object")
+                raise frames.BadLauncherFrame("not a JSON object")
             if isinstance(text := frame.get("type"), str):
                 self._write_input(attachment.running, text.encode("latin-1", "replace"))
             elif "eof" in frame:

@@ -20,7 +20,7 @@ from msgspec import Struct, field
 
 from swarmtui.agent.launcher.bundle import launcher_program
 from swarmtui.agent.launcher.cgroups import Limits
-from swarmtui.agent.launcher.frames import BadFrame, Frame, FrameReader, pack, to_bytes, to_text
+from swarmtui.agent.launcher.frames import BadLauncherFrame, Frame, LauncherFrameReader, pack, to_bytes, to_text
 from swarmtui.agent.launcher.trees import kill
 from swarmtui.platforms.parenthood import become_subreaper
 from swarmtui.platforms.process_table import with_descendants
@@ -204,13 +204,13 @@ class LauncherLink:
     async def _receive(self) -> None:
         """Handle frames from the launcher until the connection ends."""
         assert self._stream is not None
-        reader = FrameReader()
+        reader = LauncherFrameReader()
         try:
             while data := await self._stream.receive_some(RECEIVE_BYTES):
                 for frame in reader.feed(data):
                     if frame is not None:
                         self._handle_frame(frame)
-        except (trio.BrokenResourceError, trio.ClosedResourceError, BadFrame):
+        except (trio.BrokenResourceError, trio.ClosedResourceError, BadLauncherFrame):
             return
 
     def _handle_frame(self, frame: Frame) -> None:
@@ -373,7 +373,7 @@ class LauncherLink:
         number = next(self._numbers)
         try:
             data = pack({**frame, "n": number})
-        except BadFrame as error:
+        except BadLauncherFrame as error:
             raise LauncherRefused(str(error)) from None
         pending = self._pending[number] = _PendingRequest()
         try:

@@ -65,18 +65,18 @@ def to_bytes(text: str) -> bytes:
     return text.encode("utf-8", "surrogateescape")
 
 
-class BadFrame(Exception):
+class BadLauncherFrame(Exception):
     """The peer violated the protocol, and the connection cannot continue."""
 
 
 def pack(frame: Frame) -> bytes:
     data = json.dumps(frame, separators=(",", ":")).encode("utf-8", "surrogatepass")
     if len(data) > FRAME_BYTES_MAX:
-        raise BadFrame(f"a frame of {len(data)} bytes exceeds the limit of {FRAME_BYTES_MAX}")
+        raise BadLauncherFrame(f"a frame of {len(data)} bytes exceeds the limit of {FRAME_BYTES_MAX}")
     return _LENGTH.pack(len(data)) + data
 
 
-class FrameReader:
+class LauncherFrameReader:
     def __init__(self) -> None:
         self._buffer = bytearray()
 
@@ -87,7 +87,7 @@ class FrameReader:
         while len(self._buffer) >= _LENGTH.size:
             (length,) = _LENGTH.unpack_from(self._buffer)
             if length > FRAME_BYTES_MAX:
-                raise BadFrame(f"a frame of {length} bytes exceeds the limit of {FRAME_BYTES_MAX}")
+                raise BadLauncherFrame(f"a frame of {length} bytes exceeds the limit of {FRAME_BYTES_MAX}")
             end = _LENGTH.size + length
             if len(self._buffer) < end:
                 break

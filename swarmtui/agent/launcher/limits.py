@@ -15,7 +15,7 @@ from collections.abc import Callable, Iterator
 from swarmtui.agent.launcher import usage
 from swarmtui.agent.launcher.cgroups import CPU, MEMORY, PIDS, Cgroup, Limits, find_parent_cgroups, out_of_memory_text
 from swarmtui.agent.launcher.trees import send_signal
-from swarmtui.platforms.process_table import Process, Table
+from swarmtui.platforms.process_table import Process, ProcessTable
 
 POLL_INTERVAL_S = 0.1
 POLL_CPU_SHARE_MAX = 0.05  # the share of one core that polling may use; the interval grows to stay below it
@@ -104,7 +104,7 @@ class Limiter:
         is_over_limit = self._polls_over_limit >= POLLS_OVER_LIMIT_MAX
         return out_of_memory_text(self._limits[MEMORY]) if is_over_limit else self.oom_kill_reason()
 
-    def throttle(self, processes: list[Process], table: Table, now: float) -> None:
+    def throttle(self, processes: list[Process], table: ProcessTable, now: float) -> None:
         if CPU in self.polled and self._budget.is_exceeded(usage.cpu_s(processes, table), now):
             self._is_throttled = True
             send_signal(processes, signal.SIGSTOP)  # Repeat at each poll: processes may have been started or resumed.

@@ -22,11 +22,11 @@ from swarmtui.agent.launcher import frames, trees
 from swarmtui.agent.launcher.attach import Attachments, TooManyClients
 from swarmtui.agent.launcher.frames import Frame, to_bytes
 from swarmtui.agent.launcher.limits import Limiter
-from swarmtui.agent.launcher.output import Recorder
+from swarmtui.agent.launcher.output import OutputRecorder
 from swarmtui.agent.launcher.spawn import SpawnFailed, spawn
 from swarmtui.agent.launcher.streams import Streams
 from swarmtui.agent.launcher.task_labels import label_for
-from swarmtui.agent.launcher.tasks import RunningTask, Tasks
+from swarmtui.agent.launcher.tasks import LauncherTasks, RunningTask
 from swarmtui.platforms.parenthood import become_subreaper, signal_on_parent_exit
 from swarmtui.platforms.processes import read_process
 from swarmtui.util.descriptors import nonblocking_pipe, raise_limit
@@ -51,7 +51,7 @@ class BadRequest(Exception):
 class Recording:
     """The output of a container task, which has no process under the launcher."""
 
-    def __init__(self, task: str, recorder: Recorder) -> None:
+    def __init__(self, task: str, recorder: OutputRecorder) -> None:
         self.task, self.recorder = task, recorder
         self.output_lost = False
 
@@ -59,8 +59,8 @@ class Recording:
 class Launcher:
     def __init__(self, node: socket.socket) -> None:
         self._node = node
-        self._frames = frames.FrameReader()
-        self._tasks = Tasks(self._on_task_exit)
+        self._frames = frames.LauncherFrameReader()
+        self._tasks = LauncherTasks(self._on_task_exit)
         self._pipes: dict[int, RunningTask | Recording] = {}
         self._received_fds: list[int] = []  # descriptors received for requests that are not handled yet
         self._cleanup_argv: list[str] = []
@@ -168,7 +168,7 @@ class Launcher:
                 self._send(self._handle_request(frame))
         except ConnectionError:  # The node died before reading a response.
             return False
-        except (OSError, frames.BadFrame) as error:
+        except (OSError, frames.BadLauncherFrame) as error:
             print(f"launcher: the connection to the node ended: {error}", file=sys.stderr, flush=True)
             return False
         return True
@@ -260,8 +260,8 @@ class Launcher:
             )
             names, stdin = streams.take_launcher_ends()
         row = read_process(pid)
-        root = trees.Root(pid, mark, row.start if row else 0)
-        recorder = Recorder(os.fsdecode(to_bytes(output)), names, is_terminal=streams.is_terminal)
+        root = trees.RootProcess(pid, mark, row.start if row else 0)
+        recorder = OutputRecorder(os.fsdecode(to_bytes(output)), names, is_terminal=streams.is_terminal)
         running = RunningTask(task, root, recorder, {"env": env, "cwd": cwd}, stdin, limiter)
         recorder.on_output = partial(self._attachments.send_output, running)
         self._tasks.add(running)
@@ -274,7 +274,7 @@ class Launcher:
         out_read, err_read = self._received_fds[:FDS_PER_REQUEST_MAX]
         del self._received_fds[:FDS_PER_REQUEST_MAX]
         streams = {out_read: "stdout", err_read: "stderr"}
-        recording = Recording(task, Recorder(os.fsdecode(to_bytes(output)), streams))
+        recording = Recording(task, OutputRecorder(os.fsdecode(to_bytes(output)), streams))
         for descriptor in (out_read, err_read):
             os.set_blocking(descriptor, False)
             self._pipes[descriptor] = recording

@@ -46,7 +46,7 @@ _ENDINGS = (
 )
 
 
-class Recorder:
+class OutputRecorder:
     """Copies one task's output from its pipes to a rotated file. If `directory` is "", nothing is stored."""
 
     def __init__(

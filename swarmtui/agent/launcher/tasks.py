@@ -14,9 +14,9 @@ import time
 from collections.abc import Callable
 
 from swarmtui.agent.launcher import frames, limits, shortage, trees, usage
-from swarmtui.agent.launcher.output import Recorder
+from swarmtui.agent.launcher.output import OutputRecorder
 from swarmtui.platforms.parenthood import peek_exited_child
-from swarmtui.platforms.process_table import Process, Table
+from swarmtui.platforms.process_table import Process, ProcessTable
 from swarmtui.platforms.processes import scan
 
 LINGER_S = 5.0  # how long to wait for killed processes that are stuck in the kernel
@@ -32,8 +32,8 @@ class RunningTask:
     def __init__(
         self,
         task: str,
-        root: trees.Root,
-        recorder: Recorder,
+        root: trees.RootProcess,
+        recorder: OutputRecorder,
         context: frames.Frame | None = None,
         stdin: int = -1,
         limiter: limits.Limiter | None = None,
@@ -73,7 +73,7 @@ class RunningTask:
         return status == -self.stop_signal != 0 and now < self.grace_deadline
 
 
-class Tasks:
+class LauncherTasks:
     """All tasks of the launcher. `ended` is called with each finished task and its number of surviving processes."""
 
     def __init__(self, ended: Callable[[RunningTask, int], None]) -> None:
@@ -110,7 +110,7 @@ class Tasks:
         began_s, now = time.process_time(), time.monotonic()
         limited = {one: one.limiter for one in self.by_name.values() if one.limiter is not None}
         polled = {one.root.pid for one, limiter in limited.items() if limiter.polled}
-        table = Table()
+        table = ProcessTable()
         if polled:
             table = usage.scan_descendants(self._pid, self._by_pid.keys() - polled)
         for running, limiter in limited.items():
@@ -157,10 +157,10 @@ class Tasks:
             running.release_limits()
         return _unkillable_text(unkillable) if unkillable else ""
 
-    def _roots_of_other_tasks(self, running: RunningTask) -> list[trees.Root]:
+    def _roots_of_other_tasks(self, running: RunningTask) -> list[trees.RootProcess]:
         return [other.root for other in self.by_name.values() if other is not running]
 
-    def _find_processes(self, running: RunningTask, table: Table | None = None) -> list[Process]:
+    def _find_processes(self, running: RunningTask, table: ProcessTable | None = None) -> list[Process]:
         return trees.task_processes(running.root, self._roots_of_other_tasks(running), self._pid, table)
 
     # ---- exits ----
@@ -191,7 +191,7 @@ class Tasks:
                 os.killpg(pid, signal.SIGKILL)
         return pid
 
-    def _has_no_processes(self, running: RunningTask, table: Table | None) -> bool:
+    def _has_no_processes(self, running: RunningTask, table: ProcessTable | None) -> bool:
         """Whether the task has no process left, according to one complete scan or several incomplete ones."""
         is_complete = table is not None and not table.vanished
         return running.empty_scans > 0 and (is_complete or running.empty_scans >= EMPTY_SCANS_MAX)

@@ -25,7 +25,7 @@ from collections.abc import Callable, Container, Sequence
 
 from swarmtui.agent.launcher.task_labels import label_for, read_label
 from swarmtui.platforms.parenthood import ADOPTS_ORPHANS
-from swarmtui.platforms.process_table import TICKS, Process, Table, with_descendants
+from swarmtui.platforms.process_table import TICKS, Process, ProcessTable, with_descendants
 from swarmtui.platforms.processes import child_pids, pids, read_process, read_variable, scan, thread_start_times
 
 MARK = "SWARMTUI_TASK"
@@ -44,7 +44,7 @@ def read_mark(pid: int) -> str:
     return read_variable(pid, MARK)
 
 
-class Root:
+class RootProcess:
     """A task's identity: the PID and start time of its main process, which may have exited, and its mark and label."""
 
     __slots__ = ("label", "mark", "pid", "start")
@@ -62,7 +62,9 @@ class Root:
         return label == self.label if label else None
 
 
-def task_processes(root: Root, others: list[Root], launcher: int, table: Table | None = None) -> list[Process]:
+def task_processes(
+    root: RootProcess, others: list[RootProcess], launcher: int, table: ProcessTable | None = None
+) -> list[Process]:
     """Return the live processes of a task. `others` are the other live tasks; `table` is a fresh scan, if available."""
     table = scan() if table is None else table
     owned = {other.pid for other in others}
@@ -84,7 +86,7 @@ def task_processes(root: Root, others: list[Root], launcher: int, table: Table |
     return list(dict.fromkeys(found + _find_orphans(table, {root.pid}, lambda mark: mark == root.mark)))
 
 
-def _find_orphans(table: Table, sessions: Container[int], is_ours: Callable[[str], bool]) -> list[Process]:
+def _find_orphans(table: ProcessTable, sessions: Container[int], is_ours: Callable[[str], bool]) -> list[Process]:
     """Return the orphans under PID 1 that match `sessions` or `is_ours`, along with their descendants."""
     if ADOPTS_ORPHANS:
         return []
@@ -93,7 +95,7 @@ def _find_orphans(table: Table, sessions: Container[int], is_ours: Callable[[str
     return [process for process in with_descendants(ours, table) if not process.zombie]
 
 
-def _top_ancestor(process: Process, table: Table, launcher: int) -> Process | None:
+def _top_ancestor(process: Process, table: ProcessTable, launcher: int) -> Process | None:
     """Return the process's ancestor (or itself) that is a direct child of the launcher, or None."""
     for _ in range(len(table)):
         if process.parent == launcher:
@@ -105,7 +107,7 @@ def _top_ancestor(process: Process, table: Table, launcher: int) -> Process | No
     return None
 
 
-def count_new_threads(roots: list[Root], launcher: int, within_s: float) -> dict[int, int]:
+def count_new_threads(roots: list[RootProcess], launcher: int, within_s: float) -> dict[int, int]:
     """Count each task's new processes and threads, keyed by the PID of its main process.
 
     "New" means at most `within_s` older than the system's newest process.
@@ -134,7 +136,7 @@ def _count_threads_since(process: Process, since: int) -> int:
     return sum(start >= since for start in thread_start_times(process.pid))
 
 
-def is_unkillable(process: Process | Root) -> bool:
+def is_unkillable(process: Process | RootProcess) -> bool:
     """Whether the process cannot be signalled because it switched to another user, as with `sudo`."""
     try:
         os.kill(process.pid, 0)
@@ -167,7 +169,7 @@ def _is_same_process(process: Process) -> bool:
     return now is not None and (now.start, now.group) == (process.start, process.group)
 
 
-def freeze(root: Root, others: list[Root], launcher: int) -> None:
+def freeze(root: RootProcess, others: list[RootProcess], launcher: int) -> None:
     """Send SIGSTOP to all processes of a task, rescanning until no new one appears."""
     stopped: set[int] = set()
     for _ in range(FREEZE_PASSES_MAX):
@@ -178,11 +180,11 @@ def freeze(root: Root, others: list[Root], launcher: int) -> None:
         stopped.update(process.pid for process in fresh)
 
 
-def thaw(root: Root, others: list[Root], launcher: int) -> None:
+def thaw(root: RootProcess, others: list[RootProcess], launcher: int) -> None:
     send_signal(task_processes(root, others, launcher), signal.SIGCONT)
 
 
-def kill_all(launcher: int, roots: Sequence[Root] = ()) -> list[int]:
+def kill_all(launcher: int, roots: Sequence[RootProcess] = ()) -> list[int]:
     """Kill all descendants of the launcher. Return the PIDs that belong to another user and cannot be killed.
 
     This waits as long as it takes, because surviving orphans could not be found after the launcher has exited.

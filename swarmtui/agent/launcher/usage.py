@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-from swarmtui.platforms.process_table import Process, Table
+from swarmtui.platforms.process_table import Process, ProcessTable
 from swarmtui.platforms.processes import anonymous_memory_bytes, child_pids, read_process, scan
 
 
-def scan_descendants(launcher: int, skipped: set[int]) -> Table:
+def scan_descendants(launcher: int, skipped: set[int]) -> ProcessTable:
     """Scan the launcher's descendants except the subtrees of `skipped`, or all processes if that is unsupported."""
     if (pending := child_pids(launcher)) is None:
         return scan()
-    table = Table()
+    table = ProcessTable()
     while pending:
         pid = pending.pop()
         if pid not in skipped and pid not in table and (process := read_process(pid)) is not None:
@@ -19,7 +19,7 @@ def scan_descendants(launcher: int, skipped: set[int]) -> Table:
     return table
 
 
-def cpu_s(processes: list[Process], table: Table) -> float:
+def cpu_s(processes: list[Process], table: ProcessTable) -> float:
     """Return the CPU time of the processes, including that of their exited children, reaped or not."""
     pids = {process.pid for process in processes}
     uncollected: list[Process] = [row for row in table.values() if row.zombie and row.parent in pids]

@@ -11,7 +11,7 @@ from collections.abc import Iterable
 
 import psutil
 
-from swarmtui.agent.launcher.trees import Root
+from swarmtui.agent.launcher.trees import RootProcess
 from swarmtui.platforms.listeners import bound_addresses
 from swarmtui.platforms.process_table import with_descendants
 from swarmtui.platforms.processes import scan
@@ -26,7 +26,7 @@ class TaskListeners:
     """The listening sockets of the task whose main process is `pid` and whose SWARMTUI_TASK is `mark`."""
 
     def __init__(self, pid: int, mark: str) -> None:
-        self._root = Root(pid, mark, 0)
+        self._root = RootProcess(pid, mark, 0)
         self._last_listener = pid
 
     def find(self, port: int) -> set[str]:

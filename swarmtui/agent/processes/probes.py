@@ -18,7 +18,7 @@ from swarmtui.agent.task.environment import Program
 from swarmtui.agent.task.output import OutputReader, TextSearch, parse_line
 from swarmtui.agent.task.port_probes import Connect, NotConnected, NothingListens, check_http, check_tcp
 from swarmtui.agent.task.sweep import MARK
-from swarmtui.objects.health import Kind
+from swarmtui.objects.health import CheckKind
 from swarmtui.objects.specs import PortConfig
 from swarmtui.util import loopback
 from swarmtui.util.threads import run_in_thread
@@ -72,7 +72,7 @@ class ProcessPorts:
 def make_probe(task_id: str, program: Program, ports: ProcessPorts, directory: Path, launcher: LauncherLink) -> Probe:
     """Return the function that runs the program's health check. `directory` holds the task's output."""
     match program.test:
-        case (Kind.COMMAND, *argv):
+        case (CheckKind.COMMAND, *argv):
             probe = _CommandProbe(task_id, argv, program, launcher)
             return partial(ports.run_unless_port_is_taken, probe.run)
     return make_builtin_probe(program.test, ports.connect, directory, partial(launcher.take_unstored_output, task_id))
@@ -83,11 +83,11 @@ def make_builtin_probe(
 ) -> Probe:
     """Return a `tcp`, `http` or `output` probe. A `tcp` probe passes if its connection stays open for `open_for_s`."""
     match test:
-        case (Kind.TCP, *rest):
+        case (CheckKind.TCP, *rest):
             return partial(check_tcp, connect, rest[0] if rest else "0", open_for_s)
-        case (Kind.HTTP, address):
+        case (CheckKind.HTTP, address):
             return partial(check_http, connect, address)
-        case (Kind.OUTPUT, text):
+        case (CheckKind.OUTPUT, text):
             return _OutputProbe(directory / OUTPUT_NAME, text, take_unstored).run
     raise ValueError(f"invalid health check {test}")
 

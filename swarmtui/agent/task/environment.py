@@ -29,7 +29,7 @@ from swarmtui.agent.task.volumes import Volumes, writable_volumes
 from swarmtui.datadir.markers.shell_variables import with_saved_shell, withheld_names
 from swarmtui.objects.addresses import first_address
 from swarmtui.objects.file_labels import NO_DOT_ENV_LABEL
-from swarmtui.objects.health import Kind, enabled_health_check
+from swarmtui.objects.health import CheckKind, enabled_health_check
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.records import Task
 from swarmtui.objects.secret_references import SECRETS_VARIABLE
@@ -152,7 +152,7 @@ def make_program(
     test = _resolve_health_check(expand_words(check.test, expand, volumes.path), cwd, environ["PATH"]) if check else ()
     if account is not None:
         argv = list(run_as(account, argv))
-        test = (Kind.COMMAND, *run_as(account, test[1:])) if test[:1] == (Kind.COMMAND,) else test
+        test = (CheckKind.COMMAND, *run_as(account, test[1:])) if test[:1] == (CheckKind.COMMAND,) else test
     notes = [*dotenv.faults, *dotenv.notes]
     if container.user and account is None:
         notes.append(f"user {container.user} is ignored: swarmtui must run as root to run tasks as another user")
@@ -169,10 +169,10 @@ def _stdin_kind(container: ContainerSpec) -> str:
 def _resolve_health_check(test: list[str], cwd: str, path: str) -> tuple[str, ...]:
     """Resolve a health check's executable, and turn a shell line into a command."""
     match test:
-        case [Kind.SHELL, line]:
-            return (Kind.COMMAND, SHELL, "-c", line)
-        case [Kind.COMMAND, name, *rest]:
-            return (Kind.COMMAND, _find_executable(name, cwd, path), *rest)
+        case [CheckKind.SHELL, line]:
+            return (CheckKind.COMMAND, SHELL, "-c", line)
+        case [CheckKind.COMMAND, name, *rest]:
+            return (CheckKind.COMMAND, _find_executable(name, cwd, path), *rest)
     return tuple(test)
 
 

@@ -10,7 +10,7 @@ import re
 import shlex
 from collections.abc import Callable, Sequence
 
-from swarmtui.objects.health import Kind
+from swarmtui.objects.health import CheckKind
 
 _SHELLS = ("sh", "ash", "bash", "dash", "ksh", "mksh", "zsh")
 _LONG_OPTIONS_WITH_VALUE = ("--rcfile", "--init-file")
@@ -32,7 +32,7 @@ def expand_words(words: Sequence[str], expand: Expand, volume: Callable[[str], s
 
 def index_of_shell_line(words: Sequence[str]) -> int | None:
     """Return the index of the word that a shell will parse. The shell may follow a wrapper such as `env`."""
-    if len(words) > 1 and words[0] == Kind.SHELL:
+    if len(words) > 1 and words[0] == CheckKind.SHELL:
         return 1
     for index, word in enumerate(words):
         program = os.path.basename(word)

@@ -18,7 +18,7 @@ from swarmtui.agent.launcher import cgroups
 from swarmtui.agent.launcher.task_labels import label_belongs_to, label_for, read_label
 from swarmtui.agent.launcher.trees import MARK, read_mark
 from swarmtui.platforms.process_table import Process as ProcessRow
-from swarmtui.platforms.process_table import Table, with_descendants
+from swarmtui.platforms.process_table import ProcessTable, with_descendants
 from swarmtui.platforms.processes import is_same_user, read_process, scan
 from swarmtui.platforms.psutil_errors import UNREADABLE
 from swarmtui.util.threads import run_in_thread
@@ -71,7 +71,7 @@ def _is_marked(row: ProcessRow, cluster_id: str, node_id: str, task_id: str) -> 
     return label == label_for(prefix) if task_id else label_belongs_to(label, cluster_id, node_id)
 
 
-def _pid_and_ancestors(pid: int, table: Table) -> set[int]:
+def _pid_and_ancestors(pid: int, table: ProcessTable) -> set[int]:
     line = {pid}
     while (row := table.get(pid)) is not None and row.parent not in line:
         pid = row.parent

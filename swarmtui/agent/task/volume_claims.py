@@ -61,7 +61,7 @@ def has_path_per_slot(container: ContainerSpec, root_pattern: str) -> bool:
 
 
 @attrs.frozen
-class Claim:
+class VolumeClaim:
     """The contents of a claim file. `created` is the log index that created the task."""
 
     task_id: str
@@ -73,8 +73,8 @@ class Claim:
     volumes: tuple[str, ...]
 
 
-class Conflict(Struct, frozen=True):
-    holder: Claim
+class ClaimConflict(Struct, frozen=True):
+    holder: VolumeClaim
     volume: WritableVolume
 
     def __str__(self) -> str:
@@ -92,7 +92,7 @@ class VolumeClaims:
         self._directory, self._node, self._cluster_id = directory, node, cluster_id
         self._held: dict[str, IO[bytes]] = {}  # the locked files, keyed by task ID
 
-    def try_claim(self, task: Task, volumes: Sequence[WritableVolume]) -> Conflict | None:
+    def try_claim(self, task: Task, volumes: Sequence[WritableVolume]) -> ClaimConflict | None:
         """Claim the volumes, or return the conflict that the task must wait for. Raises OSError."""
         if conflict := self._find_conflict(task, volumes):
             return conflict
@@ -112,7 +112,9 @@ class VolumeClaims:
     def _publish(self, task: Task, volumes: Sequence[WritableVolume]) -> None:
         node, path = self._node, self._path(task)
         keys = tuple(volume.key for volume in volumes)
-        claim = Claim(task.id, task.name_on(node.name), _slot_key(task), task.spec_version, node.id, node.name, keys)
+        claim = VolumeClaim(
+            task.id, task.name_on(node.name), _slot_key(task), task.spec_version, node.id, node.name, keys
+        )
         path.parent.mkdir(mode=PRIVATE_DIRECTORY, exist_ok=True)
         draft = path.with_name(task.id)  # Lock the file before publishing it, or the claim would look stale.
         file = self._held[task.id] = draft.open("wb", buffering=0)
@@ -120,17 +122,17 @@ class VolumeClaims:
         file.write(encode_json(claim).encode())
         os.replace(draft, path)
 
-    def _find_conflict(self, task: Task, volumes: Sequence[WritableVolume]) -> Conflict | None:
+    def _find_conflict(self, task: Task, volumes: Sequence[WritableVolume]) -> ClaimConflict | None:
         private = [volume for volume in volumes if volume.is_private_to(task)]
         if task.data_owner is DataOwner.ANYONE or not private:
             return None
         for claim, is_locked in _read_claim_files(self._directory.parent, task.service_name):
             volume = next((one for one in private if one.key in claim.volumes), None)
             if volume and _must_wait_for_claim(claim, task) and (is_locked or not self._end_leftovers(claim)):
-                return Conflict(claim, volume)
+                return ClaimConflict(claim, volume)
         return None
 
-    def _end_leftovers(self, claim: Claim) -> bool:
+    def _end_leftovers(self, claim: VolumeClaim) -> bool:
         """Kill the processes of a dead node's task, and return whether all have ended."""
         task = (self._cluster_id, claim.node_id, claim.task_id)
         kill_marked_blocking(*task)
@@ -147,19 +149,19 @@ def _slot_key(task: Task) -> str:
     return str(task.slot or task.node_id)  # A global task's slot is its node.
 
 
-def _must_wait_for_claim(claim: Claim, task: Task) -> bool:
+def _must_wait_for_claim(claim: VolumeClaim, task: Task) -> bool:
     if claim.slot == _slot_key(task):
         return claim.task_id != task.id
     # A one-replica service's task waits for older tasks of any slot. It ignores tasks that a later scale-up added.
     return task.data_owner is DataOwner.SERVICE and claim.created < task.spec_version
 
 
-def read_claims(nodes: Path, service_name: str) -> list[Claim]:
+def read_claims(nodes: Path, service_name: str) -> list[VolumeClaim]:
     """Return the claims of the service's tasks on live nodes. Raises OSError."""
     return [claim for claim, is_locked in _read_claim_files(nodes, service_name) if is_locked]
 
 
-def _read_claim_files(nodes: Path, service_name: str) -> list[tuple[Claim, bool]]:
+def _read_claim_files(nodes: Path, service_name: str) -> list[tuple[VolumeClaim, bool]]:
     """Return the service's claims, each with whether its node still locks it. Raises OSError.
 
     Claims are matched by service name, because a recreated service has a new ID but the same volumes.
@@ -167,7 +169,7 @@ def _read_claim_files(nodes: Path, service_name: str) -> list[tuple[Claim, bool]
     claims = []
     for path in sorted(nodes.glob(f"*/{CLAIMS_NAME}/{service_name}@*")):
         with suppress(FileNotFoundError, MalformedObject), path.open("rb") as file:
-            claims.append((decode_json(file.read(), Claim), _is_locked(file)))
+            claims.append((decode_json(file.read(), VolumeClaim), _is_locked(file)))
     return claims
 
 

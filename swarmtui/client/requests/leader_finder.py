@@ -12,7 +12,7 @@ from msgspec.structs import replace
 from swarmtui.client.errors import Refused
 from swarmtui.client.requests.write_watchdog import Watchdog
 from swarmtui.client.routing.leader_search import LeaderSearch
-from swarmtui.client.routing.survey import NO_LEADER_YET, Contact, Survey
+from swarmtui.client.routing.survey import NO_LEADER_YET, Contact, ManagerReports
 from swarmtui.wire.calls import Answer
 from swarmtui.wire.node_calls import Fate, Outcome, Propose, Proposed
 from swarmtui.wire.rpc import FAILED_RULES, Caller, CallFailed, CallRefused, NotSent
@@ -94,7 +94,7 @@ class LeaderFinder:
             return self._connected_managers()  # each waits for the next leader, so a search would only add delay
         return []
 
-    async def _survey(self, deadline: float) -> Survey:
+    async def _survey(self, deadline: float) -> ManagerReports:
         """Search, waiting for a first connection or for an election that is due. Raises NoHost or NoQuorum."""
         connections = self._connections
         survey = await self._search.find()

@@ -17,7 +17,7 @@ import trio
 from msgspec import Struct, field
 
 from swarmtui.client.errors import ClientError
-from swarmtui.client.routing.connections import Connections
+from swarmtui.client.routing.connections import NodeConnections
 from swarmtui.client.routing.hedged_requests import QUIET_S
 from swarmtui.client.routing.links import Link
 from swarmtui.objects.manifest import Manifest
@@ -62,7 +62,7 @@ class _AttestationRequest(Struct, eq=False):
 
 
 class QuorumReads:
-    def __init__(self, cluster: Connections) -> None:
+    def __init__(self, cluster: NodeConnections) -> None:
         self._cluster = cluster
         self._manifest: Manifest | None = None  # the manifest that `_by_name` was built from
         self._by_name: dict[str, _Manager] = {}

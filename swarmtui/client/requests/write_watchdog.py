@@ -11,7 +11,7 @@ import attrs
 import trio
 
 from swarmtui.client.routing.leader_search import LeaderSearch
-from swarmtui.client.routing.survey import Survey
+from swarmtui.client.routing.survey import ManagerReports
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 
 LATE_AFTER_S = 0.5
@@ -71,7 +71,7 @@ class Watchdog:
             for manager in sorted({attempt.manager for attempt in late}):
                 nursery.start_soon(self._cancel_if_cut_off, manager, survey)
 
-    async def _cancel_if_cut_off(self, manager: str, survey: Survey) -> None:
+    async def _cancel_if_cut_off(self, manager: str, survey: ManagerReports) -> None:
         if not await self._search.should_leave(manager, survey):
             return
         if trio.current_time() < self._answered_at.get(manager, -math.inf) + LATE_AFTER_S:

@@ -39,7 +39,7 @@ SESSION_BITS = 63
 IN_FLIGHT_MAX = SESSION_RESULTS_MAX // 2  # how far a new serial may be ahead of the lowest unanswered one
 
 
-class Session:
+class WriteSession:
     """Numbers writes for `store.sessions`. `since` is the highest log index seen before the session was created."""
 
     def __init__(self, since: int) -> None:
@@ -76,7 +76,7 @@ class _Write(Struct, eq=False):
 
     transaction: Transaction | OnePut
     timeout_s: float
-    session: Session
+    session: WriteSession
     serial: int = 0
     encoded: bytes = b""
     finished: trio.Event = field(default_factory=trio.Event)
@@ -114,7 +114,7 @@ class Writes:
         self._connections = search.connections
         self._search = search
         self._finder = LeaderFinder(search)
-        self._session: Session | None = None
+        self._session: WriteSession | None = None
         self._submitting = 0  # tasks that are in `submit`
         self._coalescer = Coalescer(self._connections.nursery, self._deliver_batch, BATCH_MAX)
 
@@ -169,10 +169,10 @@ class Writes:
             raise Refused("invalid", str(error)) from None
         return write
 
-    def _current_session(self) -> Session:
+    def _current_session(self) -> WriteSession:
         """Return the session for the next write. A new session costs no call: its first request opens it."""
         if self._session is None or self._session.needs_replacing:
-            self._session = Session(max(1, self._connections.index_seen))
+            self._session = WriteSession(max(1, self._connections.index_seen))
         return self._session
 
     # ---- delivering ----

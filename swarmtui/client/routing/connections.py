@@ -36,7 +36,7 @@ SUSPECT_REPORT_S = 10.0  # for the status report of a suspect; a paused process 
 QUIET_S = 1.0  # how long a stream may be idle before `when_quiet` is called
 
 
-class Connections:
+class NodeConnections:
     """The connections of one client. Any number of tasks may use them concurrently."""
 
     def __init__(self, directory: Path, manifest: Manifest, credentials: Credentials, nursery: trio.Nursery) -> None:

@@ -14,7 +14,7 @@ import attrs
 import trio
 
 from swarmtui.client.errors import Refused
-from swarmtui.client.routing.connections import Connections
+from swarmtui.client.routing.connections import NodeConnections
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 
 QUIET_S = 0.25  # the other managers are tried after the first has been quiet for this long
@@ -23,7 +23,7 @@ SILENT_S = 0.3  # a manager that does not answer a status request in this time i
 T = TypeVar("T")
 
 
-async def wait_until_unresponsive(cluster: Connections, node: str) -> None:
+async def wait_until_unresponsive(cluster: NodeConnections, node: str) -> None:
     """Wait until the node has sent nothing for a moment and then also fails to answer a status request."""
     while True:
         await _wait_until_quiet(cluster, node)
@@ -31,7 +31,7 @@ async def wait_until_unresponsive(cluster: Connections, node: str) -> None:
             return
 
 
-async def _wait_until_quiet(cluster: Connections, node: str) -> None:
+async def _wait_until_quiet(cluster: NodeConnections, node: str) -> None:
     """Wait until the node has sent nothing for QUIET_S. Queued data is read first, in case this process stalled."""
     quiet_at = trio.current_time() + QUIET_S
     while trio.current_time() < quiet_at:
@@ -48,7 +48,7 @@ class HedgedRequest(Generic[T]):
     acceptable. `first` overrides the choice of the first manager.
     """
 
-    cluster: Connections
+    cluster: NodeConnections
     ask: Callable[[str], Awaitable[T | None]]
     is_enough: Callable[[T], bool]
     first: str = ""

@@ -12,15 +12,15 @@ import math
 import trio
 from msgspec import Struct, field
 
-from swarmtui.client.routing.connections import QUICK_REPORT_S, Connections
-from swarmtui.client.routing.survey import Contact, Survey, is_electing
+from swarmtui.client.routing.connections import QUICK_REPORT_S, NodeConnections
+from swarmtui.client.routing.survey import Contact, ManagerReports, is_electing
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 from swarmtui.wire.node_calls import NodeReport
 
 LEADER_GRACE_S = 0.03  # how long to wait for the leader's report after another manager's
 
 
-async def survey_managers(connections: Connections, timeout_s: float = QUICK_REPORT_S) -> Survey:
+async def survey_managers(connections: NodeConnections, timeout_s: float = QUICK_REPORT_S) -> ManagerReports:
     """Ask the managers until one is shown to reach the leader, all have answered, or the time is up."""
     pending = [manager.name for manager in connections.manifest.managers]
     reports: dict[str, NodeReport] = {}
@@ -51,35 +51,35 @@ async def survey_managers(connections: Connections, timeout_s: float = QUICK_REP
             nursery.start_soon(ask, name)
     if not reports:
         connections.forget_slow_motion()
-    return Survey(reports, relay)
+    return ManagerReports(reports, relay)
 
 
 class _Search(Struct, eq=False):
     """A search in progress."""
 
     done: trio.Event = field(default_factory=trio.Event)
-    survey: Survey = Survey({})
+    survey: ManagerReports = ManagerReports({})
 
 
 class LeaderSearch:
     """The searches of one client. They keep `connections.leader` and `connections.relay` up to date."""
 
-    def __init__(self, connections: Connections) -> None:
+    def __init__(self, connections: NodeConnections) -> None:
         self.connections = connections
         self.checked_at = -math.inf  # when those two were last checked
         self._search: _Search | None = None
 
-    async def find(self) -> Survey:
+    async def find(self) -> ManagerReports:
         """Ask the known leader whether it still leads, and all managers unless it does."""
         link = self.connections.find_link(self.connections.leader)
         if link is not None and link.connected and link.name not in self.connections.suspects:
             report = await self.connections.report(link.name)
             if report is not None and report.holds_quorum:
                 self.checked_at = trio.current_time()
-                return Survey({link.name: report})
+                return ManagerReports({link.name: report})
         return await self.ask_all()
 
-    async def ask_all(self) -> Survey:
+    async def ask_all(self) -> ManagerReports:
         """Ask all managers. Concurrent callers share one search."""
         search = self._search
         if search is None:
@@ -99,7 +99,7 @@ class LeaderSearch:
             self._search = None
             search.done.set()
 
-    async def should_leave(self, manager: str, survey: Survey) -> bool:
+    async def should_leave(self, manager: str, survey: ManagerReports) -> bool:
         """Whether another manager leads, or reaches the leader while this one does not."""
         if survey.best == manager or survey.best_contact < Contact.RELAYS:
             return False

@@ -15,8 +15,7 @@ from msgspec import Struct, field
 from swarmtui.client.errors import ClientError, NotReached, Refused, Unknown
 from swarmtui.wire.calls import Answer, Call
 from swarmtui.wire.certificates import Credentials
-from swarmtui.wire.dial import DialFailed, TooManyConnections, dial
-from swarmtui.wire.dial import Refused as DialRefused
+from swarmtui.wire.dial import DialFailed, DialRefused, TooManyConnections, dial
 from swarmtui.wire.host_calls import GetHost
 from swarmtui.wire.key_calls import Attest, GetKeys
 from swarmtui.wire.node_calls import GetKey, GetStatus, ListRecords, LogRange

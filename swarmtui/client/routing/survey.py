@@ -35,7 +35,7 @@ def is_electing(report: NodeReport) -> bool:
     return not report.leader_id and len(report.heard) >= majority(len(report.voters))
 
 
-class Survey(Struct, frozen=True):
+class ManagerReports(Struct, frozen=True):
     """The reports of one search by the managers' names. `relay` is the manager that had a read confirmed, if any."""
 
     reports: dict[str, NodeReport]

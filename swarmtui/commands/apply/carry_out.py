@@ -12,18 +12,27 @@ from swarmtui.agent.task.volumes import make_volumes
 from swarmtui.client.changes import change_service
 from swarmtui.commands.apply.dropped_mounts import with_dropped_mounts
 from swarmtui.commands.apply.facts import read_facts, read_snapshot
-from swarmtui.commands.apply.inputs import NewValue, OldTask, Request
+from swarmtui.commands.apply.inputs import ApplyRequest, NewValue, OldTask
 from swarmtui.commands.apply.notes import describe_rest, describe_write
 from swarmtui.commands.apply.plan import plan_apply
 from swarmtui.commands.apply.port_moves import PortMove
 from swarmtui.commands.apply.records import operation_for
-from swarmtui.commands.apply.steps import Action, Decision, LeaveOut, Plan, Record, RemoveOrphans, Step, WriteServices
+from swarmtui.commands.apply.steps import (
+    Action,
+    ApplyPlan,
+    LeaveOut,
+    MarkerFile,
+    RemoveOrphans,
+    ServiceDecision,
+    Step,
+    WriteServices,
+)
 from swarmtui.commands.deploy.apply_secrets import remember_files, roll_out_values
 from swarmtui.commands.deploy.stack_removal import remove_in_order, remove_services
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Failure, Line, Note
-from swarmtui.commands.framework.refusal import Refusal
-from swarmtui.commands.query.views import Tables
+from swarmtui.commands.framework.refusal import CommandRefusal
+from swarmtui.commands.query.views import TableSnapshot
 from swarmtui.commands.waiting.stop_start import release_held_services, stops_in_time, wait_until_stopped
 from swarmtui.datadir.markers.left_out import mark_left_out
 from swarmtui.datadir.markers.recreate import record_container_token
@@ -44,7 +53,10 @@ class Rejections(Struct, frozen=True):
 
 
 async def apply_project(
-    context: Context, request: Request, tables: Tables | None = None, record_project: RecordProject | None = None
+    context: Context,
+    request: ApplyRequest,
+    tables: TableSnapshot | None = None,
+    record_project: RecordProject | None = None,
 ) -> Rejections:
     """Apply the project, and return what was rejected. Raises CommandFailed for a refusal.
 
@@ -57,7 +69,7 @@ async def apply_project(
     while True:
         facts = replace(await read_facts(context, request, tables), refused_writes=dict(writer.refused))
         plan = plan_apply(request, facts, is_prepared=is_prepared, done=writer.done)
-        if isinstance(plan, Refusal):
+        if isinstance(plan, CommandRefusal):
             raise plan.error
         if await writer.perform(plan.preparation or plan.steps, plan, tables) and not plan.preparation:
             break
@@ -83,7 +95,7 @@ class _PlanAgain(Exception):
 class _Writer:
     """Performs the steps of one command's plans, and remembers what must not happen twice."""
 
-    def __init__(self, context: Context, request: Request, record_project: RecordProject | None) -> None:
+    def __init__(self, context: Context, request: ApplyRequest, record_project: RecordProject | None) -> None:
         self._context = context
         self._request = request
         self._record_project = record_project
@@ -92,7 +104,7 @@ class _Writer:
         self.refused: dict[str, str] = {}  # why the store has refused some of them
         self.changed_values: list[ValueSource] = []
 
-    async def perform(self, steps: Sequence[Step], plan: Plan, tables: Tables) -> bool:
+    async def perform(self, steps: Sequence[Step], plan: ApplyPlan, tables: TableSnapshot) -> bool:
         """Return whether all steps were performed."""
         try:
             for step in steps:
@@ -101,13 +113,13 @@ class _Writer:
             return False
         return True
 
-    async def _perform_step(self, step: Step, plan: Plan, tables: Tables) -> None:
+    async def _perform_step(self, step: Step, plan: ApplyPlan, tables: TableSnapshot) -> None:
         context = self._context
         match step:
-            case Record.PROJECT if self._record_project is not None:
+            case MarkerFile.PROJECT if self._record_project is not None:
                 await self._record_project()
                 self._record_project = None
-            case Record.SERVICES:
+            case MarkerFile.SERVICES:
                 self._record_services(plan.decisions)
             case LeaveOut():
                 await change_service(context.cluster, step.service, mark_left_out)
@@ -127,7 +139,7 @@ class _Writer:
             case WriteServices():
                 await self._write_services(step)
 
-    def _record_services(self, decisions: Iterable[Decision]) -> None:
+    def _record_services(self, decisions: Iterable[ServiceDecision]) -> None:
         directory = self._context.cluster.directory
         specs = [decision.file for decision in decisions if decision.action is not Action.REJECT]
         processes = [spec.task_template.container_spec for spec in specs if not spec.task_template.is_container]

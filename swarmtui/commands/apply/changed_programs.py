@@ -9,7 +9,7 @@ from swarmtui.agent.task.directory import TaskDirectory
 from swarmtui.agent.task.programs import find_changed_programs
 from swarmtui.client.targets import has_process
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.query.views import Tables
+from swarmtui.commands.query.views import TableSnapshot
 from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.markers.shell_variables import with_saved_shell
 from swarmtui.objects.matching import matches_spec
@@ -17,7 +17,7 @@ from swarmtui.objects.records import Service, Task
 
 
 def find_changed_processes(
-    context: Context, services: Iterable[Service], tables: Tables, previous_path: str | None
+    context: Context, services: Iterable[Service], tables: TableSnapshot, previous_path: str | None
 ) -> dict[str, str]:
     """Return the new program of each service for which this shell's PATH changes it, unless it is being updated.
 

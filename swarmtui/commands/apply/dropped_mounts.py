@@ -10,7 +10,7 @@ from collections.abc import Iterable
 
 import attrs
 
-from swarmtui.commands.apply.inputs import Request, Verb
+from swarmtui.commands.apply.inputs import ApplyRequest, Verb
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note
 from swarmtui.engine.anonymous_volumes import has_anonymous_volume
@@ -21,7 +21,7 @@ from swarmtui.objects.specs import ContainerSpec, Mount, ServiceSpec
 from swarmtui.project.cluster_file import ClusterFile
 
 
-async def with_dropped_mounts(context: Context, request: Request, stored: Iterable[Service]) -> ClusterFile:
+async def with_dropped_mounts(context: Context, request: ApplyRequest, stored: Iterable[Service]) -> ClusterFile:
     """Return the file with the mounts that its services keep, and report them. `down` and `up -V` end that.
 
     As in Compose, `run` keeps none: tests whose files drop a volume must not work on its data.

@@ -9,14 +9,14 @@ from msgspec.structs import replace
 
 from swarmtui.client.errors import Refused
 from swarmtui.commands.apply.changed_programs import find_changed_processes
-from swarmtui.commands.apply.inputs import Facts, NewValue, Request, Verb
+from swarmtui.commands.apply.inputs import ApplyFacts, ApplyRequest, NewValue, Verb
 from swarmtui.commands.apply.orphan_writers import find_orphan_writers
 from swarmtui.commands.apply.port_moves import find_orphan_ports
 from swarmtui.commands.deploy.apply_secrets import collect_rejection, own_sources, plan_value
 from swarmtui.commands.deploy.port_choice import plan_ports
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.images.newer_images import newer_images
-from swarmtui.commands.query.views import Tables, fetch
+from swarmtui.commands.query.views import TableSnapshot, fetch
 from swarmtui.datadir.markers.left_out import removed_services
 from swarmtui.objects.image_pins import built_image
 from swarmtui.objects.records import Service
@@ -24,12 +24,12 @@ from swarmtui.objects.secret_references import KINDS, service_references
 from swarmtui.project.cluster_file import ClusterFile
 
 
-async def read_snapshot(context: Context, file: ClusterFile) -> Tables:
+async def read_snapshot(context: Context, file: ClusterFile) -> TableSnapshot:
     values = KINDS if file.sources else ()  # configs can be large
     return await fetch(context, "service", "task", "node", "cluster", *values, consistent=True)
 
 
-async def read_facts(context: Context, request: Request, tables: Tables) -> Facts:
+async def read_facts(context: Context, request: ApplyRequest, tables: TableSnapshot) -> ApplyFacts:
     facts = await read_wanted(context, request.file, tables)
     file = attrs.evolve(request.file, services=facts.wanted)
     orphan_data, old_tasks = await find_orphan_writers(context, file, request.stack, tables)
@@ -44,14 +44,14 @@ async def read_facts(context: Context, request: Request, tables: Tables) -> Fact
     return replace(facts, left_while_down=removed_services(context.cluster.directory, tables.services))
 
 
-async def read_wanted(context: Context, file: ClusterFile, tables: Tables) -> Facts:
+async def read_wanted(context: Context, file: ClusterFile, tables: TableSnapshot) -> ApplyFacts:
     """Return only the facts about what the file asks for: its services, ports, secrets and configs."""
     wanted, port_notes = await plan_ports(context, file.services, tables.services)
-    facts = Facts(tables=tables, wanted=wanted, port_notes=port_notes)
+    facts = ApplyFacts(tables=tables, wanted=wanted, port_notes=port_notes)
     return _with_values(context, file, facts) if file.sources else facts
 
 
-def _with_values(context: Context, file: ClusterFile, facts: Facts) -> Facts:
+def _with_values(context: Context, file: ClusterFile, facts: ApplyFacts) -> ApplyFacts:
     from swarmtui.client.secrets import bind_references  # slow to import
 
     sources = own_sources(file.services.values(), file.sources)

@@ -7,7 +7,7 @@ from collections.abc import Collection, Mapping, Sequence
 
 from msgspec import Struct
 
-from swarmtui.commands.query.views import Tables
+from swarmtui.commands.query.views import TableSnapshot
 from swarmtui.objects.operations import Create, Update
 from swarmtui.objects.records import Config, Secret, Service, Task
 from swarmtui.objects.renewal import NO_RENEWAL, Renewal
@@ -22,7 +22,7 @@ class Verb(enum.Enum):
     DEPLOY = enum.auto()
 
 
-class Request(Struct, frozen=True, kw_only=True):
+class ApplyRequest(Struct, frozen=True, kw_only=True):
     """The project and the options. `file.services` has only the services that the command selects."""
 
     verb: Verb
@@ -89,10 +89,10 @@ class OrphanPort(Struct, frozen=True):
     taker: str
 
 
-class Facts(Struct, frozen=True, kw_only=True):
+class ApplyFacts(Struct, frozen=True, kw_only=True):
     """One snapshot of the store, and what this machine adds to it. Mappings are keyed by service name."""
 
-    tables: Tables
+    tables: TableSnapshot
     wanted: Mapping[str, ServiceSpec]  # the file's services, with free ports and the IDs of their newest values
     new_values: Sequence[NewValue] = ()
     value_errors: Sequence[str] = ()

@@ -5,17 +5,17 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from swarmtui.commands.apply.file_specs import find_orphans
-from swarmtui.commands.apply.inputs import Facts, Request
-from swarmtui.commands.apply.steps import Action, Decision
+from swarmtui.commands.apply.inputs import ApplyFacts, ApplyRequest
+from swarmtui.commands.apply.steps import Action, ServiceDecision
 from swarmtui.commands.framework.output import Item, Line, Note
 from swarmtui.commands.waiting.stop_start import describe_stopped
-from swarmtui.health.verdict import Verdict
+from swarmtui.health.verdict import ServiceVerdict
 from swarmtui.objects.run_state import RunState
 from swarmtui.objects.spec_merging import differing_keys
 from swarmtui.objects.specs import ReplicatedMode, replicas_of
 
 
-def describe_write(decision: Decision) -> Iterator[Item]:
+def describe_write(decision: ServiceDecision) -> Iterator[Item]:
     action = decision.action
     if decision.stored is not None and decision.stored.schedule and action is not Action.UPDATE:
         action = Action.UPDATE if decision.again.image_id else Action.LEAVE  # nothing runs until its next time
@@ -29,7 +29,7 @@ def describe_write(decision: Decision) -> Iterator[Item]:
         yield Note(f"{decision.name}: the file overrides manual changes to: {', '.join(decision.overridden)}")
 
 
-def _describe_idle_service(decision: Decision) -> str:
+def _describe_idle_service(decision: ServiceDecision) -> str:
     """Say why a service that was to get new tasks of the same spec gets none now, or return ""."""
     stored = decision.stored
     if stored is None:
@@ -41,7 +41,7 @@ def _describe_idle_service(decision: Decision) -> str:
     return ""
 
 
-def describe_rest(request: Request, facts: Facts, decisions: Sequence[Decision]) -> Iterator[str]:
+def describe_rest(request: ApplyRequest, facts: ApplyFacts, decisions: Sequence[ServiceDecision]) -> Iterator[str]:
     """Tell where the cluster still differs from the file, and how to end that."""
     yield from facts.port_notes
     for shared in facts.orphan_data:
@@ -62,7 +62,7 @@ def describe_rest(request: Request, facts: Facts, decisions: Sequence[Decision])
             yield f"{problem}; remove it with: swarmtui service rm {orphan.name}"
 
 
-def _manual_changes(decision: Decision) -> list[str]:
+def _manual_changes(decision: ServiceDecision) -> list[str]:
     changes = list(differing_keys(decision.file, decision.spec))
     mode = decision.spec.mode
     written = decision.file.mode
@@ -71,7 +71,7 @@ def _manual_changes(decision: Decision) -> list[str]:
     return changes
 
 
-def _describe_state(verdict: Verdict) -> str:
+def _describe_state(verdict: ServiceVerdict) -> str:
     if verdict.service.stopped:
         return "is stopped"
     return "has ended" if verdict.has_exited else "keeps running"

@@ -9,7 +9,7 @@ from swarmtui.commands.apply.file_specs import find_orphans
 from swarmtui.commands.apply.inputs import OldTask, OrphanData, SecondWriter
 from swarmtui.commands.deploy.data_rules import shared_volumes_of
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.query.views import Tables, fetch
+from swarmtui.commands.query.views import TableSnapshot, fetch
 from swarmtui.commands.waiting.polling import POLL_S
 from swarmtui.commands.waiting.stop_start import STOP_MARGIN_S, nodes_with_process
 from swarmtui.datadir.layout import Layout
@@ -23,7 +23,7 @@ from swarmtui.project.cluster_file import ClusterFile
 
 
 async def find_orphan_writers(
-    context: Context, file: ClusterFile, stack: str, tables: Tables
+    context: Context, file: ClusterFile, stack: str, tables: TableSnapshot
 ) -> tuple[list[OrphanData], list[OldTask]]:
     # A file outside the project cannot remove the project's services, but shares their volumes.
     of_project = [
@@ -68,7 +68,7 @@ async def _node_that_runs(context: Context, task: Task, wait_s: float) -> str:
     return ""
 
 
-def _may_write(service: Service, tables: Tables) -> bool:
+def _may_write(service: Service, tables: TableSnapshot) -> bool:
     """Whether the service has a task, or will get one without a command."""
     down = down_nodes(tables.nodes)
     live = (task for task in tables.tasks if task.service_id == service.id and not task.status.state.is_terminal)
@@ -77,7 +77,7 @@ def _may_write(service: Service, tables: Tables) -> bool:
 
 
 async def _find_second_writers(
-    context: Context, file: ClusterFile, tables: Tables, old: TaskSpec
+    context: Context, file: ClusterFile, tables: TableSnapshot, old: TaskSpec
 ) -> list[SecondWriter]:
     """Return one service for each volume or directory of `old` to which the file's services would begin to write."""
     from swarmtui.commands.apply.common_data import find_common_data  # only a cluster with orphans needs it

@@ -9,19 +9,19 @@ from swarmtui.commands.deploy.stack_removal import remove_in_order
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.query.views import fetch
-from swarmtui.commands.selection.identity import OTHER_FILES, Identity
+from swarmtui.commands.selection.identity import OTHER_FILES, ProjectIdentity
 from swarmtui.objects.records import Service
 from swarmtui.project.cluster_file import ClusterFile
 
 
-async def remove_orphans(context: Context, file: ClusterFile, identity: Identity | None) -> None:
+async def remove_orphans(context: Context, file: ClusterFile, identity: ProjectIdentity | None) -> None:
     services = (await fetch(context, "service", consistent=True)).services
     if may_remove_orphans(context, file, identity, services):
         await remove_in_order(context, find_orphans(services, file), services)
 
 
 def may_remove_orphans(
-    context: Context, file: ClusterFile, identity: Identity | None, services: Collection[Service]
+    context: Context, file: ClusterFile, identity: ProjectIdentity | None, services: Collection[Service]
 ) -> bool:
     """Whether `file` is the cluster's own project. If not, the services that it lacks are only listed."""
     if identity is None or not identity.has_other_files:

@@ -29,23 +29,23 @@ import attrs
 from msgspec.structs import replace
 
 from swarmtui.commands.apply.file_specs import find_orphans, merge_with_file, reset_to_file, without_file_labels
-from swarmtui.commands.apply.inputs import Facts, Request, Verb
+from swarmtui.commands.apply.inputs import ApplyFacts, ApplyRequest, Verb
 from swarmtui.commands.apply.port_moves import find_port_moves, published_ports
 from swarmtui.commands.apply.records import needs_write
 from swarmtui.commands.apply.steps import (
     Action,
-    Decision,
+    ApplyPlan,
     LeaveOut,
-    Plan,
-    Record,
+    MarkerFile,
     RemoveOrphans,
     RunAgain,
+    ServiceDecision,
     Step,
     WriteServices,
 )
-from swarmtui.commands.framework.refusal import Reason, Refusal
+from swarmtui.commands.framework.refusal import CommandRefusal, RefusalReason
 from swarmtui.engine.one_writer import how_to_allow
-from swarmtui.health.verdict import Verdict
+from swarmtui.health.verdict import ServiceVerdict
 from swarmtui.objects.dependencies import dependency_graph, starting_order, topological_groups
 from swarmtui.objects.fixed_ports import why_limited_to_one_task
 from swarmtui.objects.records import Service
@@ -57,8 +57,8 @@ from swarmtui.project.compose.modes import with_setting
 
 
 def plan_apply(
-    request: Request, facts: Facts, *, is_prepared: bool = False, done: Collection[str] = ()
-) -> Plan | Refusal:
+    request: ApplyRequest, facts: ApplyFacts, *, is_prepared: bool = False, done: Collection[str] = ()
+) -> ApplyPlan | CommandRefusal:
     """An earlier plan of the same command may have made the preparation, and written the services that are `done`."""
     services = facts.tables.services
     removed = find_orphans(services, request.file, request.stack) if request.remove_orphans else []
@@ -66,18 +66,18 @@ def plan_apply(
         return refusal
     decisions = decide_services(request, facts)
     preparation = [] if is_prepared else _preparation(request, facts, removed)
-    steps: list[Step] = [Record.PROJECT, *facts.new_values, Record.SERVICES]
+    steps: list[Step] = [MarkerFile.PROJECT, *facts.new_values, MarkerFile.SERVICES]
     if not request.stack:
         steps += find_port_moves(services, facts.wanted)
     steps += _transactions([decision for decision in decisions if needs_write(decision) and decision.name not in done])
     releases_holds = request.verb is not Verb.DEPLOY and any(service.held for service in services)
-    return Plan(decisions=decisions, preparation=preparation, steps=steps, releases_holds=releases_holds)
+    return ApplyPlan(decisions=decisions, preparation=preparation, steps=steps, releases_holds=releases_holds)
 
 
 # ---- each service ----
 
 
-def decide_services(request: Request, facts: Facts) -> list[Decision]:
+def decide_services(request: ApplyRequest, facts: ApplyFacts) -> list[ServiceDecision]:
     """Return a decision for each selected service, dependencies first."""
     verdicts = {verdict.service.name: verdict for verdict in facts.tables.verdicts()}
     to_start = {service.name for service in _stopped_services_to_start(request, facts)}
@@ -87,7 +87,7 @@ def decide_services(request: Request, facts: Facts) -> list[Decision]:
     return _reject_dependents(decisions)
 
 
-def _reject_dependents(decisions: Sequence[Decision]) -> list[Decision]:
+def _reject_dependents(decisions: Sequence[ServiceDecision]) -> list[ServiceDecision]:
     """Reject the new versions of the services that require a rejected one. `decisions` has dependencies first."""
     causes: dict[str, str] = {}  # for each service that is or requires a rejected one, the name of that one
     result = []
@@ -105,17 +105,17 @@ def _reject_dependents(decisions: Sequence[Decision]) -> list[Decision]:
     return result
 
 
-def _brings_new_version(decision: Decision) -> bool:
+def _brings_new_version(decision: ServiceDecision) -> bool:
     if decision.stored is None or decision.again.image_id or decision.action is Action.RESTART:
         return True
     return tasks_digest(decision.spec) != tasks_digest(decision.stored.spec)
 
 
-def _rejection(file: ServiceSpec, stored: Service | None, reason: str) -> Decision:
-    return Decision(action=Action.REJECT, reason=reason, file=file, spec=file, stored=stored)
+def _rejection(file: ServiceSpec, stored: Service | None, reason: str) -> ServiceDecision:
+    return ServiceDecision(action=Action.REJECT, reason=reason, file=file, spec=file, stored=stored)
 
 
-def _stopped_services_to_start(request: Request, facts: Facts) -> list[Service]:
+def _stopped_services_to_start(request: ApplyRequest, facts: ApplyFacts) -> list[Service]:
     """The user may be running a stopped service by hand, so it starts only for one of two reasons.
 
     Either `up` names it or a service that depends on it, or all selected services of a running Compose project are
@@ -128,9 +128,11 @@ def _stopped_services_to_start(request: Request, facts: Facts) -> list[Service]:
     return []
 
 
-def _decide(request: Request, facts: Facts, file: ServiceSpec, verdict: Verdict | None, starts: bool) -> Decision:
+def _decide(
+    request: ApplyRequest, facts: ApplyFacts, file: ServiceSpec, verdict: ServiceVerdict | None, starts: bool
+) -> ServiceDecision:
     stored = verdict.service if verdict else None
-    decision = Decision(action=Action.CREATE, reason="it is new", file=file, spec=file, stored=stored)
+    decision = ServiceDecision(action=Action.CREATE, reason="it is new", file=file, spec=file, stored=stored)
     if request.no_deps:
         skipped = tuple(dependency.service for dependency in file.depends_on if dependency.service not in facts.wanted)
         decision = replace(decision, skipped=skipped)
@@ -163,7 +165,9 @@ def _why_incompatible(stored: Service, file: ServiceSpec) -> str:
     return ""
 
 
-def _with_manual_changes(request: Request, stored: Service, file: ServiceSpec) -> tuple[ServiceSpec, tuple[str, ...]]:
+def _with_manual_changes(
+    request: ApplyRequest, stored: Service, file: ServiceSpec
+) -> tuple[ServiceSpec, tuple[str, ...]]:
     """Return the spec to write, and the keys of the manual changes that end. A stack and `up --reset` keep none."""
     if request.stack or file.name in request.reset:
         return reset_to_file(stored, file)
@@ -174,7 +178,7 @@ def _with_manual_changes(request: Request, stored: Service, file: ServiceSpec) -
 
 
 def _action_for_same_spec(
-    request: Request, facts: Facts, verdict: Verdict, starts: bool
+    request: ApplyRequest, facts: ApplyFacts, verdict: ServiceVerdict, starts: bool
 ) -> tuple[Action, str, RunAgain]:
     """Decide which tasks the service gets again even if its spec stays the same, and why."""
     service = verdict.service
@@ -206,7 +210,7 @@ def _action_for_same_spec(
 # ---- the whole project ----
 
 
-def _refusal(facts: Facts, ending: Collection[Service], is_prepared: bool) -> Refusal | None:
+def _refusal(facts: ApplyFacts, ending: Collection[Service], is_prepared: bool) -> CommandRefusal | None:
     """Refuse to start a service on the database or the port of an orphan, unless this command ends that orphan."""
     for shared in facts.orphan_data:
         writer = shared.writer
@@ -216,23 +220,23 @@ def _refusal(facts: Facts, ending: Collection[Service], is_prepared: bool) -> Re
                 f"{name} is not in the file, but still writes to {writer.data}, on which {writer.name} would start"
             )
             advice = f"that may be a database, so first stop {name} with: swarmtui stop {name}"
-            return Refusal(Reason.IN_USE, f"{problem}; {advice}; {how_to_allow(writer.source)}")
+            return CommandRefusal(RefusalReason.IN_USE, f"{problem}; {advice}; {how_to_allow(writer.source)}")
     for old in facts.old_tasks:
         if old.is_node_down or is_prepared:  # waiting will not end it, or has not
             problem = f"the old {old.task.name_on(old.node)} on {old.node} may still write to {old.writer.data}"
             advice = f"end that node with all its tasks, and then repeat this command: swarmtui kill {old.node}"
-            return Refusal(Reason.IN_USE, f"{problem}, on which {old.writer.name} would start; {advice}")
+            return CommandRefusal(RefusalReason.IN_USE, f"{problem}, on which {old.writer.name} would start; {advice}")
     for taken in facts.orphan_ports:
         if taken.orphan not in ending:
             name = taken.orphan.name
             problem = (
                 f"{taken.taker} would get PORT {taken.port}, on which {name} listens although it has left the file"
             )
-            return Refusal(Reason.PORT_TAKEN, f"{problem}; stop it first: swarmtui stop {name}")
+            return CommandRefusal(RefusalReason.PORT_TAKEN, f"{problem}; stop it first: swarmtui stop {name}")
     return None
 
 
-def _preparation(request: Request, facts: Facts, removed: Sequence[Service]) -> list[Step]:
+def _preparation(request: ApplyRequest, facts: ApplyFacts, removed: Sequence[Service]) -> list[Step]:
     """Return the steps that free the orphans' ports and data, and that note which stopped services are to start."""
     steps: list[Step] = []
     for group in reversed(starting_order(facts.left_while_down, facts.tables.services)):
@@ -249,9 +253,9 @@ def _preparation(request: Request, facts: Facts, removed: Sequence[Service]) -> 
     return steps
 
 
-def _transactions(decisions: Sequence[Decision]) -> list[WriteServices]:
+def _transactions(decisions: Sequence[ServiceDecision]) -> list[WriteServices]:
     """Write each service separately, so that a rejected one does not block the rest. Ports need two exceptions."""
-    groups: list[list[Decision]] = []
+    groups: list[list[ServiceDecision]] = []
     for decision in decisions:
         # A port can move between two services only in one transaction. Those between them join it, to keep the order.
         group = [decision]
@@ -265,7 +269,7 @@ def _transactions(decisions: Sequence[Decision]) -> list[WriteServices]:
     return transactions
 
 
-def _ports(decision: Decision) -> set[tuple[int, str]]:
+def _ports(decision: ServiceDecision) -> set[tuple[int, str]]:
     """Return the published ports before and after the write."""
     before = published_ports(decision.stored.spec) if decision.stored else []
     return {*before, *published_ports(decision.spec)}

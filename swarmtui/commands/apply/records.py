@@ -13,7 +13,7 @@ from collections.abc import Sequence
 import attrs
 
 from swarmtui.commands.apply.file_specs import with_file_digest, without_file_labels
-from swarmtui.commands.apply.steps import Action, Decision, RunAgain
+from swarmtui.commands.apply.steps import Action, RunAgain, ServiceDecision
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.image_pins import with_current_image
 from swarmtui.objects.matching import with_slots_revived
@@ -25,14 +25,14 @@ from swarmtui.objects.states import TaskState
 from swarmtui.objects.updates import apply_recreate, apply_resume, with_newer_image, with_spec
 
 
-def needs_write(decision: Decision) -> bool:
+def needs_write(decision: ServiceDecision) -> bool:
     """A service that is left alone may still need a newer copy of its entry in the file."""
     if decision.action is Action.LEAVE:
         return operation_for(decision).record != decision.stored
     return decision.action is not Action.REJECT
 
 
-def operation_for(decision: Decision) -> Create | Update:
+def operation_for(decision: ServiceDecision) -> Create | Update:
     stored = decision.stored
     spec = with_file_digest(decision.file, decision.spec)
     if stored is None:

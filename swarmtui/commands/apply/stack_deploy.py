@@ -5,7 +5,7 @@ from __future__ import annotations
 import attrs
 
 from swarmtui.commands.apply.carry_out import apply_project
-from swarmtui.commands.apply.inputs import Request, Verb
+from swarmtui.commands.apply.inputs import ApplyRequest, Verb
 from swarmtui.commands.deploy.apply_secrets import withhold_secret_variables
 from swarmtui.commands.deploy.data_rules import find_changed_volume_names, record_data_rules
 from swarmtui.commands.deploy.network_check import find_network_problem, with_cluster_networks
@@ -39,7 +39,7 @@ async def deploy(context: Context, arguments: Arguments) -> None:
         record_data_rules(cluster.directory, file, stack)
         withhold_secret_variables(cluster.directory, file.sources, path, stack)
 
-    request = Request(verb=Verb.DEPLOY, file=file, stack=stack, remove_orphans=arguments.get_flag("prune"))
+    request = ApplyRequest(verb=Verb.DEPLOY, file=file, stack=stack, remove_orphans=arguments.get_flag("prune"))
     rejections = await apply_project(context, request, record_project=record_project)
     if rejections.count:
         raise SomeFailed(1)

@@ -35,7 +35,7 @@ class RunAgain(Struct, frozen=True, kw_only=True):
     renewal: Renewal = NO_RENEWAL  # whether they get new containers and anonymous volumes
 
 
-class Decision(Struct, frozen=True, kw_only=True):
+class ServiceDecision(Struct, frozen=True, kw_only=True):
     """`file` is the service as the file has it, and `spec` is that with the manual changes that stay."""
 
     action: Action
@@ -67,25 +67,25 @@ class RemoveOrphans(Struct, frozen=True):
 class WriteServices(Struct, frozen=True):
     """One transaction. If the store rejects it, and it `is_optional`, later steps write the services separately."""
 
-    decisions: Sequence[Decision]
+    decisions: Sequence[ServiceDecision]
     is_optional: bool = False
 
 
-class Record(enum.Enum):
+class MarkerFile(enum.Enum):
     """The files that are written in `.swarmtui/`."""
 
     PROJECT = enum.auto()  # the command's markers, such as its files, its PATH and the variables of its secrets
     SERVICES = enum.auto()  # the directories of the volumes, and which file each secret or config came from
 
 
-Step = Record | LeaveOut | RemoveOrphans | OldTask | NewValue | PortMove | WriteServices
+Step = MarkerFile | LeaveOut | RemoveOrphans | OldTask | NewValue | PortMove | WriteServices
 """An `OldTask` is waited for, a `NewValue` is stored, and a `PortMove` takes the port from its stopped owner."""
 
 
-class Plan(Struct, frozen=True, kw_only=True):
+class ApplyPlan(Struct, frozen=True, kw_only=True):
     """If there is a `preparation`, the `steps` are planned again after it, because it changes the records."""
 
-    decisions: Sequence[Decision]
+    decisions: Sequence[ServiceDecision]
     preparation: Sequence[Step]
     steps: Sequence[Step]
     releases_holds: bool  # as the very last write

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note
-from swarmtui.commands.query.views import Tables, fetch
+from swarmtui.commands.query.views import TableSnapshot, fetch
 from swarmtui.datadir.markers.shell_variables import record_withheld_names
 from swarmtui.datadir.markers.value_files import ValueFile, read_value_files, record_value_files
 from swarmtui.objects.file_labels import FILE_LABEL, is_from, outside_file_of
@@ -133,7 +133,7 @@ def recorded_sources(directory: Path, service: Service) -> dict[tuple[str, str],
     }
 
 
-def plan_value(context: Context, source: ValueSource, tables: Tables) -> Create | Update | None:
+def plan_value(context: Context, source: ValueSource, tables: TableSnapshot) -> Create | Update | None:
     """Return the write that stores the source's value, or None if that is stored. Raises CommandFailed and Refused."""
     from swarmtui.client.secrets import staging_operation  # slow to import
 
@@ -151,7 +151,9 @@ async def stage_source(context: Context, source: ValueSource) -> Secret | Config
         return await value_store(context, source.kind).stage(source.name, value, labels=labels)
 
 
-def _labels_to_store(context: Context, source: ValueSource, value: bytearray, tables: Tables) -> Mapping[str, str]:
+def _labels_to_store(
+    context: Context, source: ValueSource, value: bytearray, tables: TableSnapshot
+) -> Mapping[str, str]:
     """Return the labels of the value's owner. Raises CommandFailed if it is another, with another file and value."""
     found = newest_by_name(tables.values).get((source.kind, source.name.lower()))
     if found is None or _may_change(stack_of(source.labels), found, tables.services):

@@ -12,7 +12,7 @@ import trio
 from swarmtui.agent.containers.volumes import can_recreate, engine_mount, has_other_driver, missing_volume_text
 from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.interactive.attach import NotReached
+from swarmtui.commands.interactive.attach import TaskUnreachable
 from swarmtui.commands.interactive.containers import connect_to_engine
 from swarmtui.engine.address import NoEngine, find_engine
 from swarmtui.engine.api import Engine
@@ -25,7 +25,7 @@ T = TypeVar("T")
 
 async def ask_engine(context: Context, question: Callable[[Engine], Awaitable[T]]) -> T | None:
     """Return the engine's answer, or None if it gives none. Each task makes its own checks when it starts."""
-    with trio.move_on_after(CHECK_LIMIT_S), contextlib.suppress(NoEngine, NotReached):
+    with trio.move_on_after(CHECK_LIMIT_S), contextlib.suppress(NoEngine, TaskUnreachable):
         async with connect_to_engine(find_engine(context.place.environment)) as engine:
             return await question(engine)
     return None

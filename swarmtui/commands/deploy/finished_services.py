@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.framework.effects import View
+from swarmtui.commands.framework.effects import TargetView
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.selection.project import select_files_of
@@ -14,7 +14,7 @@ from swarmtui.objects.records import Service
 from swarmtui.objects.run_state import RunState
 
 
-def services_to_skip(context: Context, view: View) -> set[str]:
+def services_to_skip(context: Context, view: TargetView) -> set[str]:
     """Report and return the finished services outside the command's files and profiles, such as a job that seeds.
 
     Their dependents outside those files and profiles are skipped too, if starting one would start them.

@@ -23,7 +23,7 @@ from swarmtui.commands.machine.machine import CLUSTER_DIRECTORY
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.selection.files import NO_PROJECT, PIPED_NAME, project_file_in
 from swarmtui.commands.selection.former_cluster import find_former_cluster
-from swarmtui.commands.selection.identity import Identity, read_identity, stated_name
+from swarmtui.commands.selection.identity import ProjectIdentity, read_identity, stated_name
 from swarmtui.commands.selection.links import entered_project
 from swarmtui.commands.selection.project import Selection, select
 from swarmtui.commands.selection.resolved import resolve_project
@@ -53,7 +53,7 @@ class LoadedProject:
     copied: ClusterFile | None = None  # the new cluster's settings, if the directory was copied
     is_packaged: bool = False
     selection: Selection | None = None  # how the files were found
-    identity: Identity | None = None  # None if the directory has no data yet that another project could reach
+    identity: ProjectIdentity | None = None  # None if the directory has no data yet that another project could reach
     former: ClusterRecord | None = None  # the directory's deleted cluster, whose volumes a new one takes back
     name_in_compose: str = ""  # the name that Compose gives these files, whatever the cluster is named
     directory_name: str = ""  # as Compose sees it, which may be the name of a link

@@ -10,7 +10,7 @@ from swarmtui.client import power
 from swarmtui.client.changes import change_service
 from swarmtui.client.power_plan import KeptDown, refuse_if_kept_down, refuse_unsafe_restart
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.framework.effects import View
+from swarmtui.commands.framework.effects import TargetView
 from swarmtui.commands.framework.output import Line
 from swarmtui.commands.query.targets import as_command_errors, find_service
 from swarmtui.commands.query.views import fetch
@@ -60,7 +60,7 @@ class Restarts:
         self._postponed: dict[str, Service] = {}  # by name
         self._ended: set[str] = set()  # the IDs of the services whose tasks had all ended before this command
 
-    async def request(self, service: Service, view: View) -> None:
+    async def request(self, service: Service, view: TargetView) -> None:
         """Restart a service that is not stopped, now or in `wait`. `view` is from before this command's changes."""
         self._ended = {task.service_id for task in view.tasks} - {
             task.service_id for task in view.tasks if not task.status.state.is_terminal

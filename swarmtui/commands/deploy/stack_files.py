@@ -32,7 +32,7 @@ from swarmtui.objects.project_paths import rebase_paths
 from swarmtui.objects.stacks import STACK_LABEL, as_stack_member, prefix_of
 from swarmtui.project.cluster_file import ClusterFile, InvalidClusterFile
 from swarmtui.project.compose.secrets import with_stack_prefix
-from swarmtui.project.export.conversions import Conversion, Reason
+from swarmtui.project.export.conversions import Conversion, ConversionReason
 from swarmtui.project.export.stack_file import SwarmFile, as_yaml, build_swarm_file
 from swarmtui.project.export.translation import Shell
 from swarmtui.project.naming import Naming, choose_project_name, cluster_name_for
@@ -142,7 +142,7 @@ def translate_project(context: Context, arguments: Arguments, *, to_deploy: bool
     if not is_same and any(
         os.path.islink(context.place.start / name) for name in arguments.get_texts("compose_file")[:1]
     ):
-        moved = Conversion("", "directory", Reason.LINKED_FILE, typed, str(directory))
+        moved = Conversion("", "directory", ConversionReason.LINKED_FILE, typed, str(directory))
         converted = attrs.evolve(converted, conversions=(moved, *converted.conversions))
     asked = [*(arguments.get_texts("compose_file") or context.place.project.files), variables.get(COMPOSE_FILE, "")]
     notes = (*_implicit_override_notes(paths, asked), *texts.notes, *converted.notes)
@@ -166,7 +166,7 @@ def _choose_naming(texts: ProjectTexts, requested: str, directory: str) -> Namin
 
 
 def _volumes_without_project_name(file: SwarmFile, build_without: Callable[[], SwarmFile]) -> Mapping[str, Any]:
-    if any(one.reason is Reason.VARIABLES and one.key.startswith("volumes.") for one in file.conversions):
+    if any(one.reason is ConversionReason.VARIABLES and one.key.startswith("volumes.") for one in file.conversions):
         with suppress(InvalidClusterFile):  # then the file was never deployed without the variable
             return dict(build_without().tables.get("volumes", {}))
     return {}

@@ -12,7 +12,7 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Line, Note
-from swarmtui.commands.interactive.attach import NotReached
+from swarmtui.commands.interactive.attach import TaskUnreachable
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.waiting.stop_start import wait_until_stopped
 from swarmtui.datadir.markers.shell_variables import release_withheld_names
@@ -98,5 +98,5 @@ async def _wait_and_remove_network(context: Context, stack: str, services: Seque
 
         try:
             await remove_stack_network(context.cluster.directory, context.cluster.manifest.id, stack)
-        except NotReached as error:
+        except TaskUnreachable as error:
             context.out.show(Note(f"cannot remove the network of {stack} until the cluster stops: {error}"))

@@ -21,14 +21,14 @@ from swarmtui.agent.containers.cluster_lock import cluster_lock
 from swarmtui.commands.deploy.cluster_networks import Network, cluster_networks
 from swarmtui.commands.deploy.declared_volumes import ask_engine
 from swarmtui.commands.docker_api.logs import task_logs
-from swarmtui.commands.docker_api.messages import VERSION_PREFIX, ApiError, Forward, Json, Request, Stream
+from swarmtui.commands.docker_api.messages import VERSION_PREFIX, ApiError, Forward, HttpRequest, Json, StreamedResponse
 from swarmtui.commands.docker_api.posted_volumes import name_for_container, refuse_short_name
 from swarmtui.commands.docker_api.reads import read_tables
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.interactive.attach import NotReached
+from swarmtui.commands.interactive.attach import TaskUnreachable
 from swarmtui.commands.interactive.containers import connect_to_engine
 from swarmtui.commands.interactive.one_off import Project
-from swarmtui.docker_swarm.fields import Fields
+from swarmtui.docker_swarm.fields import JsonFields
 from swarmtui.engine.address import NoEngine, find_engine, unreachable_text
 from swarmtui.engine.api import EngineRefused
 from swarmtui.engine.labels import CLUSTER, NODE, TASK
@@ -40,18 +40,18 @@ ENGINE_PATHS = re.compile(r"/(containers|exec|images|volumes|build|commit|sessio
 _UPLOADS = re.compile(r"/(build|images/(load|create)|containers/[^/]+/archive)")
 
 
-def is_upload(request: Request) -> bool:
+def is_upload(request: HttpRequest) -> bool:
     """Whether the request's body is an archive of any size, which is passed on as it arrives."""
     return request.method in ("POST", "PUT") and bool(_UPLOADS.fullmatch(VERSION_PREFIX.sub("", request.path)))
 
 
-async def forward(context: Context, request: Request) -> Forward:
+async def forward(context: Context, request: HttpRequest) -> Forward:
     return await _forward_as(context, request, request.target, request.body)
 
 
-async def container_logs(context: Context, request: Request) -> Forward | Stream:
+async def container_logs(context: Context, request: HttpRequest) -> Forward | StreamedResponse:
     """Answer for a task whose output only its node has stored, and pass other requests on."""
-    found = Fields(await ask_engine(context, lambda engine: engine.inspect(quote(request.name))) or {})
+    found = JsonFields(await ask_engine(context, lambda engine: engine.inspect(quote(request.name))) or {})
     labels, driver = found["Config"].mapping("Labels"), found["HostConfig"]["LogConfig"].text("Type")
     if driver != "none" or not labels.get(NODE) or labels.get(CLUSTER) != context.cluster.manifest.id:
         return await forward(context, request)
@@ -60,7 +60,7 @@ async def container_logs(context: Context, request: Request) -> Forward | Stream
     return await task_logs(context, attrs.evolve(request, name=labels[TASK]))
 
 
-async def refuse_volume_prune(context: Context, request: Request) -> Forward:
+async def refuse_volume_prune(context: Context, request: HttpRequest) -> Forward:
     """Refuse, because an older engine deletes named volumes where the docker command announces only anonymous ones."""
     raise ApiError(
         "volume prune is not supported by swarmtui, because it would delete other projects' volumes too; "
@@ -69,12 +69,12 @@ async def refuse_volume_prune(context: Context, request: Request) -> Forward:
     )
 
 
-async def remove_volume(context: Context, request: Request) -> Forward:
+async def remove_volume(context: Context, request: HttpRequest) -> Forward:
     await refuse_short_name(context, request.name)
     return await forward(context, request)
 
 
-async def create_container(context: Context, request: Request) -> Forward:
+async def create_container(context: Context, request: HttpRequest) -> Forward:
     """Pass the request on with the engine's names for the cluster's networks and volumes."""
     body = request.json()
     host, networking = body.get("HostConfig"), body.get("NetworkingConfig")
@@ -105,13 +105,13 @@ async def _rename_volumes(context: Context, host: Json) -> None:
                 mount["Source"] = await name_for_container(context, source)
 
 
-async def connect_or_disconnect(context: Context, request: Request) -> Forward:
+async def connect_or_disconnect(context: Context, request: HttpRequest) -> Forward:
     name = (await _engine_names(context, request, [request.name])).get(request.name, request.name)
     before, _, action = request.target.partition("?")[0].rsplit("/", 2)
     return await _forward_as(context, request, f"{before}/{quote(name)}/{action}", request.body)
 
 
-async def _engine_names(context: Context, request: Request, names: Iterable[str]) -> dict[str, str]:
+async def _engine_names(context: Context, request: HttpRequest, names: Iterable[str]) -> dict[str, str]:
     """Create those of the networks that are the cluster's in the engine, and return their names there."""
     wanted = {name for name in names if not name.startswith(CONTAINER_MODE)} - {"", DEFAULT_NETWORK, *BUILT_IN_NETWORKS}
     if not wanted:  # Such a container needs no quorum.
@@ -120,7 +120,7 @@ async def _engine_names(context: Context, request: Request, names: Iterable[str]
     return {one.name: await _create_in_engine(context, request, one) for one in networks if one.name in wanted}
 
 
-async def _create_in_engine(context: Context, request: Request, network: Network) -> str:
+async def _create_in_engine(context: Context, request: HttpRequest, network: Network) -> str:
     if not network.is_attachable:
         raise ApiError(f"network {network.name} not manually attachable", HTTPStatus.FORBIDDEN)
     manifest, directory = context.cluster.manifest, context.cluster.directory
@@ -130,12 +130,12 @@ async def _create_in_engine(context: Context, request: Request, network: Network
             created = await ensure_network(engine, network.spec, manifest, network.stack, fix_subnet=True)
             if not node_engines(directory):  # so that `down` removes the network
                 record_engine(engine, env, {"HostConfig": {"Mounts": []}})
-    except (NotReached, OSError) as error:
+    except (TaskUnreachable, OSError) as error:
         raise ApiError(str(error), HTTPStatus.BAD_GATEWAY) from None
     return str(created["Name"])
 
 
-async def _forward_as(context: Context, request: Request, target: str, body: bytes) -> Forward:
+async def _forward_as(context: Context, request: HttpRequest, target: str, body: bytes) -> Forward:
     address = _find_engine(context, request)
     try:
         # The docker command has agreed on a version with swarmtui, and an engine refuses one above its own.
@@ -145,7 +145,7 @@ async def _forward_as(context: Context, request: Request, target: str, body: byt
                 if asked and 0 < newest < int(asked[1].partition(".")[2]):
                     target = f"/v1.{newest}{target[asked.end() :]}"
         return Forward(await _open_stream(address), target, body)
-    except NotReached as error:
+    except TaskUnreachable as error:
         raise _no_engine(request, error) from None
     except OSError as error:
         raise _no_engine(request, unreachable_text(address, error)) from None
@@ -158,14 +158,14 @@ async def _open_stream(address: str) -> trio.SocketStream:
     return await trio.open_tcp_stream(parts.hostname or "", parts.port or 0)
 
 
-def _find_engine(context: Context, request: Request) -> str:
+def _find_engine(context: Context, request: HttpRequest) -> str:
     try:
         return find_engine(context.place.environment)
     except NoEngine as error:
         raise _no_engine(request, error) from None
 
 
-def _no_engine(request: Request, reason: object) -> ApiError:
+def _no_engine(request: HttpRequest, reason: object) -> ApiError:
     # The words "not supported" make `docker inspect` try the next kind of object.
     line = f"{request.method} {VERSION_PREFIX.sub('', request.path)}"
     return ApiError(f"{line} is not supported by swarmtui without an engine: {reason}", HTTPStatus.NOT_IMPLEMENTED)

@@ -12,7 +12,7 @@ import attrs
 import msgspec
 import trio
 
-from swarmtui.commands.docker_api.messages import ApiError, Json, Request, Send, Stream
+from swarmtui.commands.docker_api.messages import ApiError, HttpRequest, Json, Send, StreamedResponse
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.query.filters import Match, apply_filters, label_matches
 from swarmtui.objects.quantities import SECOND_NS
@@ -26,7 +26,7 @@ OTHER_TYPES = ("container", "daemon", "image", "network", "plugin", "volume")
 
 
 @attrs.frozen
-class Change:
+class ObjectEvent:
     kind: str
     id: str
     name: str
@@ -35,11 +35,11 @@ class Change:
     attributes: Mapping[str, str]
 
 
-def _object_filter(kind: str) -> Match[Change]:
+def _object_filter(kind: str) -> Match[ObjectEvent]:
     return lambda change, word: change.kind == kind and (change.id.startswith(word) or change.name.startswith(word))
 
 
-FILTERS: Mapping[str, Match[Change]] = {
+FILTERS: Mapping[str, Match[ObjectEvent]] = {
     "type": lambda change, kind: change.kind == kind,
     "event": lambda change, action: change.action == action,
     "scope": lambda change, scope: scope == "swarm",
@@ -48,7 +48,7 @@ FILTERS: Mapping[str, Match[Change]] = {
 }
 
 
-async def stream_events(context: Context, request: Request) -> Stream:
+async def stream_events(context: Context, request: HttpRequest) -> StreamedResponse:
     since, until, filters = request.get_time("since"), request.get_time("until"), request.filters()
     first = since if since is not None else context.wall() if until is None else 0.0
     last = math.inf if until is None else until
@@ -68,7 +68,7 @@ async def stream_events(context: Context, request: Request) -> Stream:
                     await send(b"")  # the headers tell the client that the watch has begun
                     watching.deadline = trio.current_time() + last - context.wall()
 
-    return Stream("application/json", write)
+    return StreamedResponse("application/json", write)
 
 
 class Tracker:
@@ -79,7 +79,7 @@ class Tracker:
         self._current: dict[str, Watched] = {}
         self._index = 0
 
-    def changes(self, update: RecordsChanged, now: float) -> list[Change]:
+    def changes(self, update: RecordsChanged, now: float) -> list[ObjectEvent]:
         if update.reset:
             self._current = {}
         self._current |= {record.id: record for record in update.records if isinstance(record, Watched)}
@@ -93,7 +93,7 @@ class Tracker:
         return sorted(found, key=lambda change: change.time)
 
 
-def _diff_record(before: Watched | None, record: Watched) -> Iterator[Change]:
+def _diff_record(before: Watched | None, record: Watched) -> Iterator[ObjectEvent]:
     if before is None:
         yield _make_change(record, "create", record.created_at)
         if record.updated_at != record.created_at:
@@ -121,11 +121,11 @@ def _event_attributes(record: Watched) -> Mapping[str, object]:
     return {}
 
 
-def _make_change(record: Watched, action: str, time: float, attributes: Mapping[str, str] = {}) -> Change:
-    return Change(record.TABLE, record.id, record.name, action, time, {"name": record.name, **attributes})
+def _make_change(record: Watched, action: str, time: float, attributes: Mapping[str, str] = {}) -> ObjectEvent:
+    return ObjectEvent(record.TABLE, record.id, record.name, action, time, {"name": record.name, **attributes})
 
 
-def _event_json(change: Change) -> Json:
+def _event_json(change: ObjectEvent) -> Json:
     return {
         "Type": change.kind,
         "Action": change.action,

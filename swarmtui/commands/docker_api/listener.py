@@ -12,7 +12,7 @@ import trio
 
 from swarmtui.commands.docker_api.engine_routes import is_upload
 from swarmtui.commands.docker_api.routes import route_request, to_api_error
-from swarmtui.commands.docker_api.server import Connection
+from swarmtui.commands.docker_api.server import ApiConnection
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.engine.address import OWN_API_PREFIX
@@ -27,7 +27,7 @@ async def serve_api(context: Context, name: str) -> AsyncIterator[str]:
 
     async def serve(stream: trio.SocketStream) -> None:
         answer, explain = partial(route_request, context), partial(to_api_error, context)
-        await Connection(stream, answer, explain, is_upload=is_upload).serve()
+        await ApiConnection(stream, answer, explain, is_upload=is_upload).serve()
 
     path = f"{local_sockets.socket_directory()}/{OWN_API_PREFIX}{name}"
     listener = _listen(path)

@@ -7,7 +7,7 @@ import struct
 import attrs
 import trio
 
-from swarmtui.commands.docker_api.messages import ApiError, Request, Send, Stream
+from swarmtui.commands.docker_api.messages import ApiError, HttpRequest, Send, StreamedResponse
 from swarmtui.commands.docker_api.reads import find_object, read_tables
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.errors import SomeFailed
@@ -15,26 +15,26 @@ from swarmtui.commands.framework.output import Document, Item
 from swarmtui.commands.logs.lines import parse_tail
 from swarmtui.commands.logs.task_output import LOG_OPTIONS, show_logs
 from swarmtui.commands.query.inspect_json import format_api_time
-from swarmtui.commands.query.targets import Kind
+from swarmtui.commands.query.targets import TargetKind
 
 UNSENT_BYTES_MAX = 64 * 1024 * 1024
 STDOUT, STDERR, SERVER_ERROR = 1, 2, 3
 
 
-async def service_logs(context: Context, request: Request) -> Stream:
+async def service_logs(context: Context, request: HttpRequest) -> StreamedResponse:
     service = find_object("service", request.name, (await read_tables(context, "service")).services)
     lines = _LogBuffer(context, request, service.id, service.spec.task_template.container_spec.tty)
-    return _log_response(lines, Kind.SERVICE, service.id)
+    return _log_response(lines, TargetKind.SERVICE, service.id)
 
 
-async def task_logs(context: Context, request: Request) -> Stream:
+async def task_logs(context: Context, request: HttpRequest) -> StreamedResponse:
     task = find_object("task", request.name, (await read_tables(context, "task")).tasks)
     return _log_response(
-        _LogBuffer(context, request, task.service_id, task.spec.container_spec.tty), Kind.TASK, task.id
+        _LogBuffer(context, request, task.service_id, task.spec.container_spec.tty), TargetKind.TASK, task.id
     )
 
 
-def _log_response(lines: _LogBuffer, kind: Kind, id: str) -> Stream:
+def _log_response(lines: _LogBuffer, kind: TargetKind, id: str) -> StreamedResponse:
     arguments = _log_arguments(lines.request)
 
     async def write(send: Send) -> None:
@@ -49,10 +49,10 @@ def _log_response(lines: _LogBuffer, kind: Kind, id: str) -> Stream:
             else:
                 lines.finish()
 
-    return Stream(f"application/vnd.docker.{'raw' if lines.is_terminal else 'multiplexed'}-stream", write)
+    return StreamedResponse(f"application/vnd.docker.{'raw' if lines.is_terminal else 'multiplexed'}-stream", write)
 
 
-def _log_arguments(request: Request) -> Arguments:
+def _log_arguments(request: HttpRequest) -> Arguments:
     if not (request.get_flag("stdout") or request.get_flag("stderr")):
         raise ApiError("choose at least one of stdout and stderr")
     since, tail = request.get_time("since"), request.query.get("tail", "all")
@@ -68,7 +68,7 @@ class _LogBuffer:
     """Buffers the output of `logs`. `show` cannot block, so it cancels `reading` if the client falls too far behind."""
 
     context: Context
-    request: Request
+    request: HttpRequest
     service_id: str
     is_terminal: bool
     reading: trio.CancelScope = attrs.field(factory=trio.CancelScope)

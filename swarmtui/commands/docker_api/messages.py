@@ -28,7 +28,7 @@ class ApiError(Exception):
 
 
 @attrs.frozen
-class Request:
+class HttpRequest:
     """An HTTP request. `name` is the part of the path that names an object, and `target` is as it was sent."""
 
     method: str
@@ -83,7 +83,7 @@ class Forward:
 
 
 @attrs.frozen
-class Stream:
+class StreamedResponse:
     """A streamed response. `write` calls `send` for each chunk; the headers go out with the first, even if empty."""
 
     content_type: str

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from swarmtui.commands.deploy.cluster_networks import Network, service_using
 from swarmtui.commands.docker_api.messages import Json
-from swarmtui.commands.query.views import Tables
+from swarmtui.commands.query.views import TableSnapshot
 from swarmtui.engine.networks import without_empty_values
 from swarmtui.objects.fixed_ports import is_bound_directly
 from swarmtui.objects.manifest import Manifest
@@ -34,7 +34,9 @@ def network_json(network: Network) -> Json:
     }
 
 
-def members_json(network: Network, in_engine: Json, tables: Tables, manifest: Manifest, *, verbose: bool) -> Json:
+def members_json(
+    network: Network, in_engine: Json, tables: TableSnapshot, manifest: Manifest, *, verbose: bool
+) -> Json:
     """Return the fields that only `network inspect` has. `in_engine` is {} if the engine has no such network."""
     if network is INGRESS:
         services = [one for one in tables.services if not all(map(is_bound_directly, one.spec.endpoint_spec.ports))]

@@ -24,13 +24,13 @@ from swarmtui.commands.deploy.cluster_networks import (
 from swarmtui.commands.deploy.declared_volumes import ask_engine
 from swarmtui.commands.docker_api.bridges import remove_bridge
 from swarmtui.commands.docker_api.fields import NETWORK, split_known_fields
-from swarmtui.commands.docker_api.messages import ApiError, Json, Request, Response
+from swarmtui.commands.docker_api.messages import ApiError, HttpRequest, Json, Response
 from swarmtui.commands.docker_api.network_json import INGRESS, members_json, network_json
 from swarmtui.commands.docker_api.reads import find_object, read_tables
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.query.filters import Match, apply_filters, label_matches
-from swarmtui.docker_swarm.fields import Fields
+from swarmtui.docker_swarm.fields import JsonFields
 from swarmtui.engine.api import Engine
 from swarmtui.engine.labels import CLUSTER
 from swarmtui.engine.networks import find_network as find_in_engine
@@ -68,12 +68,12 @@ async def _listed_networks(context: Context, services: Sequence[Service]) -> lis
     return networks if any(one.name == INGRESS.name for one in networks) else [*networks, INGRESS]
 
 
-async def list_all(context: Context, request: Request) -> Response:
+async def list_all(context: Context, request: HttpRequest) -> Response:
     networks = await _listed_networks(context, (await read_tables(context, "service")).services)
     return Response([network_json(network) for network in apply_filters(networks, request.filters(), FILTERS)])
 
 
-async def inspect(context: Context, request: Request) -> Response:
+async def inspect(context: Context, request: HttpRequest) -> Response:
     tables, manifest = await read_tables(context, "service", "task"), context.cluster.manifest
     network = find_network(request.name, await _listed_networks(context, tables.services))
     in_engine = await ask_engine(context, partial(_inspect_in_engine, network, manifest)) or {}
@@ -88,7 +88,7 @@ async def _inspect_in_engine(network: Network, manifest: Manifest, engine: Engin
     return await engine.network(found["Id"]) if found else None  # A listing leaves out the containers.
 
 
-async def create(context: Context, request: Request) -> Response:
+async def create(context: Context, request: HttpRequest) -> Response:
     fields, ignored = split_known_fields(request.json(), NETWORK)
     if fields.get("Driver", "overlay") not in ("overlay", "bridge"):
         raise ApiError(f"network driver {fields['Driver']} is not supported", HTTPStatus.NOT_IMPLEMENTED)
@@ -110,12 +110,12 @@ async def create(context: Context, request: Request) -> Response:
     except Conflict:
         raise ApiError(f"network with name {name} already exists", HTTPStatus.CONFLICT) from None
     warning = f"swarmtui ignores {', '.join(ignored)}" if ignored else ""
-    if "encrypted" in Fields(request.json())["Options"]:  # the docker command drops the warning of this response
+    if "encrypted" in JsonFields(request.json())["Options"]:  # the docker command drops the warning of this response
         context.out.show(Note(f"network {name} is not encrypted: its traffic never leaves this machine"))
     return Response({"Id": network.id, "Warning": warning}, HTTPStatus.CREATED)
 
 
-async def remove(context: Context, request: Request) -> Response:
+async def remove(context: Context, request: HttpRequest) -> Response:
     services = (await read_tables(context, "service")).services
     network = find_network(request.name, await _listed_networks(context, services))
     await _refuse_if_used(context, network)

@@ -8,7 +8,7 @@ import attrs
 
 from swarmtui.client.status import ClusterStatus
 from swarmtui.commands.docker_api.fields import NODE, split_known_fields
-from swarmtui.commands.docker_api.messages import ApiError, Json, Request, Response
+from swarmtui.commands.docker_api.messages import ApiError, HttpRequest, Json, Response
 from swarmtui.commands.docker_api.reads import check_version, find_object, read_tables, versioned_json
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.query.filters import NODE_FILTERS, apply_filters
@@ -21,17 +21,17 @@ from swarmtui.objects.specs import NodeSpec, with_availability
 from swarmtui.objects.states import NodeRole
 
 
-async def list_all(context: Context, request: Request) -> Response:
+async def list_all(context: Context, request: HttpRequest) -> Response:
     nodes = apply_filters((await read_tables(context, "node")).nodes, request.filters(), NODE_FILTERS)
     status = await context.cluster.status()
     return Response([_node_json(node, status) for node in nodes])
 
 
-async def inspect(context: Context, request: Request) -> Response:
+async def inspect(context: Context, request: HttpRequest) -> Response:
     return Response(_node_json(await _find_requested_node(context, request), await context.cluster.status()))
 
 
-async def update(context: Context, request: Request) -> Response:
+async def update(context: Context, request: HttpRequest) -> Response:
     node, nodes = await _find_requested_node(context, request), context.cluster.nodes
     check_version(request, node)
     before, posted = node.spec, _posted_spec(request, node)
@@ -49,7 +49,7 @@ async def update(context: Context, request: Request) -> Response:
     return Response()
 
 
-async def remove(context: Context, request: Request) -> Response:
+async def remove(context: Context, request: HttpRequest) -> Response:
     node = await _find_requested_node(context, request)
     await context.cluster.nodes.remove(node.id, force=request.get_flag("force"))
     return Response()
@@ -59,11 +59,11 @@ def node_ip_address(node: Node) -> str:
     return node.status.address.rpartition(":")[0].strip("[]")
 
 
-async def _find_requested_node(context: Context, request: Request) -> Node:
+async def _find_requested_node(context: Context, request: HttpRequest) -> Node:
     return find_object("node", request.name, (await read_tables(context, "node")).nodes)
 
 
-def _posted_spec(request: Request, node: Node) -> NodeSpec:
+def _posted_spec(request: HttpRequest, node: Node) -> NodeSpec:
     fields, _ = split_known_fields(request.json(), NODE)
     if not {"Role", "Availability"} <= fields.keys():
         raise ApiError("a node's spec needs a Role and an Availability")

@@ -16,7 +16,7 @@ from swarmtui.commands.docker_api.service_json import LOG_OPTIONS
 from swarmtui.docker_swarm.specs import read_service_spec
 from swarmtui.objects.constraints import is_label_key
 from swarmtui.objects.fixed_ports import why_limited_to_one_task
-from swarmtui.objects.health import Kind, enabled_health_check
+from swarmtui.objects.health import CheckKind, enabled_health_check
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.networks import BUILT_IN_NETWORKS
 from swarmtui.objects.notations import check_name, check_signal
@@ -162,7 +162,7 @@ def _check_program(program: ContainerSpec, is_container: bool) -> None:
     if program.stop_signal:
         (check_container_signal if is_container else check_signal)(program.stop_signal)
     check = enabled_health_check(program)
-    if check and check.test != (Kind.TCP,) and (check.test[0] not in tuple(Kind) or not check.test[1:]):
+    if check and check.test != (CheckKind.TCP,) and (check.test[0] not in tuple(CheckKind) or not check.test[1:]):
         raise ValueError("invalid Healthcheck.Test: expected NONE, or CMD or CMD-SHELL and a command")
     hostname = program.engine_options.get("Hostname", "")
     for text in (*program.command, *program.args, *program.env, program.dir, hostname):

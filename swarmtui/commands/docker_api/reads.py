@@ -8,10 +8,10 @@ from http import HTTPStatus
 from typing import Protocol, TypeVar
 
 from swarmtui.client.errors import Conflict
-from swarmtui.commands.docker_api.messages import ApiError, Json, Request
+from swarmtui.commands.docker_api.messages import ApiError, HttpRequest, Json
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.query.inspect_json import to_api_json
-from swarmtui.commands.query.views import Tables, fetch
+from swarmtui.commands.query.views import TableSnapshot, fetch
 from swarmtui.objects.records import Record
 
 
@@ -25,7 +25,7 @@ class Named(Protocol):
 N = TypeVar("N", bound=Named)
 
 
-async def read_tables(context: Context, *tables: str, service_id: str = "") -> Tables:
+async def read_tables(context: Context, *tables: str, service_id: str = "") -> TableSnapshot:
     """Read the tables once there is a leader. Fails without a quorum, as the API cannot mark a result as stale."""
     return await fetch(context, *tables, service_id=service_id, consistent=True)
 
@@ -49,7 +49,7 @@ def versioned_json(record: Record) -> Json:
     return {**to_api_json(record), "Version": {"Index": record.spec_version}}
 
 
-def check_version(request: Request, record: Record) -> None:
+def check_version(request: HttpRequest, record: Record) -> None:
     text = request.query.get("version", "")
     if not re.fullmatch("[0-9]{1,20}", text):
         raise ApiError(f"invalid {record.TABLE} version {text!r}")

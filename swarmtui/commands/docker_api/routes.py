@@ -28,9 +28,9 @@ from swarmtui.commands.docker_api.messages import (
     VERSION_PREFIX,
     ApiError,
     Forward,
-    Request,
+    HttpRequest,
     Response,
-    Stream,
+    StreamedResponse,
 )
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note
@@ -38,7 +38,7 @@ from swarmtui.objects.operations import Verdict
 from swarmtui.util.errors import ExpectedError
 from swarmtui.version import rank
 
-Handler = Callable[[Context, Request], Awaitable[Response | Stream | Forward]]
+Handler = Callable[[Context, HttpRequest], Awaitable[Response | StreamedResponse | Forward]]
 
 
 def _secret_or_config_routes(kind: str) -> dict[str, Handler]:
@@ -96,7 +96,7 @@ _STATUS_OF_RULE: dict[str, int] = {
 _STATUS_OF_EXIT_CODE = {TRY_LATER: HTTPStatus.SERVICE_UNAVAILABLE, UNKNOWN: HTTPStatus.GATEWAY_TIMEOUT}
 
 
-async def route_request(context: Context, request: Request) -> Response | Stream | Forward:
+async def route_request(context: Context, request: HttpRequest) -> Response | StreamedResponse | Forward:
     path = _strip_api_version(request.path)
     line = f"{request.method} {path}"
     for pattern, handler in ROUTES.items():

@@ -10,7 +10,7 @@ import attrs
 
 from swarmtui.commands.deploy.apply_secrets import require_same_value, value_store
 from swarmtui.commands.docker_api.fields import VALUE, split_known_fields
-from swarmtui.commands.docker_api.messages import ApiError, Request, Response
+from swarmtui.commands.docker_api.messages import ApiError, HttpRequest, Response
 from swarmtui.commands.docker_api.reads import check_version, find_object, read_tables, versioned_json
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.query.filters import Match, apply_filters, label_matches
@@ -27,16 +27,16 @@ FILTERS: Mapping[str, Match[Secret | Config]] = {
 }
 
 
-async def list_all(kind: str, context: Context, request: Request) -> Response:
+async def list_all(kind: str, context: Context, request: HttpRequest) -> Response:
     newest = await _read_newest_versions(kind, context)
     return Response([versioned_json(value) for value in apply_filters(newest, request.filters(), FILTERS)])
 
 
-async def inspect(kind: str, context: Context, request: Request) -> Response:
+async def inspect(kind: str, context: Context, request: HttpRequest) -> Response:
     return Response(versioned_json(find_object(kind, request.name, await _read_newest_versions(kind, context))))
 
 
-async def create(kind: str, context: Context, request: Request) -> Response:
+async def create(kind: str, context: Context, request: HttpRequest) -> Response:
     name, labels, data = _parse_name_labels_and_data(kind, request)
     if not data:
         raise ApiError(f"{kind} data must be larger than 0 bytes")
@@ -44,7 +44,7 @@ async def create(kind: str, context: Context, request: Request) -> Response:
     return Response({"ID": await value_store(context, kind).create(name, data, labels=labels)}, HTTPStatus.CREATED)
 
 
-async def update(kind: str, context: Context, request: Request) -> Response:
+async def update(kind: str, context: Context, request: HttpRequest) -> Response:
     """Update the data or labels. Unlike Docker, accept new data and start a rolling update.
 
     Unchanged data is ignored, because each `docker stack deploy` posts it again.
@@ -67,7 +67,7 @@ async def update(kind: str, context: Context, request: Request) -> Response:
     return Response()
 
 
-async def remove(kind: str, context: Context, request: Request) -> Response:
+async def remove(kind: str, context: Context, request: HttpRequest) -> Response:
     await value_store(context, kind).remove(
         find_object(kind, request.name, await _read_newest_versions(kind, context)).name
     )
@@ -78,7 +78,7 @@ async def _read_newest_versions(kind: str, context: Context) -> list[Secret | Co
     return list(newest_by_name((await read_tables(context, kind)).values).values())
 
 
-def _parse_name_labels_and_data(kind: str, request: Request) -> tuple[str, dict[str, str], bytes]:
+def _parse_name_labels_and_data(kind: str, request: HttpRequest) -> tuple[str, dict[str, str], bytes]:
     fields, others = split_known_fields(request.json(), VALUE)
     if others:  # reject unsupported fields, because this response cannot carry warnings
         raise ApiError(f"not supported for a {kind}: {', '.join(others)}", HTTPStatus.NOT_IMPLEMENTED)

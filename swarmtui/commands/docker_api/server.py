@@ -13,7 +13,14 @@ import h11
 import msgspec
 import trio
 
-from swarmtui.commands.docker_api.messages import API_VERSION, ApiError, Forward, Request, Response, Stream
+from swarmtui.commands.docker_api.messages import (
+    API_VERSION,
+    ApiError,
+    Forward,
+    HttpRequest,
+    Response,
+    StreamedResponse,
+)
 from swarmtui.util.exception_groups import primary_error
 from swarmtui.version import __version__
 
@@ -25,7 +32,7 @@ LINGER_S = 1.0
 
 HEADERS = (("Ostype", "linux"), ("Server", f"swarmtui/{__version__}"))
 
-Answer = Callable[[Request], Awaitable[Response | Stream | Forward]]
+Answer = Callable[[HttpRequest], Awaitable[Response | StreamedResponse | Forward]]
 Explain = Callable[[BaseException], ApiError]
 
 
@@ -33,7 +40,7 @@ class _Disconnected(Exception):
     """The client has closed the connection, or it has been idle for too long."""
 
 
-class Connection:
+class ApiConnection:
     """An HTTP connection. `answer` handles each request, and `explain` converts its exceptions to API errors.
 
     `api_version` is the highest version that is offered to clients. The body of a request that `is_upload` is not
@@ -46,7 +53,7 @@ class Connection:
         answer: Answer,
         explain: Explain,
         api_version: str = API_VERSION,
-        is_upload: Callable[[Request], bool] = lambda request: False,
+        is_upload: Callable[[HttpRequest], bool] = lambda request: False,
     ) -> None:
         self._stream, self._answer, self._explain, self._api_version = stream, answer, explain, api_version
         self._http = h11.Connection(h11.SERVER, HEAD_BYTES_MAX)
@@ -67,7 +74,7 @@ class Connection:
                     return
                 self._http.start_next_cycle()
 
-    async def _receive_request(self) -> Request:
+    async def _receive_request(self) -> HttpRequest:
         self._is_head = False
         if not self._http.trailing_data[0]:
             with trio.move_on_after(IDLE_TIMEOUT_S) as idle:
@@ -80,7 +87,9 @@ class Connection:
                 raise _Disconnected
             self._head, self._is_head = head, head.method == b"HEAD"
             path, _, query = head.target.decode().partition("?")
-            request = Request(head.method.decode(), unquote(path), dict(parse_qsl(query)), target=head.target.decode())
+            request = HttpRequest(
+                head.method.decode(), unquote(path), dict(parse_qsl(query)), target=head.target.decode()
+            )
             return request if self._is_upload(request) else attrs.evolve(request, body=await self._receive_body(head))
         raise ApiError(f"the request was not complete after {REQUEST_TIMEOUT_S:g}s", HTTPStatus.REQUEST_TIMEOUT)
 
@@ -109,12 +118,14 @@ class Connection:
             while await self._stream.receive_some():
                 pass
 
-    async def _handle_request(self, request: Request) -> None:
+    async def _handle_request(self, request: HttpRequest) -> None:
         try:
             response = await self._answer(request)
             if isinstance(response, Forward):
                 await self._forward(response)
-            await (self._send_stream(response) if isinstance(response, Stream) else self._send_response(response))
+            await (
+                self._send_stream(response) if isinstance(response, StreamedResponse) else self._send_response(response)
+            )
         except Exception as group:
             if isinstance(cause := primary_error(group), _Disconnected):
                 raise cause from None
@@ -144,7 +155,7 @@ class Connection:
         head = self._response_head(response.status, content_type, ("Content-Length", str(len(body))), *headers)
         await self._send(head, h11.Data(b"" if self._is_head else body), h11.EndOfMessage())
 
-    async def _send_stream(self, response: Stream) -> None:
+    async def _send_stream(self, response: StreamedResponse) -> None:
         async def send(data: bytes) -> None:
             if self._http.our_state is h11.SEND_RESPONSE:
                 await self._send(self._response_head(HTTPStatus.OK, response.content_type, ("Connection", "close")))

@@ -10,7 +10,7 @@ import attrs
 from swarmtui.client.changes import roll_back
 from swarmtui.commands.deploy.port_choice import with_chosen_ports
 from swarmtui.commands.deploy.renew import change_and_renew
-from swarmtui.commands.docker_api.messages import ApiError, Json, Request, Response
+from swarmtui.commands.docker_api.messages import ApiError, HttpRequest, Json, Response
 from swarmtui.commands.docker_api.networks import all_networks
 from swarmtui.commands.docker_api.posted_spec import check_spec, read_spec, requested_runtime
 from swarmtui.commands.docker_api.posted_volumes import with_chosen_volumes
@@ -22,7 +22,7 @@ from swarmtui.commands.framework.output import Note
 from swarmtui.commands.images.pins import refuse_rollback_without_image
 from swarmtui.commands.query.filters import SERVICE_FILTERS, apply_filters
 from swarmtui.commands.query.inspect_json import with_defaults
-from swarmtui.commands.query.views import Tables
+from swarmtui.commands.query.views import TableSnapshot
 from swarmtui.docker_swarm.validation import service_refusals
 from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.identifiers import random_service_name
@@ -35,7 +35,7 @@ from swarmtui.objects.states import Runtime
 from swarmtui.objects.updates import apply_force, apply_resume, has_open_update, with_spec
 
 
-async def list_all(context: Context, request: Request) -> Response:
+async def list_all(context: Context, request: HttpRequest) -> Response:
     tables = await read_tables(context, "service", *(("task", "node") if request.get_flag("status") else ()))
     tasks, down, found = tables.tasks_by_service(), down_nodes(tables.nodes), []
     for service in apply_filters(tables.services, request.filters(), SERVICE_FILTERS):
@@ -46,7 +46,7 @@ async def list_all(context: Context, request: Request) -> Response:
     return Response(found)
 
 
-async def inspect(context: Context, request: Request) -> Response:
+async def inspect(context: Context, request: HttpRequest) -> Response:
     tables = await read_tables(context, "service", "cluster")
     service = find_object("service", request.name, tables.services)
     if request.get_flag("insertDefaults"):
@@ -54,7 +54,7 @@ async def inspect(context: Context, request: Request) -> Response:
     return Response(service_json(service, context.cluster.manifest))
 
 
-async def create(context: Context, request: Request) -> Response:
+async def create(context: Context, request: HttpRequest) -> Response:
     body = request.json()
     services = (await read_tables(context, "service")).services
     networks = await all_networks(context, services)
@@ -70,7 +70,7 @@ async def create(context: Context, request: Request) -> Response:
     return Response({"ID": id, "Warnings": [*_ignored_field_warnings(ignored), *warnings] or None}, HTTPStatus.CREATED)
 
 
-async def update(context: Context, request: Request) -> Response:
+async def update(context: Context, request: HttpRequest) -> Response:
     body, tables = request.json(), await read_tables(context, "service", "cluster")
     service = find_object("service", request.name, tables.services)
     check_version(request, service)
@@ -87,7 +87,7 @@ async def update(context: Context, request: Request) -> Response:
     return Response({"Warnings": warnings or None})
 
 
-async def remove(context: Context, request: Request) -> Response:
+async def remove(context: Context, request: HttpRequest) -> Response:
     service = find_object("service", request.name, (await read_tables(context, "service")).services)
     await context.cluster.transact(Transaction((Remove(Service.TABLE, service.id),)))
     return Response()
@@ -104,7 +104,7 @@ async def _roll_back(context: Context, service: Service, target: str) -> Respons
 
 
 async def _updated_spec(
-    context: Context, body: Json, service: Service, tables: Tables
+    context: Context, body: Json, service: Service, tables: TableSnapshot
 ) -> tuple[ServiceSpec, list[str]]:
     stored, manifest, runtime = service.spec, context.cluster.manifest, service.spec.task_template.runtime
     networks = await all_networks(context, tables.services)

@@ -8,11 +8,11 @@ from http import HTTPStatus
 import attrs
 
 from swarmtui.commands.docker_api.fields import INTEGER, split_known_fields
-from swarmtui.commands.docker_api.messages import ApiError, Json, Request, Response
+from swarmtui.commands.docker_api.messages import ApiError, HttpRequest, Json, Response
 from swarmtui.commands.docker_api.reads import check_version, read_tables, versioned_json
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.query.quorum_advice import FORCE_NEW_CLUSTER
-from swarmtui.docker_swarm.fields import Fields
+from swarmtui.docker_swarm.fields import JsonFields
 from swarmtui.objects.operations import Transaction, Update
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Cluster
@@ -40,26 +40,26 @@ def swarm_json(cluster: Cluster) -> Json:
     return shown
 
 
-async def inspect(context: Context, request: Request) -> Response:
+async def inspect(context: Context, request: HttpRequest) -> Response:
     """Describe the swarm. Clients use this request to check that they are connected to a manager."""
     cluster = (await read_tables(context, "cluster")).clusters[0]
     return Response(swarm_json(cluster) | {"JoinTokens": dict.fromkeys(("Worker", "Manager"), NO_JOIN_TOKEN)})
 
 
-async def get_unlock_key(context: Context, request: Request) -> Response:
+async def get_unlock_key(context: Context, request: HttpRequest) -> Response:
     """Return an empty key, as Docker does for a swarm that is not locked."""
     return Response({"UnlockKey": ""})
 
 
-async def refuse_init(context: Context, request: Request) -> Response:
-    if Fields(request.json()).get("ForceNewCluster", False):
+async def refuse_init(context: Context, request: HttpRequest) -> Response:
+    if JsonFields(request.json()).get("ForceNewCluster", False):
         raise ApiError(f"to recover from a lost quorum, use {FORCE_NEW_CLUSTER}", HTTPStatus.NOT_IMPLEMENTED)
-    is_locked = Fields(request.json()).get("AutoLockManagers", False)
+    is_locked = JsonFields(request.json()).get("AutoLockManagers", False)
     exists = "swarm init is not supported by swarmtui; this cluster is already a swarm, and swarmtui up creates one"
     raise ApiError(NO_AUTOLOCK if is_locked else exists, HTTPStatus.NOT_IMPLEMENTED)
 
 
-async def update(context: Context, request: Request) -> Response:
+async def update(context: Context, request: HttpRequest) -> Response:
     cluster = (await read_tables(context, "cluster")).clusters[0]
     check_version(request, cluster)
     if (changed := _with_posted_settings(cluster, request)) != cluster:
@@ -67,22 +67,22 @@ async def update(context: Context, request: Request) -> Response:
     return Response()
 
 
-def _with_posted_settings(cluster: Cluster, request: Request) -> Cluster:
+def _with_posted_settings(cluster: Cluster, request: HttpRequest) -> Cluster:
     """Apply the posted spec, or raise ApiError if it changes a setting that is fixed."""
     posted = request.json()
     refusals = [reason for flag, reason in _REFUSED_FLAGS.items() if request.get_flag(flag)]
-    for path in _changed_paths(posted, Fields(swarm_json(cluster)["Spec"])):
+    for path in _changed_paths(posted, JsonFields(swarm_json(cluster)["Spec"])):
         if path.lower() != HISTORY_LIMIT.lower():
             fixed = f"changing {path} is not supported by swarmtui; only the task history limit can be changed"
             refusals.append(_REFUSED_SECTIONS.get(path.partition(".")[0].lower(), fixed))
     if refusals:
         raise ApiError(refusals[0], HTTPStatus.NOT_IMPLEMENTED)
-    known = Fields(split_known_fields(posted, {"Orchestration": {"TaskHistoryRetentionLimit": INTEGER}})[0])
+    known = JsonFields(split_known_fields(posted, {"Orchestration": {"TaskHistoryRetentionLimit": INTEGER}})[0])
     limit = known["Orchestration"].get("TaskHistoryRetentionLimit", cluster.task_history_limit)
     return attrs.evolve(cluster, task_history_limit=limit)
 
 
-def _changed_paths(posted: Json, served: Fields) -> Iterator[str]:
+def _changed_paths(posted: Json, served: JsonFields) -> Iterator[str]:
     """Yield the paths of the fields that are set and differ. Clients send the other fields empty or not at all."""
     for name, value in posted.items():
         if isinstance(value, dict):

@@ -6,7 +6,7 @@ import os
 import platform
 
 from swarmtui.client.errors import NoQuorum
-from swarmtui.commands.docker_api.messages import API_VERSION, API_VERSION_MIN, Json, Request, Response
+from swarmtui.commands.docker_api.messages import API_VERSION, API_VERSION_MIN, HttpRequest, Json, Response
 from swarmtui.commands.docker_api.nodes import node_ip_address
 from swarmtui.commands.docker_api.swarm import swarm_json
 from swarmtui.commands.framework.command import Context
@@ -18,11 +18,11 @@ from swarmtui.util.natural_order import natural_sort_key
 from swarmtui.version import __version__
 
 
-async def ping(context: Context, request: Request) -> Response:
+async def ping(context: Context, request: HttpRequest) -> Response:
     return Response(b"OK")
 
 
-async def get_version(context: Context, request: Request) -> Response:
+async def get_version(context: Context, request: HttpRequest) -> Response:
     return Response(
         {
             "Platform": {"Name": "swarmtui"},
@@ -36,12 +36,12 @@ async def get_version(context: Context, request: Request) -> Response:
     )
 
 
-async def get_image_digest(context: Context, request: Request) -> Response:
+async def get_image_digest(context: Context, request: HttpRequest) -> Response:
     """Return no digest, because all nodes share one engine. An error would make docker warn that images may differ."""
     return Response({"Descriptor": {}, "Platforms": []})
 
 
-async def get_system_info(context: Context, request: Request) -> Response:
+async def get_system_info(context: Context, request: HttpRequest) -> Response:
     return Response(
         {
             "ID": context.cluster.manifest.id,

@@ -4,20 +4,20 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from swarmtui.commands.docker_api.messages import Json, Request, Response
+from swarmtui.commands.docker_api.messages import HttpRequest, Json, Response
 from swarmtui.commands.docker_api.reads import find_object, read_tables
 from swarmtui.commands.docker_api.service_json import template_json
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.query.filters import Match, apply_filters, label_matches, task_filters
 from swarmtui.commands.query.inspect_json import to_api_json
-from swarmtui.commands.query.views import Tables
+from swarmtui.commands.query.views import TableSnapshot
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.states import TaskState
 
 
-async def list_all(context: Context, request: Request) -> Response:
+async def list_all(context: Context, request: HttpRequest) -> Response:
     tables = await read_tables(context, "service", "node")
     named: dict[str, tuple[Service | Node, ...]] = {"service": tables.services, "node": tables.nodes}
     filters = [
@@ -29,12 +29,12 @@ async def list_all(context: Context, request: Request) -> Response:
     return Response([_task_json(task, context.cluster.manifest) for task in found])
 
 
-async def inspect(context: Context, request: Request) -> Response:
+async def inspect(context: Context, request: HttpRequest) -> Response:
     task = find_object("task", request.name, (await read_tables(context, "task")).tasks)
     return Response(_task_json(task, context.cluster.manifest))
 
 
-def _task_filters(tables: Tables) -> Mapping[str, Match[Task]]:
+def _task_filters(tables: TableSnapshot) -> Mapping[str, Match[Task]]:
     services, nodes = {one.id: one for one in tables.services}, {one.id: one for one in tables.nodes}
 
     def has_label(task: Task, wanted: str) -> bool:

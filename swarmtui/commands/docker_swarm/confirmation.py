@@ -6,12 +6,12 @@ from collections.abc import Callable, Sequence
 
 from swarmtui.commands.docker_swarm.reader import read_view
 from swarmtui.commands.framework.command import YES, Arguments, Context, QuorumEffect
-from swarmtui.commands.framework.effects import Effect, View, describe_quorum
+from swarmtui.commands.framework.effects import PredictedEffect, TargetView, describe_quorum
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.util.screen_text import one_line
 
 
-def describe_unchanged_quorum(view: View) -> list[str]:
+def describe_unchanged_quorum(view: TargetView) -> list[str]:
     return [f"quorum is not affected: {describe_quorum(view)}"]
 
 
@@ -29,7 +29,7 @@ async def confirm(
     arguments: Arguments,
     action: str,
     details: Sequence[str] = (),
-    effects: Callable[[View], Sequence[str]] = describe_unchanged_quorum,
+    effects: Callable[[TargetView], Sequence[str]] = describe_unchanged_quorum,
 ) -> None:
     """Ask for confirmation. Ask again if `effects` changed meanwhile. Raises CommandFailed if the user declines.
 
@@ -50,15 +50,15 @@ async def confirm(
     context.interrupted = interrupted
 
 
-def make_effects_callback(effect: QuorumEffect, arguments: Arguments) -> Callable[[View], list[str]]:
+def make_effects_callback(effect: QuorumEffect, arguments: Arguments) -> Callable[[TargetView], list[str]]:
     """Return an `effects` callback for a change that may stop a service but does not affect the managers."""
 
-    def effects(view: View) -> list[str]:
+    def effects(view: TargetView) -> list[str]:
         return [describe_stopped_services(effect(view, arguments)), *describe_unchanged_quorum(view)]
 
     return effects
 
 
-def describe_stopped_services(effect: Effect) -> str:
+def describe_stopped_services(effect: PredictedEffect) -> str:
     """Name the services that the change stops. Task counts are omitted, because they change between prompts."""
     return f"this stops every running task of {', '.join(effect.last_replicas)}" if effect.last_replicas else ""

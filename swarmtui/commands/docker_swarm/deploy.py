@@ -29,11 +29,21 @@ from swarmtui.commands.docker_swarm.deploy_diff import (
     read_deployed_stack,
 )
 from swarmtui.commands.docker_swarm.deploy_images import Registries, check_images
-from swarmtui.commands.docker_swarm.deploy_plan import Plan, check_former_volumes, former_stack_warnings, plan_services
+from swarmtui.commands.docker_swarm.deploy_plan import (
+    DeployPlan,
+    check_former_volumes,
+    former_stack_warnings,
+    plan_services,
+)
 from swarmtui.commands.docker_swarm.deploy_ports import label_port_changes
 from swarmtui.commands.docker_swarm.deploy_preview import Preview, preview_deploy
-from swarmtui.commands.docker_swarm.deploy_report import Report
-from swarmtui.commands.docker_swarm.deploy_secrets import ValueReader, Values, plan_secrets_and_configs, set_labels
+from swarmtui.commands.docker_swarm.deploy_report import DeployReport
+from swarmtui.commands.docker_swarm.deploy_secrets import (
+    ValueChanges,
+    ValueReader,
+    plan_secrets_and_configs,
+    set_labels,
+)
 from swarmtui.commands.docker_swarm.deploy_wait import StackWatch
 from swarmtui.commands.docker_swarm.docker_cli import run_docker
 from swarmtui.commands.framework.command import Arguments, Context
@@ -64,11 +74,11 @@ _UNSAFE_IN_YAML = re.compile(r"[\x7f-\x9f\u2028\u2029\ud800-\udfff\ufeff\ufffe\u
 class _Deploy:
     """A deploy that has passed its checks. `file` is what the docker command reads."""
 
-    plan: Plan
-    values: Values
+    plan: DeployPlan
+    values: ValueChanges
     file: bytes = attrs.field(repr=False)
     preview: Preview
-    report: Report
+    report: DeployReport
 
 
 async def deploy(context: Context, arguments: Arguments) -> None:
@@ -165,7 +175,7 @@ async def _make_plan(
     reader: ValueReader,
     services: Mapping[str, Any],
     registries: Registries,
-) -> tuple[Plan, Values]:
+) -> tuple[DeployPlan, ValueChanges]:
     swarm, file, prune = context.swarm, project.file, arguments.get_flag("prune")
     try:
         stack = arguments.get_text("stack") or check_stack_name(project.name)
@@ -180,7 +190,7 @@ async def _make_plan(
         one["Name"]: one for one in await swarm.get_unredacted("/networks") if one["Scope"] == "swarm"
     }
 
-    plan = Plan(stack, unescape_dollars(file.tables), existing, warnings=list(file.notes))
+    plan = DeployPlan(stack, unescape_dollars(file.tables), existing, warnings=list(file.notes))
     deployed = {
         name.removeprefix(plan.full_name("")): services[name]["Spec"] for name in plan.stack_objects("services")
     }
@@ -206,11 +216,11 @@ async def _make_plan(
 def _build_report(
     context: Context,
     project: Translated,
-    plan: Plan,
+    plan: DeployPlan,
     preview: Preview,
     deployed: Deployed,
     diffs: Sequence[ServiceDiff],
-) -> Report:
+) -> DeployReport:
     specs = [preview.specs[name] for name in sorted(preview.specs)]
     for diff in (diff for diff in diffs if diff.dropped):
         engine = f"Docker Engine {context.swarm.engine_version}"
@@ -222,7 +232,7 @@ def _build_report(
     for one in plan.conversions:
         (conversions[plan.full_name(one.service)] if one.service else changes).append(one.text)
     files = [_file_name(context.place.start, path) for path in project.paths]
-    return Report(plan.stack, files, changes, diffs, conversions)
+    return DeployReport(plan.stack, files, changes, diffs, conversions)
 
 
 def _file_name(start: Path, path: Path) -> str:
@@ -231,7 +241,7 @@ def _file_name(start: Path, path: Path) -> str:
     return str(path.relative_to(start) if path.is_relative_to(start) else path)
 
 
-def _file_for_docker(plan: Plan) -> bytes:
+def _file_for_docker(plan: DeployPlan) -> bytes:
     """Encode the stack file as JSON, which is valid YAML and much quicker to write.
 
     Docker's parser cannot read surrogate pairs, so only the characters that YAML forbids are escaped.
@@ -240,7 +250,7 @@ def _file_for_docker(plan: Plan) -> bytes:
     return _UNSAFE_IN_YAML.sub(lambda found: f"\\u{ord(found[0]):04x}", text).encode()
 
 
-def _docker_arguments(arguments: Arguments, plan: Plan, *options: str) -> tuple[str, ...]:
+def _docker_arguments(arguments: Arguments, plan: DeployPlan, *options: str) -> tuple[str, ...]:
     resolve = f"--resolve-image={arguments.get_text('resolve_image') or 'always'}"
     return ("stack", "deploy", resolve, *options, "--compose-file=-", plan.stack)
 

@@ -10,9 +10,9 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any
 
 from swarmtui.commands.docker_swarm.deploy_diff import ServiceDiff
-from swarmtui.commands.docker_swarm.deploy_plan import Plan, external_name
+from swarmtui.commands.docker_swarm.deploy_plan import DeployPlan, external_name
 from swarmtui.commands.docker_swarm.deploy_preview import Preview
-from swarmtui.docker_swarm.fields import Fields
+from swarmtui.docker_swarm.fields import JsonFields
 from swarmtui.docker_swarm.specs import read_ports
 from swarmtui.docker_swarm.validation import network_refusals, service_refusals
 from swarmtui.objects.constraints import meets_placement
@@ -21,7 +21,7 @@ from swarmtui.objects.specs import Placement
 from swarmtui.objects.stacks import stack_of
 from swarmtui.objects.states import PublishMode
 from swarmtui.parsing.tables import as_pairs
-from swarmtui.project.export.conversions import Reason
+from swarmtui.project.export.conversions import ConversionReason
 from swarmtui.project.export.stack_file import SwarmFile
 from swarmtui.project.export.wider_access import UNSUPPORTED
 
@@ -31,7 +31,7 @@ VOLUME_DRIVER = ("VolumeOptions", "DriverConfig")
 Json = Mapping[str, Any]
 
 
-def check_specs(plan: Plan, preview: Preview, api_version: tuple[int, ...]) -> None:
+def check_specs(plan: DeployPlan, preview: Preview, api_version: tuple[int, ...]) -> None:
     """Add an error for each reason why Docker would refuse a service or a new network."""
     ingress = [one for one in plan.existing["networks"].values() if one.get("Ingress")]
     ingress_names = {one[field] for one in ingress for field in ("Name", "Id")}
@@ -39,7 +39,7 @@ def check_specs(plan: Plan, preview: Preview, api_version: tuple[int, ...]) -> N
         reasons = list(service_refusals(spec))
         if any(network["Target"] in ingress_names for network in spec["TaskTemplate"].get("Networks", ())):
             reasons.append("a service cannot join the ingress network")
-        ports = read_ports(Fields(spec)["EndpointSpec"])
+        ports = read_ports(JsonFields(spec)["EndpointSpec"])
         is_new = name not in plan.existing["services"]  # Docker does not check this in an update
         if is_new and not ingress and any(port.publish_mode is PublishMode.INGRESS for port in ports):
             reasons.append("the swarm has no ingress network, so a port can only be published in host mode")
@@ -49,13 +49,13 @@ def check_specs(plan: Plan, preview: Preview, api_version: tuple[int, ...]) -> N
 
 
 def placement_warnings(spec: Json, nodes: Collection[Node]) -> Iterator[str]:
-    constraints = Fields(spec)["TaskTemplate"]["Placement"].text_list("Constraints")
+    constraints = JsonFields(spec)["TaskTemplate"]["Placement"].text_list("Constraints")
     if constraints and not any(meets_placement(node, Placement(constraints=constraints)) for node in nodes):
         effect = "Docker stops any task that it has, and new tasks stay pending"
         yield f"{spec['Name']}: no node meets {' and '.join(constraints)}; {effect}"
 
 
-def check_networks(plan: Plan, created: Sequence[tuple[str, str]]) -> None:
+def check_networks(plan: DeployPlan, created: Sequence[tuple[str, str]]) -> None:
     """Report network conflicts and changes. `created` holds the (kind, name) of each object that Docker would add."""
     existing = plan.existing["networks"]
     for name in sorted(name for kind, name in created if kind == "network" and name in existing):
@@ -92,7 +92,7 @@ def volume_warnings(diff: ServiceDiff) -> Iterator[str]:
             yield f"{diff.name}: {problem}; give the volume a new name, or remove it there"
 
 
-def check_ignored_restrictions(plan: Plan, file: SwarmFile) -> None:
+def check_ignored_restrictions(plan: DeployPlan, file: SwarmFile) -> None:
     """Add an error for each restriction that Docker would ignore, except in services that are already deployed."""
     deployed = plan.stack_objects("services")
     for service, key in file.ignored_restrictions:
@@ -100,7 +100,7 @@ def check_ignored_restrictions(plan: Plan, file: SwarmFile) -> None:
             plan.errors.append(f"{service}: {key} {UNSUPPORTED}; remove it to deploy without it")
 
 
-def check_volume_subpaths(plan: Plan, posted: Mapping[str, Any], diffs: Sequence[ServiceDiff]) -> None:
+def check_volume_subpaths(plan: DeployPlan, posted: Mapping[str, Any], diffs: Sequence[ServiceDiff]) -> None:
     """Add an error for each volume subpath that an older Docker would ignore. `posted` is keyed by service name."""
     too_old = {diff.name for diff in diffs if any(field.endswith("Subpath") for field in diff.dropped)}
     for key, service in plan.tables["services"].items():
@@ -111,4 +111,6 @@ def check_volume_subpaths(plan: Plan, posted: Mapping[str, Any], diffs: Sequence
             has_subpath = isinstance(mount, dict) and mount.get("source") and mount.get("volume", {}).get("subpath")
             if has_subpath and mount.get("target") not in kept:
                 needs = "needs Docker Engine 26 and the docker command 28"
-                plan.errors.append(f"{key}: the subpath of volume {mount['source']} {needs}, and {Reason.WIDER_ACCESS}")
+                plan.errors.append(
+                    f"{key}: the subpath of volume {mount['source']} {needs}, and {ConversionReason.WIDER_ACCESS}"
+                )

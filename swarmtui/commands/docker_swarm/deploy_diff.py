@@ -11,7 +11,7 @@ import attrs
 
 from swarmtui.commands.docker_swarm.moves import constraint_change_warnings
 from swarmtui.docker_swarm.client import DockerSwarm, filters, version_numbers
-from swarmtui.docker_swarm.fields import Fields
+from swarmtui.docker_swarm.fields import JsonFields
 from swarmtui.docker_swarm.replacement import CurrentTask, Replacement, may_keep_old_ports, predict_replacement
 from swarmtui.docker_swarm.spec_diff import FieldChange, changed_fields
 from swarmtui.docker_swarm.spec_fields import field_name
@@ -86,9 +86,9 @@ def diff_service(posted: Json, deployed: Deployed, credentials: Collection[str])
 
 
 def moved_volume_warnings(posted: Json, deployed: Deployed) -> Iterator[str]:
-    service, new = deployed.services.get(posted["Name"]), read_task_spec(Fields(posted["TaskTemplate"]))
+    service, new = deployed.services.get(posted["Name"]), read_task_spec(JsonFields(posted["TaskTemplate"]))
     if service and new.placement.constraints:  # the plan already warns of a service that loses all its constraints
-        old = read_task_spec(Fields(service["Spec"]["TaskTemplate"]))
+        old = read_task_spec(JsonFields(service["Spec"]["TaskTemplate"]))
         in_use = {task.node.id for task in _current_tasks(service, deployed) if task.node}
         yield from constraint_change_warnings(posted["Name"], old, new, in_use, deployed.nodes.values())
 

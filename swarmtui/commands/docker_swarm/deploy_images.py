@@ -8,9 +8,9 @@ from typing import Any
 
 import trio
 
-from swarmtui.commands.docker_swarm.deploy_plan import Plan
+from swarmtui.commands.docker_swarm.deploy_plan import DeployPlan
 from swarmtui.docker_swarm.client import DockerSwarm
-from swarmtui.docker_swarm.errors import Refused, Unreachable
+from swarmtui.docker_swarm.errors import SwarmRefused, SwarmUnreachable
 from swarmtui.engine.registry_login import DOCKER_HUB, Login, image_registry, read_registry_login
 
 _NEEDS_LOGIN = re.compile("credentials|unauthorized|authentication|denied", re.IGNORECASE)  # in a registry's refusal
@@ -46,14 +46,14 @@ class Registries:
                 self._answers[tagged] = await self._swarm.get(
                     f"/distribution/{tagged}/json", headers={"X-Registry-Auth": header} if header else {}
                 )
-            except (Refused, Unreachable) as error:
+            except (SwarmRefused, SwarmUnreachable) as error:
                 self._answers[tagged] = error
         if isinstance(answer := self._answers[tagged], Exception):
             raise answer
         return answer
 
 
-async def check_images(plan: Plan, swarm: DockerSwarm, built: Collection[str], registries: Registries) -> None:
+async def check_images(plan: DeployPlan, swarm: DockerSwarm, built: Collection[str], registries: Registries) -> None:
     deployed = plan.stack_objects("services")
     for key, service in plan.tables["services"].items():
         image = service.get("image", "")
@@ -96,7 +96,7 @@ async def _pull_error(registries: Registries, image: str) -> str:
     """Return Docker's error, or "" if the image can be pulled."""
     try:
         await registries.look_up_image(image)
-    except (Refused, Unreachable) as error:
+    except (SwarmRefused, SwarmUnreachable) as error:
         return "; ".join(filter(None, (" ".join(str(error).split()), (await registries.get_login(image)).problem)))
     return ""
 
@@ -104,6 +104,6 @@ async def _pull_error(registries: Registries, image: str) -> str:
 async def _manager_has_image(swarm: DockerSwarm, image: str) -> bool:
     try:
         await swarm.get(f"/images/{image}/json")
-    except Refused:
+    except SwarmRefused:
         return False
     return True

@@ -26,7 +26,7 @@ PortOwners = dict[tuple[int, str, str], str]  # service names by port, protocol 
 
 
 @attrs.define
-class Plan:
+class DeployPlan:
     """The plan of a deploy. Any entry in `errors` prevents it.
 
     `tables` is the stack file, unescaped. `existing` is the swarm's JSON by kind (such as `services`) and name.
@@ -67,7 +67,7 @@ def get_labels(docker_object: Mapping[str, Any]) -> Mapping[str, str]:
     return docker_object["Spec"].get("Labels") or {}
 
 
-def plan_services(plan: Plan, file: SwarmFile, *, prune: bool) -> None:
+def plan_services(plan: DeployPlan, file: SwarmFile, *, prune: bool) -> None:
     deployed = plan.stack_objects("services")
     # Prune here, because Docker's own --prune would also remove the services of an inactive profile.
     for name in sorted(deployed.keys() - map(plan.full_name, (*plan.tables["services"], *file.left_out))):
@@ -89,7 +89,7 @@ def plan_services(plan: Plan, file: SwarmFile, *, prune: bool) -> None:
     _check_external_objects(plan)
 
 
-def former_stack_warnings(plan: Plan, former_names: Collection[str]) -> Iterator[str]:
+def former_stack_warnings(plan: DeployPlan, former_names: Collection[str]) -> Iterator[str]:
     """Warn if the stack is new, and the swarm has one with a name that earlier releases gave this project."""
     stacks = {stack_of(get_labels(one)) for one in plan.existing["services"].values()}
     for name in sorted(stacks.intersection(former_names) - {""}) if plan.stack not in stacks else ():
@@ -97,7 +97,7 @@ def former_stack_warnings(plan: Plan, former_names: Collection[str]) -> Iterator
         yield f"{new}; to update the stack {name} instead, run: stack deploy {name}"
 
 
-def check_former_volumes(plan: Plan, former: Mapping[str, Any]) -> None:
+def check_former_volumes(plan: DeployPlan, former: Mapping[str, Any]) -> None:
     """Refuse to exchange a volume in use only because COMPOSE_PROJECT_NAME is now set. See `Translated`."""
     tasks = (one["Spec"]["TaskTemplate"] for one in plan.stack_objects("services").values())
     mounted = {source for task in tasks for source in _mount_sources(task)}
@@ -109,7 +109,7 @@ def check_former_volumes(plan: Plan, former: Mapping[str, Any]) -> None:
             plan.errors.append(f"{problem}; {advice}")
 
 
-def _check_mode(plan: Plan, key: str, deploy: Mapping[str, Any], deployed: Mapping[str, Any]) -> None:
+def _check_mode(plan: DeployPlan, key: str, deploy: Mapping[str, Any], deployed: Mapping[str, Any]) -> None:
     (old,), mode = deployed["Spec"]["Mode"], deploy.get("mode", "replicated")
     if mode.replace("-", "") != old.lower():
         plan.errors.append(
@@ -123,7 +123,7 @@ def _mount_sources(task: Mapping[str, Any]) -> set[str]:
     return {mount.get("Source", "") for mount in task.get("ContainerSpec", {}).get("Mounts", ())}
 
 
-def _mount_warnings(plan: Plan, service: Mapping[str, Any], deployed: Mapping[str, Any] | None) -> Iterator[str]:
+def _mount_warnings(plan: DeployPlan, service: Mapping[str, Any], deployed: Mapping[str, Any] | None) -> Iterator[str]:
     task = deployed["Spec"]["TaskTemplate"] if deployed else {}
     mounted = _mount_sources(task)
     had_constraints = bool((task.get("Placement") or {}).get("Constraints"))
@@ -141,7 +141,7 @@ def _mount_warnings(plan: Plan, service: Mapping[str, Any], deployed: Mapping[st
                 yield f"each node has its own volume {name}, empty at first; add a placement constraint to stay on one"
 
 
-def _check_ports(plan: Plan) -> None:
+def _check_ports(plan: DeployPlan) -> None:
     """Warn about public ports and report conflicts."""
     names = set(map(plan.full_name, plan.tables["services"]))
     others = plan.existing["services"].items()
@@ -157,7 +157,7 @@ def _check_ports(plan: Plan) -> None:
             owners |= dict.fromkeys(product(_port_numbers(published), [protocol], [mode]), plan.full_name(key))
 
 
-def _check_moved_ports(plan: Plan) -> None:
+def _check_moved_ports(plan: DeployPlan) -> None:
     """Report ports that move between the file's services. Docker updates them one by one, in a random order."""
     services = {plan.full_name(key): service for key, service in plan.tables["services"].items()}
     owners = _port_owners(one for name, one in plan.stack_objects("services").items() if name in services)
@@ -205,7 +205,7 @@ def _port_numbers(published: str) -> range:
     return range(int(ends[0]), int(ends[-1]) + 1) if is_valid else range(0)
 
 
-def _check_external_objects(plan: Plan) -> None:
+def _check_external_objects(plan: DeployPlan) -> None:
     for kind in ("network", "secret", "config"):
         for key, declared in plan.tables.get(f"{kind}s", {}).items():
             name = external_name(key, declared)

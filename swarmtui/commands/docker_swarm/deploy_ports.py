@@ -9,14 +9,14 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
-from swarmtui.commands.docker_swarm.deploy_plan import Plan
+from swarmtui.commands.docker_swarm.deploy_plan import DeployPlan
 from swarmtui.parsing.tables import as_pairs
-from swarmtui.project.export.conversions import Conversion, Reason
+from swarmtui.project.export.conversions import Conversion, ConversionReason
 
 PORT_CHANGES_LABEL = "swarmtui.port-changes"
 
 
-def label_port_changes(plan: Plan, to_replace: Collection[str] = ()) -> None:
+def label_port_changes(plan: DeployPlan, to_replace: Collection[str] = ()) -> None:
     """Give each service its deployed label, with a higher count if its full name is in `to_replace`."""
     deployed = plan.stack_objects("services")
     for key, service in plan.tables["services"].items():
@@ -26,5 +26,5 @@ def label_port_changes(plan: Plan, to_replace: Collection[str] = ()) -> None:
         text = labels.get(PORT_CHANGES_LABEL, "")
         if count := (int(text) if text.isdecimal() else 0) + (name in to_replace):
             service["labels"] = as_pairs(service.get("labels", {})) | {PORT_CHANGES_LABEL: str(count)}
-            if (conversion := Conversion(key, "labels", Reason.PORTS)) not in plan.conversions:
+            if (conversion := Conversion(key, "labels", ConversionReason.PORTS)) not in plan.conversions:
                 plan.conversions.append(conversion)

@@ -17,15 +17,15 @@ from typing import Any
 import attrs
 import trio
 
-from swarmtui.commands.docker_api.messages import VERSION_PREFIX, ApiError, Request, Response
-from swarmtui.commands.docker_api.server import Connection
+from swarmtui.commands.docker_api.messages import VERSION_PREFIX, ApiError, HttpRequest, Response
+from swarmtui.commands.docker_api.server import ApiConnection
 from swarmtui.commands.docker_swarm.deploy_images import Registries
-from swarmtui.commands.docker_swarm.deploy_plan import Plan
-from swarmtui.commands.docker_swarm.deploy_secrets import NewValue
+from swarmtui.commands.docker_swarm.deploy_plan import DeployPlan
+from swarmtui.commands.docker_swarm.deploy_secrets import NewSwarmValue
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.machine.docker_command import run_docker
 from swarmtui.docker_swarm.client import DockerSwarm
-from swarmtui.docker_swarm.errors import Refused, SwarmError
+from swarmtui.docker_swarm.errors import SwarmError, SwarmRefused
 from swarmtui.docker_swarm.redaction import redacted_error
 from swarmtui.docker_swarm.transport import docker_environment
 from swarmtui.util.exception_groups import open_unwrapping_nursery
@@ -45,8 +45,8 @@ class Preview:
 
 async def preview_deploy(
     swarm: DockerSwarm,
-    plan: Plan,
-    values: Sequence[NewValue],
+    plan: DeployPlan,
+    values: Sequence[NewSwarmValue],
     registries: Registries,
     words: Sequence[str],
     file: bytes,
@@ -68,7 +68,9 @@ async def preview_deploy(
 class _Recorder:
     """A fake API that forwards reads and records writes. `failure` holds the error of a failed read."""
 
-    def __init__(self, swarm: DockerSwarm, plan: Plan, values: Sequence[NewValue], registries: Registries) -> None:
+    def __init__(
+        self, swarm: DockerSwarm, plan: DeployPlan, values: Sequence[NewSwarmValue], registries: Registries
+    ) -> None:
         self._swarm, self._plan, self._registries = swarm, plan, registries
         self._names = {
             kind: {*plan.existing[kind], *(value.name for value in values if f"{value.kind}s" == kind)}
@@ -77,7 +79,7 @@ class _Recorder:
         self.preview = Preview()
         self.failure: SwarmError | None = None
 
-    async def answer(self, request: Request) -> Response:
+    async def answer(self, request: HttpRequest) -> Response:
         match request.method, *VERSION_PREFIX.sub("", request.path).split("/")[1:]:
             case _, "_ping":
                 return Response(b"OK")
@@ -112,7 +114,7 @@ class _Recorder:
         try:
             return await self._swarm.get(path, query)
         except SwarmError as error:
-            self.failure = None if isinstance(error, Refused) else error
+            self.failure = None if isinstance(error, SwarmRefused) else error
             raise
 
 
@@ -136,7 +138,7 @@ async def _serve_fake_api(recorder: _Recorder, api_version: str) -> AsyncIterato
     """
 
     async def serve(stream: trio.SocketStream) -> None:
-        await Connection(stream, recorder.answer, _to_api_error, api_version).serve()
+        await ApiConnection(stream, recorder.answer, _to_api_error, api_version).serve()
 
     # Use /tmp, because TMPDIR may be too long for a socket path.
     with tempfile.TemporaryDirectory(prefix="swarmtui-", dir="/tmp") as directory, socket.socket(socket.AF_UNIX) as raw:

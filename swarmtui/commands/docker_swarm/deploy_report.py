@@ -21,7 +21,7 @@ ROLLBACK_NOTE = "every update, even without a difference, overwrites the spec th
 
 
 @attrs.frozen
-class Report:
+class DeployReport:
     """The diff of one deploy.
 
     `changes` covers objects other than services. `conversions` lists, by service, how the result differs from `docker

@@ -21,10 +21,10 @@ import attrs
 from cryptography.hazmat.primitives.kdf.scrypt import Scrypt
 
 from swarmtui.commands.deploy.apply_secrets import collect_rejection, read_value
-from swarmtui.commands.docker_swarm.deploy_plan import Plan, external_name, get_labels
+from swarmtui.commands.docker_swarm.deploy_plan import DeployPlan, external_name, get_labels
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.docker_swarm.client import DockerSwarm
-from swarmtui.docker_swarm.errors import Refused
+from swarmtui.docker_swarm.errors import SwarmRefused
 from swarmtui.objects.secret_references import BYTES_MAX, CONFIG, KINDS
 from swarmtui.objects.stacks import STACK_LABEL, stack_of
 from swarmtui.parsing.tables import as_pairs
@@ -37,7 +37,7 @@ ONLY_LABELS = "only updates to Labels are allowed"
 
 
 @attrs.frozen
-class NewValue:
+class NewSwarmValue:
     kind: str
     name: str
     options: tuple[str, ...]  # for `docker secret create`
@@ -55,8 +55,8 @@ class NewLabels:
 
 
 @attrs.frozen
-class Values:
-    new: Sequence[NewValue]
+class ValueChanges:
+    new: Sequence[NewSwarmValue]
     relabelled: Sequence[NewLabels]
 
 
@@ -110,8 +110,8 @@ class ValueReader:
 
 
 def plan_secrets_and_configs(
-    plan: Plan, sources: Sequence[ValueSource], reader: ValueReader, cluster_id: str, *, prune: bool
-) -> Values:
+    plan: DeployPlan, sources: Sequence[ValueSource], reader: ValueReader, cluster_id: str, *, prune: bool
+) -> ValueChanges:
     """Rewrite the plan's secrets and configs as external ones, and return the values to create or relabel."""
     missing, relabelled = [], []
     names: dict[tuple[str, str, bytes], str] = {}  # two keys may declare the same value
@@ -130,17 +130,17 @@ def plan_secrets_and_configs(
             _declare_as_external(plan, source, names[identity])
     if prune:
         _plan_pruning(plan)
-    return Values(missing, relabelled)
+    return ValueChanges(missing, relabelled)
 
 
-def _declared_value(plan: Plan, source: ValueSource, data: bytes, cluster_id: str) -> _DeclaredValue:
+def _declared_value(plan: DeployPlan, source: ValueSource, data: bytes, cluster_id: str) -> _DeclaredValue:
     declared = plan.tables[f"{source.kind}s"][source.key]
     base = source.name if source.is_named else plan.full_name(source.key)
     labels = {**as_pairs(declared.get("labels", {})), STACK_LABEL: plan.stack}
     return _DeclaredValue(source.kind, base, data, labels, declared.get("template_driver", ""), cluster_id)
 
 
-def _reusable_versions(plan: Plan, wanted: _DeclaredValue) -> list[Mapping[str, Any]]:
+def _reusable_versions(plan: DeployPlan, wanted: _DeclaredValue) -> list[Mapping[str, Any]]:
     """Return the stored values that may be reused. Values already used by the stack come first.
 
     Another owner's secret without a digest is left out, because comparing it would change its labels.
@@ -161,7 +161,7 @@ def _is_version_of(base: str, name: str) -> bool:
     return bool(re.fullmatch(rf"{re.escape(base)}(\.v\d+)?", name))
 
 
-def _other_user_warnings(plan: Plan, wanted: _DeclaredValue, name: str) -> Iterator[str]:
+def _other_user_warnings(plan: DeployPlan, wanted: _DeclaredValue, name: str) -> Iterator[str]:
     """Name the services outside the file that keep another version than `name`."""
     updated, stored = set(map(plan.full_name, plan.tables["services"])), plan.existing[f"{wanted.kind}s"]
     for service, one in sorted(plan.existing["services"].items()):
@@ -173,7 +173,7 @@ def _other_user_warnings(plan: Plan, wanted: _DeclaredValue, name: str) -> Itera
                 yield f"{problem}; to give it this stack's value, make it use {name}"
 
 
-def _outdated_external_warnings(plan: Plan, kind: str) -> Iterator[str]:
+def _outdated_external_warnings(plan: DeployPlan, kind: str) -> Iterator[str]:
     """Warn of each external value of which another stack has stored, and now uses, a different version."""
     for key, declared in plan.tables.get(f"{kind}s", {}).items():
         if not (name := external_name(key, declared)):
@@ -189,7 +189,7 @@ def _outdated_external_warnings(plan: Plan, kind: str) -> Iterator[str]:
                 yield f"{problem}; for that value, set its name to {version}"
 
 
-def _plan_new_value(plan: Plan, wanted: _DeclaredValue) -> NewValue:
+def _plan_new_value(plan: DeployPlan, wanted: _DeclaredValue) -> NewSwarmValue:
     stored = plan.existing[f"{wanted.kind}s"]
     name = _next_version_name(wanted.base, stored)
     unknown = [one for one in sorted(stored) if _is_version_of(wanted.base, one) and wanted.may_equal(stored[one])]
@@ -199,10 +199,10 @@ def _plan_new_value(plan: Plan, wanted: _DeclaredValue) -> NewValue:
     effect = f"{why}; the file's tasks that use it are replaced" if name != wanted.base else ""
     plan.changes.append(f"create {wanted.kind} {name}{effect}")
     options = (*wanted.docker_options(wanted.labels), f"--label={DIGEST_LABEL}={wanted.digest(wanted.labels)}")
-    return NewValue(wanted.kind, name, options, wanted.data)
+    return NewSwarmValue(wanted.kind, name, options, wanted.data)
 
 
-def _plan_value_reuse(plan: Plan, wanted: _DeclaredValue, stored: Mapping[str, Any]) -> list[NewLabels]:
+def _plan_value_reuse(plan: DeployPlan, wanted: _DeclaredValue, stored: Mapping[str, Any]) -> list[NewLabels]:
     kind, name, old = wanted.kind, stored["Spec"]["Name"], get_labels(stored)
     is_compared = wanted.can_compare(stored)
     labels = dict(wanted.labels if name in plan.stack_objects(f"{kind}s") else old)  # keep other stacks' labels
@@ -219,7 +219,7 @@ def _plan_value_reuse(plan: Plan, wanted: _DeclaredValue, stored: Mapping[str, A
     return [NewLabels(kind, stored, labels, None if is_compared else wanted.data)] if labels != old else []
 
 
-def _declare_as_external(plan: Plan, source: ValueSource, name: str) -> None:
+def _declare_as_external(plan: DeployPlan, source: ValueSource, name: str) -> None:
     declared = plan.tables[f"{source.kind}s"]
     declared[source.key] = {"external": True, "name": name}
     for service in plan.tables["services"].values() if source.kind == CONFIG else ():
@@ -237,7 +237,7 @@ async def set_labels(swarm: DockerSwarm, changes: Sequence[NewLabels]) -> None:
         data = {} if change.data is None else {"Data": base64.b64encode(change.data).decode()}
         try:
             await swarm.post(path, version, spec | {"Labels": change.labels} | data)
-        except Refused as error:
+        except SwarmRefused as error:
             if ONLY_LABELS not in str(error):
                 raise
             await swarm.post(path, version, spec | {"Labels": {**get_labels(change.stored), DIGEST_LABEL: OTHER_VALUE}})
@@ -276,7 +276,7 @@ def _referenced_names(services: Mapping[str, Any], kind: str, *specs: str) -> se
     return {reference[f"{kind.title()}Name"] for one in containers for reference in one.get(f"{kind.title()}s", ())}
 
 
-def _plan_pruning(plan: Plan) -> None:
+def _plan_pruning(plan: DeployPlan) -> None:
     """Plan to remove the values of earlier deploys that no service uses or could roll back to."""
     for kind in KINDS:
         needed = _referenced_names(plan.existing["services"], kind, "Spec", "PreviousSpec")

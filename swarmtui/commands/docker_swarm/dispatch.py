@@ -59,11 +59,11 @@ async def run_on_docker(command: Command, context: Context, arguments: Arguments
             if command.needs is Needs.CLUSTER:
                 write = target.may_write and not is_dry_run
                 allow_no_leader = command.name in WORKS_WITHOUT_LEADER
-                swarm = context.found_swarm or await stack.enter_async_context(
+                swarm = context.connected_swarm or await stack.enter_async_context(
                     connect(target.context, write=write, allow_no_leader=allow_no_leader)
                 )
                 inner = attrs.evolve(
-                    inner, found_swarm=swarm, swarm_reader=SwarmReader(swarm), interrupted=command.interrupted
+                    inner, connected_swarm=swarm, swarm_reader=SwarmReader(swarm), interrupted=command.interrupted
                 )
             await command.on_docker(inner, arguments)
     except Exception as group:

@@ -14,8 +14,8 @@ from swarmtui.commands.framework.output import Document, Note
 from swarmtui.commands.query.event_lines import EVENT_FILTER, event_filter, event_line
 from swarmtui.commands.query.filters import has_filter
 from swarmtui.commands.query.time_span import requested_span
-from swarmtui.docker_swarm.fields import Fields
-from swarmtui.docker_swarm.poller import Link, Poller, Update
+from swarmtui.docker_swarm.fields import JsonFields
+from swarmtui.docker_swarm.poller import PollResult, PollState, SwarmPoller
 from swarmtui.objects.events import EVENT_KINDS, Event
 from swarmtui.objects.quantities import SECOND_NS
 
@@ -37,16 +37,16 @@ async def show(context: Context, arguments: Arguments) -> None:
         context.out.show(Note("Docker keeps only recent events of services and nodes, and none of tasks"))
         for number, event in enumerate(await context.swarm.past_events(span.since or 1.0, min(now, end)), 1):
             if event.get("Type") in EVENT_KINDS:
-                show_event(_convert_event(Fields(event), context.swarm.context, number))
+                show_event(_convert_event(JsonFields(event), context.swarm.context, number))
     if end > now:
         with trio.move_on_after(end - now):
             await _follow_events(context, show_event)
 
 
 async def _follow_events(context: Context, show_event: Callable[[Event], None]) -> None:
-    state: Link | None = None
+    state: PollState | None = None
 
-    def report(update: Update) -> None:
+    def report(update: PollResult) -> None:
         nonlocal state
         if update.state is not state:
             state = update.state
@@ -54,10 +54,10 @@ async def _follow_events(context: Context, show_event: Callable[[Event], None]) 
         for event in update.events:
             show_event(event)
 
-    await Poller(context.swarm).run(report)
+    await SwarmPoller(context.swarm).run(report)
 
 
-def _convert_event(event: Fields, source: str, number: int) -> Event:
+def _convert_event(event: JsonFields, source: str, number: int) -> Event:
     """Convert a Docker event to ours, with a text such as `service web updated: replicas 2 -> 5`."""
     kind, actor = event.text("Type"), event["Actor"]
     attributes = actor["Attributes"]

@@ -14,7 +14,7 @@ from swarmtui.commands.query.listings import manager_status
 from swarmtui.commands.query.pretty import pretty_node, pretty_service
 from swarmtui.commands.query.targets import find_node, find_service, resolve_node
 from swarmtui.commands.query.views import fetch
-from swarmtui.docker_swarm.fields import Fields
+from swarmtui.docker_swarm.fields import JsonFields
 from swarmtui.docker_swarm.specs import read_service_spec
 from swarmtui.objects.records import Node, Service
 from swarmtui.objects.specs import ServiceSpec
@@ -36,7 +36,7 @@ def _pretty_spec(raw: dict[str, Any], record: Service) -> ServiceSpec:
     A missing stop signal stays empty, because Docker then uses the image's stop signal, which is unknown here.
     """
     spec = read_service_spec(raw)
-    signal = Fields(raw)["TaskTemplate"]["ContainerSpec"].text("StopSignal")
+    signal = JsonFields(raw)["TaskTemplate"]["ContainerSpec"].text("StopSignal")
     networks = record.spec.task_template.container_spec.networks
     container = attrs.evolve(spec.task_template.container_spec, stop_signal=signal, networks=networks)
     template = attrs.evolve(spec.task_template, container_spec=container)

@@ -11,18 +11,18 @@ import trio
 
 from swarmtui.commands.docker_swarm.reader import read_view
 from swarmtui.commands.framework.command import Arguments, Context
-from swarmtui.commands.framework.effects import View
+from swarmtui.commands.framework.effects import TargetView
 from swarmtui.commands.framework.errors import SomeFailed, TryLater, WrongUsage
 from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.logs.lines import LinePrinter, LogRequest
 from swarmtui.commands.logs.merging import LiveMerger
-from swarmtui.commands.logs.sources import Source, make_source, with_stacks_expanded
+from swarmtui.commands.logs.sources import LogSource, make_source, with_stacks_expanded
 from swarmtui.commands.logs.task_output import UNTIL_GRACE_S
-from swarmtui.commands.query.targets import EVERY_KIND, Kind, node_names, resolve
+from swarmtui.commands.query.targets import EVERY_KIND, TargetKind, node_names, resolve
 from swarmtui.commands.query.views import fetch
 from swarmtui.docker_swarm.errors import SwarmError
-from swarmtui.docker_swarm.logs import STDOUT, LogGap, LogLine, follow_logs, open_logs, why_unreadable
+from swarmtui.docker_swarm.logs import STDOUT, LogGap, SwarmLogLine, follow_logs, open_logs, why_unreadable
 from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.records import Service, Task
 from swarmtui.wire.task_calls import OUTPUT_TAIL_MAX, OutputLine
@@ -38,12 +38,12 @@ async def show(context: Context, arguments: Arguments) -> None:
 
 async def show_service(context: Context, arguments: Arguments) -> None:
     await _show_logs(
-        context, arguments, (arguments.get_text("service"),), (Kind.TASK, Kind.SERVICE), split_streams=True
+        context, arguments, (arguments.get_text("service"),), (TargetKind.TASK, TargetKind.SERVICE), split_streams=True
     )
 
 
 async def _show_logs(
-    context: Context, arguments: Arguments, words: Sequence[str], kinds: Collection[Kind], *, split_streams: bool
+    context: Context, arguments: Arguments, words: Sequence[str], kinds: Collection[TargetKind], *, split_streams: bool
 ) -> None:
     request = LogRequest.of(arguments, context.wall(), split_streams)
     view = await read_view(context.swarm, tasks=True)
@@ -62,7 +62,7 @@ class _LogReader:
     """Prints the log lines of the services, nodes and tasks whose IDs are in `targets`."""
 
     def __init__(
-        self, context: Context, arguments: Arguments, request: LogRequest, view: View, targets: set[str]
+        self, context: Context, arguments: Arguments, request: LogRequest, view: TargetView, targets: set[str]
     ) -> None:
         self._context, self._arguments, self._request, self._targets = context, arguments, request, targets
         self._view, self._node_names = view, node_names(view)
@@ -70,7 +70,7 @@ class _LogReader:
         self._printer = LinePrinter(context, request)
         self._tail = None if request.needs_client_side_tail or request.tail == OUTPUT_TAIL_MAX else request.tail
         self._since = request.span.since or 0.0
-        self._held: list[tuple[Source, OutputLine]] = []
+        self._held: list[tuple[LogSource, OutputLine]] = []
         self._is_incomplete = False
 
     async def read(self, services: Sequence[Service]) -> None:
@@ -83,7 +83,9 @@ class _LogReader:
             raise SomeFailed(TryLater.exit_code)
 
     async def _read_service(self, service: Service) -> None:
-        last: defaultdict[str, deque[tuple[Source, OutputLine]]] = defaultdict(lambda: deque(maxlen=self._request.tail))
+        last: defaultdict[str, deque[tuple[LogSource, OutputLine]]] = defaultdict(
+            lambda: deque(maxlen=self._request.tail)
+        )
         swarm = self._context.swarm
         with trio.move_on_after(SILENCE_S) as silence:
             async with open_logs(swarm, "service", service.id, tail=self._tail, since=self._since) as lines:
@@ -119,7 +121,7 @@ class _LogReader:
                 printing.cancel_scope.cancel()
 
     async def _follow_service(self, service: Service, live: LiveMerger) -> None:
-        async def report(line: LogLine | LogGap) -> None:
+        async def report(line: SwarmLogLine | LogGap) -> None:
             if found := await self._convert_line(service, line):
                 live.hold(found[0], [found[1]])
 
@@ -130,7 +132,7 @@ class _LogReader:
         await follow_logs(self._context.swarm, "service", service.id, report, tail=self._tail, since=self._since)
         self._context.out.show(Note(f"{service.name} was removed"))
 
-    async def _convert_line(self, service: Service, line: LogLine | LogGap) -> tuple[Source, OutputLine] | None:
+    async def _convert_line(self, service: Service, line: SwarmLogLine | LogGap) -> tuple[LogSource, OutputLine] | None:
         """Return the line with its source, or None if it is filtered out. Missing output (LogGap) prints a note."""
         if isinstance(line, LogGap):
             nodes = ", ".join(sorted({self._node_names.get(id, id) for id in line.node_ids}))
@@ -150,7 +152,7 @@ class _LogReader:
         tasks = (task.id for task in self._tasks.values() if (task.service_id, task.node_id) == (service.id, node_id))
         return not self._targets.isdisjoint((service.id, node_id, *tasks))
 
-    async def _fetch_task(self, service: Service, line: LogLine) -> None:
+    async def _fetch_task(self, service: Service, line: SwarmLogLine) -> None:
         """Fetch the task that wrote the line. If Docker has deleted the task, use a placeholder without a slot."""
         self._tasks[line.task_id] = Task(
             id=line.task_id,

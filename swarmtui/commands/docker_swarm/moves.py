@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterator
 
 import attrs
 
-from swarmtui.commands.framework.effects import View
+from swarmtui.commands.framework.effects import TargetView
 from swarmtui.objects.constraints import meets_placement
 from swarmtui.objects.records import Node, Service
 from swarmtui.objects.specs import ReplicatedMode, TaskSpec
@@ -31,13 +31,13 @@ def constraint_change_warnings(
         yield f"new tasks of {name} may start on other nodes than {_join(used.values())}; {_describe_volumes(volumes)}"
 
 
-def rollback_warnings(service: Service, view: View) -> Iterator[str]:
+def rollback_warnings(service: Service, view: TargetView) -> Iterator[str]:
     if service.previous_spec is not None:
         old, new = service.spec.task_template, service.previous_spec.task_template
         yield from constraint_change_warnings(service.name, old, new, _nodes_in_use(service, view), view.nodes)
 
 
-def node_change_warnings(changed: Collection[Node], view: View) -> Iterator[str]:
+def node_change_warnings(changed: Collection[Node], view: TargetView) -> Iterator[str]:
     """Name the services that must leave these nodes, given as they are after the change.
 
     After a drain every service must, so only those with volumes are named.
@@ -52,7 +52,7 @@ def node_change_warnings(changed: Collection[Node], view: View) -> Iterator[str]
             yield f"{service.name} must leave {_join(left)}; {_describe_volumes(volumes)}"
 
 
-def no_room_warnings(drained: Collection[str], view: View, already_named: Collection[str]) -> Iterator[str]:
+def no_room_warnings(drained: Collection[str], view: TargetView, already_named: Collection[str]) -> Iterator[str]:
     """Name the services with replicas on the drained nodes that fit on no other node.
 
     This is an estimate, because Docker may place the tasks in another order.
@@ -74,7 +74,7 @@ def no_room_warnings(drained: Collection[str], view: View, already_named: Collec
         yield f"no other node can take {len(found)} {'task' if len(found) == 1 else 'tasks'} of {name}: {found[-1]}"
 
 
-def _nodes_in_use(service: Service, view: View) -> set[str]:
+def _nodes_in_use(service: Service, view: TargetView) -> set[str]:
     own = (task for task in view.tasks if task.service_id == service.id)
     return {task.node_id for task in own if task.desired_state <= TaskState.RUNNING}
 

@@ -18,7 +18,7 @@ from swarmtui.commands.docker_swarm.waiting import wait_until
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.docker_text import demoted_text, promoted_text
 from swarmtui.commands.framework.effects import (
-    View,
+    TargetView,
     predict_demotion,
     predict_drain,
     predict_node_loss,
@@ -30,8 +30,8 @@ from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.options import node as node_options
 from swarmtui.commands.query.drain_losses import drain_warnings
 from swarmtui.commands.query.targets import find_node, resolve_node
-from swarmtui.docker_swarm.changes import Change, begin_change
-from swarmtui.docker_swarm.errors import OutcomeUnknown, Refused
+from swarmtui.docker_swarm.changes import SwarmChange, begin_change
+from swarmtui.docker_swarm.errors import ChangeUnconfirmed, SwarmRefused
 from swarmtui.docker_swarm.spec_fields import Field
 from swarmtui.docker_swarm.specs import read_node_spec
 from swarmtui.objects.records import Node
@@ -114,7 +114,7 @@ async def _change_nodes(
         context.out.show(Note(str(loss)))
 
 
-def _check_role_change(values: Values, names: Sequence[str], view: View) -> None:
+def _check_role_change(values: Values, names: Sequence[str], view: TargetView) -> None:
     if values.get(ROLE) is NodeRole.WORKER and (effect := predict_demotion(view, names)).loses_quorum:
         raise CommandFailed(f"cannot demote {', '.join(names)}: {effect.text}")
     for node in view.nodes if values.get(ROLE) is NodeRole.MANAGER else ():
@@ -122,12 +122,12 @@ def _check_role_change(values: Values, names: Sequence[str], view: View) -> None
             raise CommandFailed(f"cannot promote {node.name} while its status is {node.status.state}")
 
 
-def _node_after(change: Change, view: View) -> Node:
+def _node_after(change: SwarmChange, view: TargetView) -> Node:
     node, spec = find_node(change.seen["ID"], view.nodes), read_node_spec(msgspec.to_builtins(change.new_spec))
     return attrs.evolve(node, spec=attrs.evolve(spec, name=node.name), role=spec.role)
 
 
-def _describe_effects(values: Values, changed: Sequence[Node], view: View) -> list[str]:
+def _describe_effects(values: Values, changed: Sequence[Node], view: TargetView) -> list[str]:
     names = [node.name for node in changed]
     _check_role_change(values, names, view)  # a manager may have failed during the prompt
     lines = []
@@ -141,20 +141,20 @@ def _describe_effects(values: Values, changed: Sequence[Node], view: View) -> li
     return [*lines, *describe_unchanged_quorum(view)]
 
 
-def _drain_effects(view: View, names: Sequence[str]) -> list[str]:
+def _drain_effects(view: TargetView, names: Sequence[str]) -> list[str]:
     stranded = predict_drain(view, names)
     moved = sorted(set(predict_node_loss(view, names).last_replicas).difference(stranded.last_replicas))
     down = f"{', '.join(moved)} will be down until a task has started on another node" if moved else ""
     return [stranded.text, down, *no_room_warnings(names, view, stranded.last_replicas)]
 
 
-async def _wait_for_role(context: Context, change: Change, timeout_s: float) -> None:
+async def _wait_for_role(context: Context, change: SwarmChange, timeout_s: float) -> None:
     role = change.values[ROLE]
 
     async def has_role() -> bool:
         try:
             status = (await context.swarm.get(change.path)).get("ManagerStatus")
-        except Refused as error:
+        except SwarmRefused as error:
             if error.status < HTTPStatus.INTERNAL_SERVER_ERROR:
                 raise
             # During its demotion, a manager fails with various errors. The last one says that it is not a manager.
@@ -165,6 +165,6 @@ async def _wait_for_role(context: Context, change: Change, timeout_s: float) -> 
     with trio.move_on_after(timeout_s) as limit:
         await wait_until(context, has_role)
     if limit.cancelled_caught and timeout_s:
-        raise OutcomeUnknown(
+        raise ChangeUnconfirmed(
             f"{change.name} is not a {role} yet, and Docker keeps trying; check with: swarmtui node ls"
         )

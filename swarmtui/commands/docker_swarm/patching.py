@@ -5,10 +5,10 @@ from __future__ import annotations
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note
-from swarmtui.docker_swarm.changes import Change, apply_change
+from swarmtui.docker_swarm.changes import SwarmChange, apply_change
 
 
-def with_labels(change: Change, arguments: Arguments) -> Change:
+def with_labels(change: SwarmChange, arguments: Arguments) -> SwarmChange:
     removed: tuple[str, ...] = arguments.if_declared("label_rm") or ()
     added: tuple[tuple[str, str], ...] = arguments.if_declared("label_add") or ()
     for key in removed:
@@ -18,6 +18,6 @@ def with_labels(change: Change, arguments: Arguments) -> Change:
     return change.with_values({("Labels", key): value for key, value in labels.items()})
 
 
-async def write_change(context: Context, change: Change) -> None:
+async def write_change(context: Context, change: SwarmChange) -> None:
     for warning in await apply_change(context.swarm, change):
         context.out.show(Note(warning))

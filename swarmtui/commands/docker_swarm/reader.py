@@ -7,7 +7,7 @@ import math
 import trio
 
 from swarmtui.client.status import ClusterStatus, NodeStatus
-from swarmtui.commands.framework.effects import View
+from swarmtui.commands.framework.effects import TargetView
 from swarmtui.docker_swarm.client import DockerSwarm
 from swarmtui.docker_swarm.snapshot import Snapshot
 from swarmtui.health.assessment import Quorum
@@ -42,7 +42,7 @@ class SwarmReader:
         return (await read_view(self._swarm, tasks=False)).status
 
 
-async def read_view(swarm: DockerSwarm, *, tasks: bool) -> View:
+async def read_view(swarm: DockerSwarm, *, tasks: bool) -> TargetView:
     """Read the swarm as a view. Its status covers only the nodes and the quorum."""
     found = await swarm.snapshot(tasks=tasks)
     quorum = found.quorum
@@ -51,7 +51,7 @@ async def read_view(swarm: DockerSwarm, *, tasks: bool) -> View:
     )
     leader = quorum.leader.name if quorum.leader else None
     status = swarm_status(swarm, Quorum(quorum.total, quorum.majority, quorum.reachable, quorum.is_held), leader, nodes)
-    return View(status, found.nodes, found.services, found.tasks)
+    return TargetView(status, found.nodes, found.services, found.tasks)
 
 
 def swarm_status(

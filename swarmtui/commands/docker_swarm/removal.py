@@ -19,7 +19,7 @@ from swarmtui.commands.framework.output import Line
 from swarmtui.commands.query.targets import find_service
 from swarmtui.commands.query.views import fetch
 from swarmtui.docker_swarm.client import filters
-from swarmtui.docker_swarm.errors import Refused
+from swarmtui.docker_swarm.errors import SwarmRefused
 from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.stacks import STACK_LABEL
 
@@ -77,7 +77,7 @@ async def _remove_stack(context: Context, stack: str, contents: Contents, *, det
         for name, id in ids.items():
             try:
                 await context.swarm.delete(f"/{kind}s/{id}")
-            except Refused as error:
+            except SwarmRefused as error:
                 if error.status != HTTPStatus.NOT_FOUND:
                     refused.append(f"cannot remove {kind} {name}: {error}")
                     continue

@@ -25,7 +25,7 @@ from swarmtui.commands.options.update import changed_options, refuse_changes_wit
 from swarmtui.commands.query.target_effects import rollback_effect, scale_effect, update_effect
 from swarmtui.commands.query.targets import ServiceTarget, find_service, resolve
 from swarmtui.commands.query.views import fetch
-from swarmtui.docker_swarm.changes import Change, begin_change
+from swarmtui.docker_swarm.changes import SwarmChange, begin_change
 from swarmtui.docker_swarm.redaction import redacted_error
 from swarmtui.objects.records import Service
 
@@ -166,26 +166,26 @@ async def _find_named_service(context: Context, arguments: Arguments) -> Service
     return find_service(arguments.get_text("service"), (await fetch(context, "service")).services)
 
 
-async def _begin_change(context: Context, service: Service) -> Change:
+async def _begin_change(context: Context, service: Service) -> SwarmChange:
     return await begin_change(context.swarm, Service.TABLE, service.id, service.name)
 
 
-def _with_replicas(change: Change, replicas: int) -> Change:
+def _with_replicas(change: SwarmChange, replicas: int) -> SwarmChange:
     for field in REPLICA_FIELDS:
         if change.old_value(field[:-1]) is not None:
             return change.with_values({field: replicas})
     raise CommandFailed(f"{change.name}: scale can only be used with replicated mode; it runs one task on every node")
 
 
-def _with_forced_update(change: Change) -> Change:
+def _with_forced_update(change: SwarmChange) -> SwarmChange:
     return change.with_values({FORCE_UPDATE: (change.old_value(FORCE_UPDATE) or 0) + 1})
 
 
-def _is_paused(change: Change) -> bool:
+def _is_paused(change: SwarmChange) -> bool:
     return (change.seen.get("UpdateStatus") or {}).get("State") in ("paused", "rollback_paused")
 
 
-def _side_effect_warnings(changes: Sequence[Change]) -> list[str]:
+def _side_effect_warnings(changes: Sequence[SwarmChange]) -> list[str]:
     lines = []
     for change in changes:
         if _is_paused(change):

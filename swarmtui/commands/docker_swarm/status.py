@@ -10,7 +10,7 @@ from swarmtui.commands.docker_swarm.reader import read_view, swarm_status
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.output import Document
 from swarmtui.commands.query.status_text import format_status, status_json
-from swarmtui.docker_swarm.errors import NoLeader
+from swarmtui.docker_swarm.errors import NoSwarmLeader
 from swarmtui.health.assessment import Quorum
 from swarmtui.health.status import service_status
 from swarmtui.health.verdict import find_troubles, judge_services
@@ -20,7 +20,7 @@ from swarmtui.objects.counting import down_nodes, task_counts
 async def show(context: Context, arguments: Arguments) -> None:
     try:
         view = await read_view(context.swarm, tasks=True)
-    except NoLeader as error:
+    except NoSwarmLeader as error:
         values = status_json(swarm_status(context.swarm, Quorum(0, 0, 0, held=False, known=False)))
         values["quorum"] |= dict.fromkeys(("voters", "needed", "reachable"))
         text = (

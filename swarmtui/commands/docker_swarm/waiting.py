@@ -11,7 +11,7 @@ import trio
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.waiting.services import UpdateOutcome, wait_for_service
-from swarmtui.docker_swarm.errors import NoLeader, OutcomeUnknown, Refused, SwarmError, Unreachable
+from swarmtui.docker_swarm.errors import ChangeUnconfirmed, NoSwarmLeader, SwarmError, SwarmRefused, SwarmUnreachable
 from swarmtui.health.convergence import Convergence
 from swarmtui.objects.records import Service, Task
 from swarmtui.placement.node_usage import has_failed
@@ -26,18 +26,18 @@ async def retry_through_outages(context: Context, wait: Callable[[], Awaitable[N
     while True:
         try:
             return await wait()
-        except (NoLeader, Unreachable) as error:
+        except (NoSwarmLeader, SwarmUnreachable) as error:
             context.out.show(Note(f"{error}; still waiting"))
             if not await _wait_for_recovery(context):
                 raise _unknown_outcome(error) from None
-        except Refused as error:
+        except SwarmRefused as error:
             if error.status == HTTPStatus.SERVICE_UNAVAILABLE:  # the engine is no longer a manager
                 raise _unknown_outcome(error) from None
             raise
 
 
-def _unknown_outcome(error: SwarmError) -> OutcomeUnknown:
-    return OutcomeUnknown(f"the change was accepted, but its result is unknown: {error}")
+def _unknown_outcome(error: SwarmError) -> ChangeUnconfirmed:
+    return ChangeUnconfirmed(f"the change was accepted, but its result is unknown: {error}")
 
 
 async def wait_until(context: Context, condition: Callable[[], Awaitable[bool]]) -> None:
@@ -54,9 +54,9 @@ async def _wait_for_recovery(context: Context) -> bool:
             await trio.sleep(POLL_S)
             try:
                 await context.swarm.snapshot(tasks=False)
-            except (NoLeader, Unreachable):
+            except (NoSwarmLeader, SwarmUnreachable):
                 continue
-            except Refused:
+            except SwarmRefused:
                 pass  # the engine responds again, and only the wait knows what its refusal means
             return True
     return False

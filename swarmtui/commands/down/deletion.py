@@ -8,7 +8,7 @@ from pathlib import Path
 
 import attrs
 
-from swarmtui.commands.down.plan import Kept, Rules, Target, Volume, why_kept
+from swarmtui.commands.down.plan import DownTarget, Kept, Rules, Volume, why_kept
 from swarmtui.commands.down.volumes import engine_of_volumes, find_volumes
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
@@ -23,31 +23,33 @@ from swarmtui.objects.templates import VOLUMES_DIRECTORY
 
 
 async def delete_data(
-    context: Context, target: Target, directory: Path, record: ClusterRecord, rules: Rules
+    context: Context, target: DownTarget, directory: Path, record: ClusterRecord, rules: Rules
 ) -> Mapping[Volume, Kept]:
     """Delete a stopped cluster with the volumes that the rules allow, and return the others. Raises CommandFailed.
 
     The volumes go first, so that the command can be repeated if it is interrupted.
     """
-    has_directory = target in (Target.CLUSTER, Target.COPY) or (target is Target.DELETED and _owns(directory, record))
+    has_directory = target in (DownTarget.CLUSTER, DownTarget.COPY) or (
+        target is DownTarget.DELETED and _owns(directory, record)
+    )
     with _without_host(directory) if has_directory else nullcontext():
         # Look again, because a task may have created a volume while the cluster was stopping.
         volumes = await find_volumes(context, record, directory if has_directory else None, rules)
         kept = {volume: why for volume in volumes if (why := why_kept(volume, rules))}
         await _remove_from_engines(record, [volume for volume in volumes if volume not in kept])
         # The record of a deleted cluster may be older than its first tag.
-        tagged = record.image_engines if target is Target.CLUSTER else {*record.engines, *record.image_engines}
+        tagged = record.image_engines if target is DownTarget.CLUSTER else {*record.engines, *record.image_engines}
         await remove_pin_tags(context, tagged, record.manifest)
 
-        own = [volume for volume in kept if volume.owner is Owner.THIS_CLUSTER and target is not Target.ABANDONED]
+        own = [volume for volume in kept if volume.owner is Owner.THIS_CLUSTER and target is not DownTarget.ABANDONED]
         left = _record_of_kept(record, {volume: kept[volume] for volume in own}, target) if own else None
-        if target is Target.CLUSTER:
+        if target is DownTarget.CLUSTER:
             remove_output(directory)
         if has_directory:
             # Leave no directory in the way of one that is moved back.
             remainder = None if all(kept[volume] is Kept.MOVED for volume in own) else left
             context.machine.remove(directory, remainder, [volume.name for volume in own if not volume.engine])
-        if target is not Target.COPY:  # a copy's ID and output are the original's
+        if target is not DownTarget.COPY:  # a copy's ID and output are the original's
             remove_output_left_by(record.directory)
             forget_record(record.manifest.id)
             if left is not None:
@@ -98,14 +100,14 @@ def _owns(directory: Path, record: ClusterRecord) -> bool:
     return remainder is not None and remainder.manifest.id == record.manifest.id
 
 
-def _record_of_kept(record: ClusterRecord, kept: Mapping[Volume, Kept], target: Target) -> ClusterRecord:
+def _record_of_kept(record: ClusterRecord, kept: Mapping[Volume, Kept], target: DownTarget) -> ClusterRecord:
     names = {volume.name for volume in kept}
     protected = {volume.name for volume, why in kept.items() if why is Kept.PROTECTED}
     if "" in names:  # an unreachable engine may have any of the recorded volumes
         names, protected = {*record.adopted}, {*protected, *record.kept}
     return attrs.evolve(
         record,
-        project=None if target is Target.COPY else record.project,  # no cluster may take over the original's ID
+        project=None if target is DownTarget.COPY else record.project,  # no cluster may take over the original's ID
         engines=tuple(sorted({volume.engine for volume in kept} - {""})),
         kept=tuple(sorted(protected)),
         adopted={name: key for name, key in record.adopted.items() if name in names},

@@ -10,7 +10,7 @@ from msgspec import Struct
 
 from swarmtui.client.discovery import CopiedCluster, UntrustedCluster, holds_cluster, uncertain_origin_message
 from swarmtui.client.errors import NoCluster
-from swarmtui.commands.down.plan import DownFacts, DownOptions, Rules, Target
+from swarmtui.commands.down.plan import DownFacts, DownOptions, DownTarget, Rules
 from swarmtui.commands.down.volumes import find_unmounted, find_volumes
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
@@ -32,7 +32,7 @@ from swarmtui.project.stated_name import compose_name
 class Found(Struct, frozen=True):
     """What `down` acts on. `directory` is its `.swarmtui/`, which exists only for a cluster, a copy or a remainder."""
 
-    target: Target
+    target: DownTarget
     directory: Path
     record: ClusterRecord
     selection: Selection | None = None  # the files of a deleted cluster
@@ -48,7 +48,7 @@ async def find_target(context: Context, options: DownOptions) -> Found:
             raise
         record = describe_cluster(copy.directory, context.machine.manifest(copy.directory))
         return Found(
-            Target.COPY, copy.directory, attrs.evolve(record, engines=(), image_engines=()), original=copy.original
+            DownTarget.COPY, copy.directory, attrs.evolve(record, engines=(), image_engines=()), original=copy.original
         )
     except UntrustedCluster:
         raise
@@ -56,7 +56,7 @@ async def find_target(context: Context, options: DownOptions) -> Found:
         if found := await _find_deleted_cluster(context) or _find_abandoned_cluster(context):
             return found
         raise
-    return Found(Target.CLUSTER, directory, describe_cluster(directory, context.machine.manifest(directory)))
+    return Found(DownTarget.CLUSTER, directory, describe_cluster(directory, context.machine.manifest(directory)))
 
 
 async def _find_deleted_cluster(context: Context) -> Found | None:
@@ -66,7 +66,7 @@ async def _find_deleted_cluster(context: Context) -> Found | None:
             return None
         if record := find_former_cluster(context, selection):
             has_ended = await wait_until_ended(context, record, selection.directory)
-            return Found(Target.DELETED if has_ended else Target.ENDING, selection.directory, record, selection)
+            return Found(DownTarget.DELETED if has_ended else DownTarget.ENDING, selection.directory, record, selection)
     return None
 
 
@@ -76,27 +76,27 @@ def _find_abandoned_cluster(context: Context) -> Found | None:
     living = context.machine.clusters()
     for record in abandoned_clusters() if name not in {one.name for one in living} else ():
         if name == record.manifest.name and record.manifest.id not in {one.id for one in living}:
-            return Found(Target.ABANDONED, record.directory, record)
+            return Found(DownTarget.ABANDONED, record.directory, record)
     return None
 
 
 async def read_down_facts(context: Context, found: Found, options: DownOptions) -> DownFacts:
     manifest = found.record.manifest
     facts = DownFacts(name=manifest.name, target=found.target, origin_problem=_origin_problem(context, found))
-    if found.target is not Target.ABANDONED:
+    if found.target is not DownTarget.ABANDONED:
         identity = read_identity(context, found.directory, manifest, found.selection)
         # A copy has the original's name until its first `up`, and that name leads to no data.
         facts = attrs.evolve(
             facts,
             identity=attrs.evolve(identity, other_name=None, new_name=None)
-            if found.target is Target.COPY
+            if found.target is DownTarget.COPY
             else identity,
         )
     if not options.volumes:
         return attrs.evolve(facts, compose_advice=_compose_advice(context, found))
     from swarmtui.commands.down.rules import UNKNOWN_FILES, read_rules  # loads the project's parsers
 
-    if found.target is Target.ABANDONED:  # its path may hold another project by now
+    if found.target is DownTarget.ABANDONED:  # its path may hold another project by now
         return attrs.evolve(
             facts, rules=UNKNOWN_FILES, volumes=await find_volumes(context, found.record, None, UNKNOWN_FILES)
         )
@@ -122,7 +122,7 @@ async def _only_of_second_file(context: Context, found: Found, selection: Select
 
 
 def _origin_problem(context: Context, found: Found) -> str:
-    if found.target is not Target.CLUSTER:
+    if found.target is not DownTarget.CLUSTER:
         return ""
     manifest = context.machine.manifest(found.directory)  # unlike the record, it has the path of the last start
     origin = judge_origin(read_origin_facts(found.directory, manifest, registered_directory(manifest.id)))
@@ -132,7 +132,7 @@ def _origin_problem(context: Context, found: Found) -> str:
 def _compose_advice(context: Context, found: Found) -> str:
     """Return a warning if `docker compose up` in this directory would start on other volumes than the cluster's."""
     manifest = found.record.manifest
-    if found.target is not Target.CLUSTER or not found.record.engines or not is_yaml(manifest.cluster_file):
+    if found.target is not DownTarget.CLUSTER or not found.record.engines or not is_yaml(manifest.cluster_file):
         return ""
     problem = "Docker Compose would not find this cluster's volumes"
     if not manifest.uses_compose_names:

@@ -20,7 +20,7 @@ from swarmtui.commands.deploy.stack_removal import remove_in_order
 from swarmtui.commands.down.deletion import delete_volumes, remove_volumes
 from swarmtui.commands.down.facts import Found, read_down_facts
 from swarmtui.commands.down.option_steps import remove_images
-from swarmtui.commands.down.plan import DownFacts, DownOptions, Kept, Rules, Target, down_refusal, why_kept
+from swarmtui.commands.down.plan import DownFacts, DownOptions, DownTarget, Kept, Rules, down_refusal, why_kept
 from swarmtui.commands.down.report import KEPT_REASONS, confirm_deletion
 from swarmtui.commands.down.rules import rules_of_services
 from swarmtui.commands.down.second_file import refuse_services_of_other_files
@@ -68,13 +68,15 @@ async def bring_down_services(context: Context, found: Found, options: DownOptio
             raise refusal.error
         if options.volumes:
             await confirm_deletion(context, found, facts, is_confirmed=options.yes)
-        if found.target is Target.CLUSTER and await context.machine.wake_host(found.directory):
+        if found.target is DownTarget.CLUSTER and await context.machine.wake_host(found.directory):
             async with context.machine.connect(found.directory) as cluster:
-                await _remove_from_running(attrs.evolve(context, found=cluster), found, file, facts, options)
+                await _remove_from_running(
+                    attrs.evolve(context, connected_cluster=cluster), found, file, facts, options
+                )
         else:
             await _remove_from_stopped(context, found, facts, options)
     _report_volumes(context, facts, rules_of_services(named, found.directory))
-    if options.rmi and found.target is Target.CLUSTER:
+    if options.rmi and found.target is DownTarget.CLUSTER:
         await remove_images(context, found.directory, options)
 
 
@@ -126,7 +128,7 @@ def _without_earlier_anonymous_volumes(facts: DownFacts, stored: Sequence[Servic
 def _read_file(context: Context, found: Found, names: Collection[str]) -> ClusterFile:
     """Read the command's files. Raises CommandFailed unless they have these services."""
     manifest = found.record.manifest
-    if found.target in (Target.COPY, Target.ABANDONED):
+    if found.target in (DownTarget.COPY, DownTarget.ABANDONED):
         raise CommandFailed(f"the services of {manifest.name} belong to another directory, so nothing was removed")
     selection = found.selection or select_files_of(context, found.directory)
     if not (context.place.selector or context.place.project.name):  # else COMPOSE_FILE may be another project's
@@ -142,7 +144,7 @@ def _read_file(context: Context, found: Found, names: Collection[str]) -> Cluste
 
 
 async def _stored_services(context: Context, found: Found) -> list[Service]:
-    if found.target is not Target.CLUSTER:
+    if found.target is not DownTarget.CLUSTER:
         return []
     records = await read_records(context, found.directory)
     if records is None:
@@ -186,7 +188,7 @@ async def _wait_for_last_tasks(context: Context, names: Collection[str]) -> str:
 async def _remove_from_stopped(context: Context, found: Found, facts: DownFacts, options: DownOptions) -> None:
     """Remove containers and volumes. The services' records stay, because only a running cluster can change them."""
     context.out.show(Note(f"{facts.name} is not running"))
-    if found.target is Target.DELETED:
+    if found.target is DownTarget.DELETED:
         await remove_leftovers(context, found.record)
     elif run := LastRun.load(found.directory):
         await remove_stopped_containers(found.directory, found.record.manifest.id, options.services)

@@ -48,7 +48,7 @@ async def stop_with_options(context: Context, directory: Path, facts: DownFacts,
         return
     try:
         async with context.machine.connect(directory) as cluster:
-            connected = attrs.evolve(context, found=cluster)
+            connected = attrs.evolve(context, connected_cluster=cluster)
             if options.timeout_s is not None:
                 await _stop_services(connected, options.timeout_s)
             if options.remove_orphans:

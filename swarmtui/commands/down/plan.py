@@ -14,13 +14,13 @@ from collections.abc import Mapping
 import attrs
 from msgspec import Struct
 
-from swarmtui.commands.framework.refusal import Reason, Refusal
-from swarmtui.commands.selection.identity import Identity, Intent, identity_refusal
+from swarmtui.commands.framework.refusal import CommandRefusal, RefusalReason
+from swarmtui.commands.selection.identity import Intent, ProjectIdentity, identity_refusal
 from swarmtui.engine.labels import Owner
 from swarmtui.objects.specs import ContainerSpec
 
 
-class Target(enum.Enum):
+class DownTarget(enum.Enum):
     CLUSTER = enum.auto()  # the directory's own cluster, running or stopped
     COPY = enum.auto()  # a copied `.swarmtui/`; its processes, and the volumes in the engine, are the original's
     DELETED = enum.auto()  # what the directory's cluster left after `git clean`, or after an earlier `down -v`
@@ -113,8 +113,8 @@ class DownFacts:
     """`rules`, `volumes` and `file_problem` are gathered only for --volumes."""
 
     name: str
-    target: Target
-    identity: Identity | None = None
+    target: DownTarget
+    identity: ProjectIdentity | None = None
     origin_problem: str = ""  # set if nothing shows whether the directory was moved or copied
     compose_advice: str = ""  # a warning to show if Docker Compose would not find the volumes
     is_busy: bool = False  # a `run` is using the volumes, or another `down -v` is deleting them
@@ -128,7 +128,7 @@ class DownFacts:
         return self.names_services or (self.identity is not None and self.identity.names_second_file)
 
 
-class Step(enum.Enum):
+class DownStep(enum.Enum):
     CONFIRM = enum.auto()  # lists what will be deleted and, in a terminal, asks
     STOP_WITH_OPTIONS = enum.auto()  # applies --timeout and --remove-orphans, if the cluster is running
     STOP = enum.auto()  # stops the host, or kills what has outlived it
@@ -139,41 +139,45 @@ class Step(enum.Enum):
     REMEMBER = enum.auto()  # records the cluster outside the project, to find its volumes after `git clean`
 
 
-def plan_down(facts: DownFacts, options: DownOptions) -> tuple[Step, ...] | Refusal:
+def plan_down(facts: DownFacts, options: DownOptions) -> tuple[DownStep, ...] | CommandRefusal:
     if refusal := down_refusal(facts, options):
         return refusal
-    is_cluster = facts.target is Target.CLUSTER
+    is_cluster = facts.target is DownTarget.CLUSTER
     steps = {
-        Step.CONFIRM: options.volumes,
-        Step.STOP_WITH_OPTIONS: is_cluster and (options.remove_orphans or options.timeout_s is not None),
-        Step.STOP: is_cluster,
-        Step.REMOVE_LEFTOVERS: facts.target in (Target.DELETED, Target.ABANDONED),
-        Step.REMOVE_IMAGES: is_cluster and bool(options.rmi),
-        Step.DELETE_DATA: options.volumes and not facts.keeps_cluster,
-        Step.DELETE_VOLUMES: options.volumes and facts.keeps_cluster,
-        Step.REMEMBER: is_cluster and not options.volumes and not facts.origin_problem,
+        DownStep.CONFIRM: options.volumes,
+        DownStep.STOP_WITH_OPTIONS: is_cluster and (options.remove_orphans or options.timeout_s is not None),
+        DownStep.STOP: is_cluster,
+        DownStep.REMOVE_LEFTOVERS: facts.target in (DownTarget.DELETED, DownTarget.ABANDONED),
+        DownStep.REMOVE_IMAGES: is_cluster and bool(options.rmi),
+        DownStep.DELETE_DATA: options.volumes and not facts.keeps_cluster,
+        DownStep.DELETE_VOLUMES: options.volumes and facts.keeps_cluster,
+        DownStep.REMEMBER: is_cluster and not options.volumes and not facts.origin_problem,
     }
     return tuple(step for step, is_needed in steps.items() if is_needed)
 
 
-def down_refusal(facts: DownFacts, options: DownOptions) -> Refusal | None:
+def down_refusal(facts: DownFacts, options: DownOptions) -> CommandRefusal | None:
     intent = Intent.DELETE if options.volumes else Intent.STOP
     if facts.identity is not None and (refusal := identity_refusal(facts.identity, intent)):
         return refusal
-    if facts.target is Target.ENDING:
-        return Refusal(Reason.STOPPING, f"the deleted cluster {facts.name} has not stopped yet; try again later")
+    if facts.target is DownTarget.ENDING:
+        return CommandRefusal(
+            RefusalReason.STOPPING, f"the deleted cluster {facts.name} has not stopped yet; try again later"
+        )
     if not options.volumes:
         return None
     if facts.origin_problem:
-        return Refusal(Reason.MAYBE_A_COPY, facts.origin_problem)
+        return CommandRefusal(RefusalReason.MAYBE_A_COPY, facts.origin_problem)
     if facts.is_busy:
-        return Refusal(Reason.IN_USE, f"a `run` or another `down` is using {facts.name}'s data, so nothing was deleted")
+        return CommandRefusal(
+            RefusalReason.IN_USE, f"a `run` or another `down` is using {facts.name}'s data, so nothing was deleted"
+        )
     if facts.file_problem:
         advice = "nothing was deleted, because the files say which volumes to keep"
-        return Refusal(Reason.UNREADABLE, f"{facts.file_problem}\n{advice}")
+        return CommandRefusal(RefusalReason.UNREADABLE, f"{facts.file_problem}\n{advice}")
     for volume in facts.volumes:
         if volume.outside_user and why_kept(volume, facts.rules) is None:
             problem = f"volume {volume.name} is in use by container {volume.outside_user}, so nothing was deleted"
             advice = f"remove that container with: docker rm --force {volume.outside_user}"
-            return Refusal(Reason.IN_USE, f"{problem}; {advice}")
+            return CommandRefusal(RefusalReason.IN_USE, f"{problem}; {advice}")
     return None

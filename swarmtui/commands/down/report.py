@@ -12,7 +12,7 @@ import attrs
 import trio
 
 from swarmtui.commands.down.facts import Found
-from swarmtui.commands.down.plan import DownFacts, Kept, Target, Volume, why_kept
+from swarmtui.commands.down.plan import DownFacts, DownTarget, Kept, Volume, why_kept
 from swarmtui.commands.down.unsaved_state import describe_unsaved_data
 from swarmtui.commands.down.volumes import engine_of_volumes
 from swarmtui.commands.framework.command import Context
@@ -104,7 +104,7 @@ async def confirm_deletion(context: Context, found: Found, facts: DownFacts, *, 
         context.out.show(Note(f"volumes to be deleted: {', '.join(map(str, volumes))}"))
     if is_confirmed or context.confirm is None or not is_interactive():
         return
-    has_state = found.target in (Target.CLUSTER, Target.COPY) and not facts.keeps_cluster
+    has_state = found.target in (DownTarget.CLUSTER, DownTarget.COPY) and not facts.keeps_cluster
     if unsaved := await describe_unsaved_data(context, found.directory) if has_state else "":
         context.out.show(Note(unsaved))
     if (volumes or unsaved) and not context.confirm("Delete them?"):

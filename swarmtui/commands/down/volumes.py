@@ -14,7 +14,7 @@ from msgspec.structs import replace
 from swarmtui.commands.down.plan import Rules, Volume
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.interactive.attach import NotReached
+from swarmtui.commands.interactive.attach import TaskUnreachable
 from swarmtui.datadir.cluster_records import ClusterRecord
 from swarmtui.datadir.markers.home import has_moved_home
 from swarmtui.datadir.markers.volume_engines import VOLUME_ENGINES_NAME
@@ -125,7 +125,7 @@ async def engine_of_volumes(address: str, record: ClusterRecord) -> AsyncIterato
     try:
         async with connect_to_engine(address) as engine:
             yield engine
-    except NotReached as error:
+    except TaskUnreachable as error:
         problem, marker = "cannot delete the container volumes", record.directory / VOLUME_ENGINES_NAME
         advice = f". To leave them behind, delete {marker}" if marker.exists() else ""
         raise CommandFailed(f"{problem}, so the cluster's data was kept: {error}{advice}") from None

@@ -19,7 +19,7 @@ from swarmtui.commands.framework.request_log import RequestLog
 if TYPE_CHECKING:
     from swarmtui.client.cluster import Cluster
     from swarmtui.client.status import ClusterStatus
-    from swarmtui.commands.framework.effects import Effect, View
+    from swarmtui.commands.framework.effects import PredictedEffect, TargetView
     from swarmtui.commands.framework.machine_api import Machine
     from swarmtui.docker_swarm.client import DockerSwarm
     from swarmtui.wire.node_calls import Consistency, Records
@@ -270,15 +270,15 @@ class FollowUp:
 class Context:
     """Everything that a running command uses besides its arguments.
 
-    `found` is the connected cluster, if the command needs one. A command sets `follow_up` to open the console
+    `connected_cluster` is set if the command needs a cluster. A command sets `follow_up` to open the console
     afterwards, and `interrupted` to the message to print if the user presses Ctrl-C.
     """
 
     out: Output
     place: Place
     machine: Machine
-    found: Cluster | None = None
-    found_swarm: DockerSwarm | None = None  # set instead of `found` when --docker is given
+    connected_cluster: Cluster | None = None
+    connected_swarm: DockerSwarm | None = None  # set instead when --docker is given
     swarm_reader: StateReader | None = None
     follow_up: FollowUp | None = None
     interrupted: str = ""
@@ -290,9 +290,9 @@ class Context:
 
     @property
     def cluster(self) -> Cluster:
-        if self.found is None:
+        if self.connected_cluster is None:
             raise CommandFailed("this command needs a running cluster; start one with: swarmtui up")
-        return self.found
+        return self.connected_cluster
 
     @property
     def state(self) -> StateReader:
@@ -300,12 +300,12 @@ class Context:
 
     @property
     def swarm(self) -> DockerSwarm:
-        assert self.found_swarm is not None
-        return self.found_swarm
+        assert self.connected_swarm is not None
+        return self.connected_swarm
 
 
 Run = Callable[[Context, Arguments], Awaitable[None]]
-QuorumEffect = Callable[["View", Arguments], "Effect"]
+QuorumEffect = Callable[["TargetView", Arguments], "PredictedEffect"]
 
 
 class Command(Struct, frozen=True, kw_only=True):

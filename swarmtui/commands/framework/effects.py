@@ -1,7 +1,8 @@
 """Predicts how a command affects the quorum, and which services would lose their last running task. Does no I/O.
 
-The shell and the console share these predictions, and prompt the user only if `Effect.needs_confirmation`. An example
-of `Effect.text`: `n1 is the leader; reachable voters 3 of 5 -> 2 of 5; 3 needed: writes stop until a node comes back`.
+The shell and the console share these predictions, and prompt the user only if `PredictedEffect.needs_confirmation`. An
+example of `PredictedEffect.text`: `n1 is the leader; reachable voters 3 of 5 -> 2 of 5; 3 needed: writes stop until a
+node comes back`.
 """
 
 from __future__ import annotations
@@ -15,10 +16,10 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from swarmtui.client.targets import Names
-from swarmtui.health.connectivity import Connectivity, Writes
+from swarmtui.health.connectivity import Connectivity, WriteAvailability
 from swarmtui.health.obstacles import find_obstacle
 from swarmtui.health.partitions import complete_sides, cuts_between
-from swarmtui.health.quorum import Quorum, QuorumHealth
+from swarmtui.health.quorum import QuorumHealth, QuorumState
 from swarmtui.health.status import connectivity_from_status, quorum_from_status
 from swarmtui.objects.constraints import meets_placement
 from swarmtui.objects.dependencies import starting_order
@@ -39,7 +40,7 @@ VOLUME_IN_USE = "the paused task may keep its volumes"
 
 
 @attrs.frozen
-class View(Names):
+class TargetView(Names):
     """A snapshot of the cluster that suffices to resolve a command's targets and predict its effect."""
 
     status: ClusterStatus
@@ -60,7 +61,7 @@ class Voters(Struct, frozen=True):
 
 
 @attrs.frozen
-class Ending:
+class ServiceOutage:
     """A service that would lose all its running tasks. `comes_back` is true if the managers would replace them."""
 
     service: str
@@ -71,12 +72,12 @@ class Ending:
 
 
 @attrs.frozen
-class Effect:
+class PredictedEffect:
     """The predicted effect of a command. `text` is empty if it is harmless; `voters` is None if no voter is lost."""
 
     text: str = ""
     loses_quorum: bool = False
-    endings: tuple[Ending, ...] = ()
+    endings: tuple[ServiceOutage, ...] = ()
     voters: Voters | None = None
     may_stop_writes: bool = False  # a majority is left, but cut links may keep it from electing a leader
 
@@ -91,8 +92,8 @@ class Effect:
 
 
 def predict_node_loss(
-    view: View, names: Collection[str], task_ids: Collection[str] = (), action: PowerAction = "kill"
-) -> Effect:
+    view: TargetView, names: Collection[str], task_ids: Collection[str] = (), action: PowerAction = "kill"
+) -> PredictedEffect:
     """Predict the effect of applying `action` to these nodes and tasks."""
     now = connectivity_from_status(view.status)
     lost = [name for name in names if name in now.live]
@@ -101,13 +102,13 @@ def predict_node_loss(
 
 
 def _predict_endings(
-    view: View,
+    view: TargetView,
     names: Collection[str],
     task_ids: Collection[str] = (),
     action: PowerAction = "kill",
     *,
     nodes_return: bool = False,
-) -> tuple[Ending, ...]:
+) -> tuple[ServiceOutage, ...]:
     """Return the services that lose all running tasks if these nodes are lost and `action` is applied to these tasks.
 
     Every prediction of whether a service comes back is made here. Dependencies are decided first, because one that
@@ -137,16 +138,16 @@ def _predict_endings(
             view = _with_tasks_ended(view, {task.id for task in lost})
         if len(lost) == len(own):
             wanted = service.mode.replicas if isinstance(service.mode, ReplicatedMode) else len(own)
-            endings.append(Ending(service.name, len(own), wanted, comes_back=not why, why=why))
+            endings.append(ServiceOutage(service.name, len(own), wanted, comes_back=not why, why=why))
     return tuple(sorted(endings, key=lambda ending: ending.service))
 
 
-def _available_nodes(view: View, without: Collection[str]) -> list[Node]:
+def _available_nodes(view: TargetView, without: Collection[str]) -> list[Node]:
     gone = {*without, *(node.name for node in view.status.nodes if node.state in ("down", "stopped"))}
     return [node for node in view.nodes if node.name not in gone and is_available(node)]
 
 
-def _with_tasks_ended(view: View, task_ids: Collection[str]) -> View:
+def _with_tasks_ended(view: TargetView, task_ids: Collection[str]) -> TargetView:
     def end(task: Task) -> Task:
         return attrs.evolve(task, status=TaskStatus(TaskState.SHUTDOWN, view.now), desired_state=TaskState.SHUTDOWN)
 
@@ -178,47 +179,49 @@ def _is_replaced_after(action: PowerAction, task: Task) -> bool:
     return False
 
 
-def predict_service_stop(view: View, services: Collection[Service], duration_text: str = "permanently") -> Effect:
+def predict_service_stop(
+    view: TargetView, services: Collection[Service], duration_text: str = "permanently"
+) -> PredictedEffect:
     ids = {service.id for service in services}
     ended = {task.id for task in view.tasks if task.service_id in ids}
     endings = tuple(attrs.evolve(ending, comes_back=False) for ending in _predict_endings(view, (), ended, "stop"))
     text = "; ".join(f"{ending.service}: {_describe_ended_tasks(ending.running)} {duration_text}" for ending in endings)
-    return Effect(text, endings=endings)
+    return PredictedEffect(text, endings=endings)
 
 
 def _describe_ended_tasks(count: int) -> str:
     return "its only running task ends" if count == 1 else f"all {count} running tasks end"
 
 
-def predict_demotion(view: View, names: Collection[str]) -> Effect:
+def predict_demotion(view: TargetView, names: Collection[str]) -> PredictedEffect:
     voters = {node.name for node in view.status.nodes if node.role == "manager"}
     lost = sorted(voters & set(names))
     if not lost:
-        return Effect()
+        return PredictedEffect()
     after, needed = len(voters) - len(lost), majority(len(voters) - len(lost))
     left = replace(connectivity_from_status(view.status).without(lost), needed=needed)
-    if left.writes is Writes.STOP:
+    if left.writes is WriteAvailability.STOP:
         text = f"{after} managers would be left, {needed} needed, {left.reach} reachable: no quorum"
-        return Effect(text, loses_quorum=True)
+        return PredictedEffect(text, loses_quorum=True)
     spare = _describe_outlook(after, left.reach, left)
     leads = f"{view.status.leader} is the leader and transfers leadership; " if view.status.leader in lost else ""
     text = f"{leads}managers {len(voters)} -> {after}; {needed} needed: {spare}"
-    return Effect(text, may_stop_writes=left.writes is Writes.MAY_STOP)
+    return PredictedEffect(text, may_stop_writes=left.writes is WriteAvailability.MAY_STOP)
 
 
-def predict_promotion(view: View, names: Collection[str]) -> Effect:
+def predict_promotion(view: TargetView, names: Collection[str]) -> PredictedEffect:
     voters = {node.name for node in view.status.nodes if node.role == "manager"}
     new = set(names) - voters
     if not new:
-        return Effect()
+        return PredictedEffect()
     after = len(voters | new)
     now = connectivity_from_status(view.status)
     then = replace(now, live=now.live | new, needed=majority(after))
     spare = _describe_outlook(after, then.reach, then)
-    return Effect(f"managers {len(voters)} -> {after}; {majority(after)} needed: {spare}")
+    return PredictedEffect(f"managers {len(voters)} -> {after}; {majority(after)} needed: {spare}")
 
 
-def predict_node_removal(view: View, names: Collection[str]) -> Effect:
+def predict_node_removal(view: TargetView, names: Collection[str]) -> PredictedEffect:
     """Predict the effect of removing these nodes from the swarm: managers are demoted, and all their tasks end."""
     effect = predict_demotion(view, names)
     endings = _predict_endings(view, names)
@@ -226,7 +229,7 @@ def predict_node_removal(view: View, names: Collection[str]) -> Effect:
     return attrs.evolve(effect, text=joined, endings=endings)
 
 
-def predict_partition(view: View, groups: Sequence[Collection[str]]) -> Effect:
+def predict_partition(view: TargetView, groups: Sequence[Collection[str]]) -> PredictedEffect:
     """Predict the effect of a partition between these groups of nodes.
 
     Unlisted nodes join the last group or, if there is only one group, form a second one.
@@ -240,7 +243,7 @@ def predict_partition(view: View, groups: Sequence[Collection[str]]) -> Effect:
     )
 
 
-def predict_link_cut(view: View, pairs: Iterable[tuple[str, str]]) -> Effect:
+def predict_link_cut(view: TargetView, pairs: Iterable[tuple[str, str]]) -> PredictedEffect:
     """Predict the effect of cutting these links. A one-way cut counts as two-way, because calls need both ways."""
     now = connectivity_from_status(view.status)
     cut = frozenset(map(frozenset, pairs))
@@ -249,7 +252,7 @@ def predict_link_cut(view: View, pairs: Iterable[tuple[str, str]]) -> Effect:
     return _build_effect(view, now, then, touched, "it is healed", _endings_after_cuts(view, then))
 
 
-def _endings_after_cuts(view: View, then: Connectivity) -> tuple[Ending, ...]:
+def _endings_after_cuts(view: TargetView, then: Connectivity) -> tuple[ServiceOutage, ...]:
     """Return the services that stay down because the leader gives up the nodes that it can no longer hear from.
 
     The other services lose nothing: a task on such a node keeps running, and gets a replacement.
@@ -259,14 +262,14 @@ def _endings_after_cuts(view: View, then: Connectivity) -> tuple[Ending, ...]:
     return tuple(ending for ending in endings if not ending.comes_back)
 
 
-def _cut_off_nodes(view: View, links: Connectivity) -> set[str]:
+def _cut_off_nodes(view: TargetView, links: Connectivity) -> set[str]:
     """Return the nodes that reach no manager of a majority. Without a majority, no node is marked down."""
     relays = [name for name in links.live if len(links.reached_by(name)) >= links.needed]
     names = (node.name for node in view.status.nodes)
     return {name for name in names if relays and all(frozenset((name, relay)) in links.cuts for relay in relays)}
 
 
-def predict_drain(view: View, names: Collection[str], *, stops_first: bool = True) -> Effect:
+def predict_drain(view: TargetView, names: Collection[str], *, stops_first: bool = True) -> PredictedEffect:
     """Predict the effect of draining these nodes on the services that would stay down."""
     losing = _predict_endings(view, names)
     endings = tuple(one for one in losing if one.why == NO_NODE or (stops_first and not one.comes_back))
@@ -277,10 +280,10 @@ def predict_drain(view: View, names: Collection[str], *, stops_first: bool = Tru
     else:
         sentences = [f"{down}: {NO_NODE}" if down else ""]
     sentences += [f"{one.service} will stay down: {one.why}" for one in endings if one.service not in stranded]
-    return Effect("; ".join(filter(None, sentences)), endings=endings)
+    return PredictedEffect("; ".join(filter(None, sentences)), endings=endings)
 
 
-def describe_quorum(view: View) -> str:
+def describe_quorum(view: TargetView) -> str:
     """Describe the quorum, as in `5 of 5 managers reachable, 3 needed: 2 may fail`."""
     quorum = view.status.quorum
     tolerance = describe_tolerance(view.status)
@@ -301,8 +304,13 @@ def describe_tolerance(status: ClusterStatus) -> str:
 
 
 def _build_effect(
-    view: View, now: Connectivity, then: Connectivity, lost: Sequence[str], recovery: str, endings: tuple[Ending, ...]
-) -> Effect:
+    view: TargetView,
+    now: Connectivity,
+    then: Connectivity,
+    lost: Sequence[str],
+    recovery: str,
+    endings: tuple[ServiceOutage, ...],
+) -> PredictedEffect:
     quorum = view.status.quorum
     up_before = min(quorum.reachable, now.reach) if now.cuts else quorum.reachable  # a new cut may be unnoticed
     up_after = max(0, up_before - max(0, now.reach - then.reach))
@@ -311,17 +319,17 @@ def _build_effect(
     if leader is not None and leader in lost:
         sentences.append(f"{leader} is the leader")
     loses = up_after < quorum.needed
-    may_stop = bool(lost) and not loses and then.writes is Writes.MAY_STOP
+    may_stop = bool(lost) and not loses and then.writes is WriteAvailability.MAY_STOP
     if up_before != up_after or sentences or may_stop:
         sentences.append(f"reachable voters {up_before} of {quorum.voters} -> {up_after} of {quorum.voters}")
         outcome = f"writes stop until {recovery}" if loses else _describe_outlook(quorum.voters, up_after, then)
         sentences.append(f"{quorum.needed} needed: {outcome}")
     text = "; ".join(filter(None, [*sentences, _describe_last_task_losses(endings)]))
     change = Voters(up_before, up_after, quorum.voters, quorum.needed) if up_before != up_after else None
-    return Effect(text, loses and (up_before != up_after or bool(lost)), endings, change, may_stop)
+    return PredictedEffect(text, loses and (up_before != up_after or bool(lost)), endings, change, may_stop)
 
 
-def _describe_last_task_losses(endings: Sequence[Ending]) -> str:
+def _describe_last_task_losses(endings: Sequence[ServiceOutage]) -> str:
     if not endings:
         return ""
     names = ", ".join(ending.service for ending in endings)
@@ -330,9 +338,9 @@ def _describe_last_task_losses(endings: Sequence[Ending]) -> str:
 
 
 def _describe_outlook(voters: int, up: int, connectivity: Connectivity) -> str:
-    if connectivity.writes is Writes.MAY_STOP:
+    if connectivity.writes is WriteAvailability.MAY_STOP:
         return "writes may stop, because the cut links can prevent an election"
-    quorum = Quorum(voters, up, held=True, connectivity=connectivity)
+    quorum = QuorumState(voters, up, held=True, connectivity=connectivity)
     return quorum.risk or f"{quorum.may_fail} more may fail"
 
 

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from swarmtui.datadir.cluster_records import ClusterRecord
     from swarmtui.host.provision.recovery import Epoch
     from swarmtui.host.provision.restore import Backup
-    from swarmtui.host.provision.survey import Survey
+    from swarmtui.host.provision.survey import ManagerSurvey
     from swarmtui.objects.manifest import Manifest
     from swarmtui.objects.specs import ServiceSpec
     from swarmtui.project.cluster_file import ClusterFile
@@ -85,7 +85,7 @@ class Machine(Protocol):
 
     async def wait_for_host_exit(self, directory: Path) -> bool: ...
     def remove(self, directory: Path, record: ClusterRecord | None = None, volumes: Collection[str] = ()) -> None: ...
-    def survey_managers(self, directory: Path) -> Sequence[Survey]:
+    def survey_managers(self, directory: Path) -> Sequence[ManagerSurvey]:
         """Inspect the stored state of every manager. Running managers are listed without their state."""
         ...
 

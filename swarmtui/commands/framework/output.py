@@ -100,7 +100,7 @@ class Failure:
         return cls(str(error), error.problem)
 
 
-class Progress(Struct, frozen=True):
+class WaitProgress(Struct, frozen=True):
     """The progress of a waiting command. Each item replaces the previous one, and the last has `done` set."""
 
     title: str
@@ -130,7 +130,7 @@ class ProjectProgress(Struct, frozen=True):
     done: bool = False
 
 
-Item = Listing | Document | Inspection | Line | Note | Failure | Progress | ProjectProgress
+Item = Listing | Document | Inspection | Line | Note | Failure | WaitProgress | ProjectProgress
 
 
 class Output(Protocol):
@@ -139,7 +139,7 @@ class Output(Protocol):
     def show(self, item: Item) -> None: ...
 
 
-class Recorder(Struct):
+class CollectedOutput(Struct):
     items: list[Item] = field(default_factory=list)
 
     def show(self, item: Item) -> None:

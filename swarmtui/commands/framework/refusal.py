@@ -9,7 +9,7 @@ from msgspec import Struct
 from swarmtui.commands.framework.errors import CommandFailed, TryLater
 
 
-class Reason(enum.Enum):
+class RefusalReason(enum.Enum):
     OTHER_NAME = enum.auto()  # the command states another name than the cluster's
     OTHER_FILES = enum.auto()  # it would delete from a cluster that other files created
     INCLUDED = enum.auto()  # it would stop or delete the project that includes this directory
@@ -23,10 +23,12 @@ class Reason(enum.Enum):
     STOPPING = enum.auto()  # this cluster, or the directory's earlier one, has not ended yet
 
 
-class Refusal(Struct, frozen=True):
-    reason: Reason
+class CommandRefusal(Struct, frozen=True):
+    reason: RefusalReason
     text: str
 
     @property
     def error(self) -> CommandFailed:
-        return (TryLater if self.reason in (Reason.INCLUDED, Reason.STOPPING) else CommandFailed)(self.text)
+        return (TryLater if self.reason in (RefusalReason.INCLUDED, RefusalReason.STOPPING) else CommandFailed)(
+            self.text
+        )

@@ -30,7 +30,7 @@ class RequestState(enum.StrEnum):
     UNKNOWN = "unknown"  # may have taken effect, or still may
 
 
-class Request(Struct):
+class LoggedRequest(Struct):
     text: str
     key: str
     state: RequestState = RequestState.PENDING
@@ -47,14 +47,14 @@ class Request(Struct):
 class RequestLog:
     """The latest requests, oldest first. `nursery` runs the requests that are still pending when their command ends."""
 
-    requests: deque[Request] = attrs.field(factory=lambda: deque(maxlen=REQUESTS_MAX))
+    requests: deque[LoggedRequest] = attrs.field(factory=lambda: deque(maxlen=REQUESTS_MAX))
     nursery: trio.Nursery | None = None
 
     @contextmanager
-    def track(self, verb: str, key: str, value: bytes | None = None, *, node: str = "") -> Iterator[Request]:
+    def track(self, verb: str, key: str, value: bytes | None = None, *, node: str = "") -> Iterator[LoggedRequest]:
         """Record a request that is pending until the block ends."""
         text = f"{verb} {_abbreviate_value(key.encode())}" + ("" if value is None else f"={_abbreviate_value(value)}")
-        request = Request(f"{text} at {node}" if node else text, key)
+        request = LoggedRequest(f"{text} at {node}" if node else text, key)
         request.value_written = "" if value is None else _abbreviate_value(value)
         self.requests.append(request)
         try:

@@ -7,7 +7,7 @@ from collections.abc import Awaitable, Callable
 import attrs
 
 from swarmtui.commands.framework.command import Arguments, Context
-from swarmtui.commands.framework.output import ProjectProgress, Recorder
+from swarmtui.commands.framework.output import CollectedOutput, ProjectProgress
 
 HEALTH_TIMEOUT_S = 5.0  # how long to wait for health; after that, the console shows what is wrong
 
@@ -26,7 +26,7 @@ class RestOfUp:
         stop: Callable[[Context], Awaitable[None]],
     ) -> None:
         self.selection_arguments = selection_arguments  # arguments that make another `up` select the same services
-        self.buffer = Recorder()
+        self.buffer = CollectedOutput()
         self.error: Exception | None = None
         self.should_stop = False  # whether the user chose in the console to stop the project
         self._context = attrs.evolve(context, out=self.buffer, confirm=None)

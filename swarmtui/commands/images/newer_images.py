@@ -7,7 +7,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.interactive.attach import NotReached
+from swarmtui.commands.interactive.attach import TaskUnreachable
 from swarmtui.engine.address import NoEngine, find_engine
 from swarmtui.engine.labels import CLUSTER, SERVICE
 from swarmtui.engine.leftovers import node_engines
@@ -31,7 +31,7 @@ async def newer_images(context: Context, services: Iterable[Service]) -> dict[st
 
     newer = {}
     for address in engine_addresses(context):
-        with suppress(NotReached):  # the tasks report an unreachable engine
+        with suppress(TaskUnreachable):  # the tasks report an unreachable engine
             async with connect_to_engine(address) as engine:
                 images = {name: await engine.image(name) for name in set(map(_image_name, pinned))}
                 for service in pinned:

@@ -12,7 +12,7 @@ from typing import Any, Protocol
 import attrs
 import trio
 
-from swarmtui.agent.launcher.frames import BadFrame, FrameReader, pack
+from swarmtui.agent.launcher.frames import BadLauncherFrame, LauncherFrameReader, pack
 from swarmtui.commands.interactive.local_terminal import (
     STANDARD_INPUT,
     STANDARD_OUTPUT,
@@ -27,7 +27,7 @@ from swarmtui.util.exception_groups import open_unwrapping_nursery
 SIGNALED = 128  # exit code after a signal: this plus the signal number
 
 
-class NotReached(Exception):
+class TaskUnreachable(Exception):
     """The task or its container engine cannot be reached. The message is meant for the user."""
 
 
@@ -88,7 +88,7 @@ async def attach_terminal(path: str, *, is_terminal: bool, keys: bytes | None) -
     try:
         stream = await trio.open_unix_socket(path)
     except OSError as error:
-        raise NotReached(f"cannot connect to the task: {error.strerror or error}") from None
+        raise TaskUnreachable(f"cannot connect to the task: {error.strerror or error}") from None
     async with stream:
         return await relay_terminal(LauncherEndpoint(stream), is_terminal=is_terminal, keys=keys)
 
@@ -132,8 +132,8 @@ async def relay_terminal(task: TaskEndpoint, *, is_terminal: bool, keys: bytes |
 
 
 async def _receive_frames(stream: trio.SocketStream) -> AsyncIterator[dict[str, Any]]:
-    reader = FrameReader()
-    with contextlib.suppress(trio.BrokenResourceError, BadFrame):
+    reader = LauncherFrameReader()
+    with contextlib.suppress(trio.BrokenResourceError, BadLauncherFrame):
         async for data in stream:
             for frame in reader.feed(bytes(data)):
                 if frame is not None:

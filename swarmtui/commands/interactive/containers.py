@@ -15,7 +15,7 @@ import attrs
 import trio
 
 from swarmtui.agent.processes.usage import Usage
-from swarmtui.commands.interactive.attach import NotReached, relay_terminal
+from swarmtui.commands.interactive.attach import TaskUnreachable, relay_terminal
 from swarmtui.commands.interactive.unread_output import UnreadOutput
 from swarmtui.engine.address import unreachable_text
 from swarmtui.engine.api import Attachment, Engine, EngineAway, EngineRefused
@@ -34,9 +34,9 @@ async def connect_to_engine(address: str) -> AsyncIterator[Engine]:
         async with contextlib.aclosing(Engine(address)) as engine:
             yield engine
     except EngineAway as error:
-        raise NotReached(unreachable_text(address, error)) from None
+        raise TaskUnreachable(unreachable_text(address, error)) from None
     except EngineRefused as error:
-        raise NotReached(str(error)) from None
+        raise TaskUnreachable(str(error)) from None
 
 
 async def remove_stack_network(directory: Path, cluster_id: str, stack: str) -> None:
@@ -96,7 +96,7 @@ async def attach(address: str, id: str, *, is_terminal: bool, keys: bytes | None
 
 async def usage_of_container(address: str, id: str) -> Usage | None:
     """Return a container's resource usage, or None if it has exited or the engine does not respond."""
-    with trio.move_on_after(USAGE_TIMEOUT_S), contextlib.suppress(NotReached):
+    with trio.move_on_after(USAGE_TIMEOUT_S), contextlib.suppress(TaskUnreachable):
         async with connect_to_engine(address) as engine:
             return read_usage(await engine.stats(id))
     return None

@@ -34,13 +34,13 @@ for round in 1 2 3; do signal_marked 9 "$1"; done
 
 
 @attrs.define
-class Guard:
+class ExecGuard:
     variables: dict[str, str]  # the mark to give to the command; empty if the guard could not start
     has_command_ended: bool = False  # if so, the daemons that it started keep running
 
 
 @contextlib.asynccontextmanager
-async def guard_command(address: str, container: str, user: str) -> AsyncIterator[Guard]:
+async def guard_command(address: str, container: str, user: str) -> AsyncIterator[ExecGuard]:
     """Stop the marked processes on exit, and wait for that. Raises NotReached.
 
     `user` must be the command's, because even root in a container cannot read another user's environment.
@@ -48,7 +48,7 @@ async def guard_command(address: str, container: str, user: str) -> AsyncIterato
     value = secrets.token_hex(8)
     argv = (SHELL, "-c", SCRIPT, SHELL, f"{MARK_VARIABLE}={value}")
     async with connect_to_engine(address) as engine, contextlib.AsyncExitStack() as stack:
-        guard = Guard({})
+        guard = ExecGuard({})
         with contextlib.suppress(EngineRefused):  # for example, the image has no shell
             shell = await engine.attach_exec(
                 await engine.create_exec(container, argv, {"AttachStdin": True, "User": user})
@@ -60,7 +60,7 @@ async def guard_command(address: str, container: str, user: str) -> AsyncIterato
         yield guard
 
 
-async def _finish(shell: Attachment, guard: Guard) -> None:
+async def _finish(shell: Attachment, guard: ExecGuard) -> None:
     with trio.move_on_after(STOP_TIMEOUT_S, shield=True), contextlib.suppress(EngineAway):  # the container has exited
         await shell.write(b"leave\n" if guard.has_command_ended else b"stop\n")
         async for _ in shell:

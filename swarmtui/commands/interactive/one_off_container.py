@@ -26,7 +26,7 @@ from swarmtui.agent.containers.request import ContainerPlan, add_secrets, make_c
 from swarmtui.agent.containers.volumes import ensure_volumes, with_expanded_mounts
 from swarmtui.agent.task.executor import OnProgress, TaskRejected
 from swarmtui.agent.task.secret_files import SECRETS_NAME, write_files
-from swarmtui.commands.interactive.attach import NotReached
+from swarmtui.commands.interactive.attach import TaskUnreachable
 from swarmtui.commands.interactive.containers import connect_to_engine
 from swarmtui.commands.interactive.one_off import CannotRun, Project, one_off_task
 from swarmtui.datadir.host_info import running_host
@@ -42,7 +42,7 @@ from swarmtui.util import loopback
 
 
 @attrs.frozen
-class Request:
+class RunOverrides:
     """The options of `run` that override the service's settings. An empty `command` keeps the service's command."""
 
     command: Sequence[str]
@@ -53,7 +53,7 @@ class Request:
 
 @contextlib.asynccontextmanager
 async def create_one_off_container(
-    service: ServiceSpec, request: Request, project: Project, shell: Mapping[str, str], on_progress: OnProgress
+    service: ServiceSpec, request: RunOverrides, project: Project, shell: Mapping[str, str], on_progress: OnProgress
 ) -> AsyncIterator[tuple[Engine, str]]:
     """Create the container without starting it, and yield its engine and ID. Raises CannotRun."""
     env = project.task_environment(shell)
@@ -87,7 +87,7 @@ async def create_one_off_container(
                     container = await create_container(engine, name, config, task.spec, env)
                     await networking.connect(engine, container)
                     yield engine, container
-    except (NoEngine, NotReached, TaskRejected, OSError) as error:
+    except (NoEngine, TaskUnreachable, TaskRejected, OSError) as error:
         raise CannotRun(str(error)) from None
 
 
@@ -99,7 +99,7 @@ def _can_publish(port: PortConfig) -> bool:
     return not error
 
 
-def _apply_request(config: dict[str, Any], request: Request, labels: Mapping[str, str]) -> dict[str, Any]:
+def _apply_request(config: dict[str, Any], request: RunOverrides, labels: Mapping[str, str]) -> dict[str, Any]:
     variables = (f"{key}={value}" for key, value in dict(request.variables).items())
     return {
         **config,

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from swarmtui.commands.framework.command import Arguments, Context, option
 from swarmtui.commands.framework.output import Document
-from swarmtui.commands.logs.sources import Source
+from swarmtui.commands.logs.sources import LogSource
 from swarmtui.commands.query.time_span import Span, requested_span
 from swarmtui.wire.task_calls import OUTPUT_TAIL_MAX, OutputLine
 
@@ -67,13 +67,13 @@ class LinePrinter:
     _context: Context
     _request: LogRequest
     # Unfinished lines, by (task ID, stream).
-    _unfinished: dict[tuple[str, str], tuple[Source, OutputLine]] = attrs.field(factory=dict)
+    _unfinished: dict[tuple[str, str], tuple[LogSource, OutputLine]] = attrs.field(factory=dict)
     # The number of characters already shown of each unfinished line.
     _previewed: dict[tuple[str, str], int] = attrs.field(factory=dict)
     _shades: dict[str, int] = attrs.field(factory=dict)  # colour index by service ID
     any: bool = False
 
-    def show(self, source: Source, line: OutputLine) -> None:
+    def show(self, source: LogSource, line: OutputLine) -> None:
         self.any = True
         key = (source.task.id, line.stream)
         _, before = self._unfinished.pop(key, (source, None))
@@ -112,7 +112,7 @@ def _join_parts(before: OutputLine, line: OutputLine) -> OutputLine:
 
 
 def _make_document(
-    source: Source, line: OutputLine, joined_line: OutputLine, request: LogRequest, *, is_partial: bool = False
+    source: LogSource, line: OutputLine, joined_line: OutputLine, request: LogRequest, *, is_partial: bool = False
 ) -> Document:
     head = "" if request.raw else f"{source.prefix}    | "
     if request.with_time:

@@ -15,21 +15,21 @@ from collections.abc import Callable, Iterable
 import attrs
 import trio
 
-from swarmtui.commands.logs.sources import Source
+from swarmtui.commands.logs.sources import LogSource
 from swarmtui.wire.task_calls import OutputLine
 
 REORDER_WINDOW_S = 0.05  # how long a live line waits for earlier lines of other tasks
 HELD_LINES_MAX = 1000  # buffered past lines per task
 STALL_TIMEOUT_S = 10.0  # timeout for the next lines of a task that has already responded
 
-Show = Callable[[Source, OutputLine], None]
+Show = Callable[[LogSource, OutputLine], None]
 
 
 @attrs.define(eq=False)
 class _Backlog:
     """One task's past lines that have been received but not yet printed."""
 
-    source: Source
+    source: LogSource
     lines: deque[OutputLine] = attrs.field(factory=deque)
     has_responded: bool = False  # a response has arrived, possibly without lines
     complete: bool = False
@@ -49,7 +49,7 @@ class PastMerger:
     respond in time is dropped from the merge, and its later output counts as live.
     """
 
-    def __init__(self, show: Show, sources: Iterable[Source]) -> None:
+    def __init__(self, show: Show, sources: Iterable[LogSource]) -> None:
         self._show = show
         self._backlogs = {source.task.id: _Backlog(source) for source in sources}
         self._awaited = dict(self._backlogs)  # tasks whose next line has not arrived yet
@@ -58,11 +58,11 @@ class PastMerger:
         self._changed = trio.Event()
         self._shown = trio.Event()
 
-    def is_merging(self, source: Source) -> bool:
+    def is_merging(self, source: LogSource) -> bool:
         """Whether this task is still part of the merge, so that its lines count as past output."""
         return source.task.id in self._backlogs
 
-    async def hold(self, source: Source, lines: Iterable[OutputLine]) -> None:
+    async def hold(self, source: LogSource, lines: Iterable[OutputLine]) -> None:
         """Buffer a task's next lines, and wait until there is room for more."""
         backlog = self._backlogs.get(source.task.id)
         if backlog is None:
@@ -77,7 +77,7 @@ class PastMerger:
             backlog.room = trio.Event()
             await backlog.room.wait()
 
-    def mark_complete(self, source: Source) -> None:
+    def mark_complete(self, source: LogSource) -> None:
         """Record that all of this task's past lines have arrived."""
         backlog = self._backlogs.get(source.task.id)
         if backlog is not None:
@@ -89,9 +89,9 @@ class PastMerger:
     async def wait_until_shown(self) -> None:
         await self._shown.wait()
 
-    async def show_all(self, timeout_s: float) -> list[Source]:
+    async def show_all(self, timeout_s: float) -> list[LogSource]:
         """Print the past lines of all tasks. Return the tasks that were dropped because they timed out."""
-        left_out: list[Source] = []
+        left_out: list[LogSource] = []
         while self._backlogs:
             if not self._awaited:
                 self._show_next()
@@ -142,7 +142,7 @@ class LiveMerger:
     _latest: dict[str, float] = attrs.field(factory=dict)  # time of the latest line, by task ID
     _has_lines: trio.Event = attrs.field(factory=trio.Event)
 
-    def hold(self, source: Source, lines: Iterable[OutputLine]) -> None:
+    def hold(self, source: LogSource, lines: Iterable[OutputLine]) -> None:
         for line in lines:
             time = max(line.time, self._latest.get(source.task.id, 0.0))
             self._latest[source.task.id] = time
@@ -176,5 +176,5 @@ class LiveMerger:
 class _HeldLine:
     received_at: float
     time: float  # when the line was written, or the previous line's time if that is later
-    source: Source
+    source: LogSource
     line: OutputLine

@@ -7,9 +7,17 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 import attrs
 
 from swarmtui.commands.framework.command import Arguments
-from swarmtui.commands.framework.effects import View
+from swarmtui.commands.framework.effects import TargetView
 from swarmtui.commands.query.listings import task_display_name
-from swarmtui.commands.query.targets import EVERY_KIND, Kind, TaskTarget, UnknownTarget, node_names, resolve, tasks_of
+from swarmtui.commands.query.targets import (
+    EVERY_KIND,
+    TargetKind,
+    TaskTarget,
+    UnknownTarget,
+    node_names,
+    resolve,
+    tasks_of,
+)
 from swarmtui.objects.records import Task
 from swarmtui.objects.stacks import stack_of
 from swarmtui.objects.states import TaskState
@@ -19,7 +27,7 @@ STACK_PREFIX = "stack/"
 
 
 @attrs.frozen
-class Source:
+class LogSource:
     """A task whose output is requested, with its node and line prefix. Output before the time `since` is skipped."""
 
     task: Task
@@ -30,8 +38,12 @@ class Source:
 
 
 def resolve_sources(
-    words: Sequence[str], view: View, arguments: Arguments, kinds: Collection[Kind] = EVERY_KIND, since: float = 0.0
-) -> list[Source]:
+    words: Sequence[str],
+    view: TargetView,
+    arguments: Arguments,
+    kinds: Collection[TargetKind] = EVERY_KIND,
+    since: float = 0.0,
+) -> list[LogSource]:
     """Return the started tasks that these arguments select, or all of them without arguments, oldest first.
 
     Output from before `since`, the cluster's start time, is included only for explicitly named tasks and slots.
@@ -51,9 +63,11 @@ def resolve_sources(
     return sorted(found.values(), key=_age_key)
 
 
-def with_stacks_expanded(words: Sequence[str], view: View, kinds: Collection[Kind] = EVERY_KIND) -> list[str]:
+def with_stacks_expanded(
+    words: Sequence[str], view: TargetView, kinds: Collection[TargetKind] = EVERY_KIND
+) -> list[str]:
     """Replace each stack name with its services. A node or service of that name wins, except for `stack/NAME`."""
-    if Kind.NODE not in kinds:  # `service logs` takes one service or task, as in Docker
+    if TargetKind.NODE not in kinds:  # `service logs` takes one service or task, as in Docker
         return list(words)
     taken = {*NODE_ROLES, *node_names(view).values(), *(service.name for service in view.services)}
     expanded = []
@@ -62,26 +76,26 @@ def with_stacks_expanded(words: Sequence[str], view: View, kinds: Collection[Kin
         services = [one for one in view.services if stack and stack_of(one.spec.labels) == stack]
         if not services and word.startswith(STACK_PREFIX):
             raise UnknownTarget(f"no such stack: {stack}; see: swarmtui stack ls")
-        expanded += [f"{Kind.SERVICE}/{service.name}" for service in services] or [word]
+        expanded += [f"{TargetKind.SERVICE}/{service.name}" for service in services] or [word]
     return expanded
 
 
-def _age_key(source: Source) -> tuple[int, str]:
+def _age_key(source: LogSource) -> tuple[int, str]:
     return source.task.spec_version, source.task.id
 
 
 def sources_for_tasks(
     tasks: Iterable[Task], names: Mapping[str, str], arguments: Arguments, since: float = 0.0
-) -> list[Source]:
+) -> list[LogSource]:
     """Return the tasks that have run at any time after `since`, oldest first. `names` maps node IDs to names."""
     started = (task for task in tasks if task.node_id and task.status.state >= TaskState.STARTING)
     ran = {task.id: task for task in started if not (task.status.state.is_terminal and task.status.timestamp < since)}
     return sorted((make_source(task, names, arguments, since) for task in ran.values()), key=_age_key)
 
 
-def make_source(task: Task, names: Mapping[str, str], arguments: Arguments, since: float = 0.0) -> Source:
+def make_source(task: Task, names: Mapping[str, str], arguments: Arguments, since: float = 0.0) -> LogSource:
     shown_names = {} if arguments.get_flag("no_resolve") else names
     with_id = arguments.get_flag("no_trunc") and not arguments.get_flag("no_task_ids")
     name = task_display_name(task, shown_names) + (f".{task.id}" if with_id else "")
     prefix = f"{name}@{shown_names.get(task.node_id, task.node_id)}"
-    return Source(task, task_display_name(task, names), names.get(task.node_id, task.node_id), prefix, since)
+    return LogSource(task, task_display_name(task, names), names.get(task.node_id, task.node_id), prefix, since)

@@ -16,16 +16,16 @@ import trio
 
 from swarmtui.client.errors import NoCluster, NoHost, Refused
 from swarmtui.commands.framework.command import Arguments, Context, flag
-from swarmtui.commands.framework.effects import View
+from swarmtui.commands.framework.effects import TargetView
 from swarmtui.commands.framework.errors import Reworded, SomeFailed, TryLater
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.logs.lines import TAIL, LinePrinter, LogRequest
 from swarmtui.commands.logs.merging import LiveMerger, PastMerger, Show
 from swarmtui.commands.logs.place import ReadPosition
-from swarmtui.commands.logs.sources import Source, resolve_sources, sources_for_tasks
+from swarmtui.commands.logs.sources import LogSource, resolve_sources, sources_for_tasks
 from swarmtui.commands.options.compose import NO_COLOR
 from swarmtui.commands.query.listing_options import NO_RESOLVE
-from swarmtui.commands.query.targets import EVERY_KIND, Kind
+from swarmtui.commands.query.targets import EVERY_KIND, TargetKind
 from swarmtui.commands.query.time_span import SINCE, UNTIL
 from swarmtui.commands.query.views import fetch, fetch_view, paused_nodes
 from swarmtui.objects.states import TaskState
@@ -63,7 +63,7 @@ async def show_logs(
     context: Context,
     arguments: Arguments,
     words: Sequence[str],
-    kinds: Collection[Kind] = EVERY_KIND,
+    kinds: Collection[TargetKind] = EVERY_KIND,
     *,
     as_docker: bool = False,
 ) -> None:
@@ -77,15 +77,15 @@ async def show_logs(
     is_all = as_docker or arguments.if_declared("all") or request.span.since is not None
     started_at = 0.0 if is_all else await _cluster_start_time(context)
 
-    def find(now: View, targets: Sequence[str] = words) -> list[Source]:
+    def find(now: TargetView, targets: Sequence[str] = words) -> list[LogSource]:
         return resolve_sources(targets, now, arguments, kinds, started_at)
 
     notes = _MissingOutputNotes(context)
     if request.follow:
         view = await fetch_view(context, "node", "service", "task")
 
-        def find_remaining(now: View) -> list[Source]:
-            found: list[Source] = []
+        def find_remaining(now: TargetView) -> list[LogSource]:
+            found: list[LogSource] = []
             for targets in [[word] for word in words] or [[]]:
                 with suppress(ExpectedError):  # this target is gone, and the others are still followed
                     found += find(now, targets)
@@ -125,7 +125,7 @@ async def _cluster_start_time(context: Context) -> float:
 
 
 async def _show_from_nodes(
-    context: Context, request: LogRequest, sources: Sequence[Source], show: Show, notes: _MissingOutputNotes
+    context: Context, request: LogRequest, sources: Sequence[LogSource], show: Show, notes: _MissingOutputNotes
 ) -> None:
     paused = await paused_nodes(context.cluster)
     skipped = [source for source in sources if source.task.node_id in paused]
@@ -137,7 +137,7 @@ async def _show_from_nodes(
 
 async def _show_past_output(
     request: LogRequest,
-    sources: Sequence[Source],
+    sources: Sequence[LogSource],
     show: Show,
     notes: _MissingOutputNotes,
     stream: Stream,
@@ -145,7 +145,7 @@ async def _show_past_output(
 ) -> None:
     past = PastMerger(show, sources)
 
-    async def read(source: Source) -> None:
+    async def read(source: LogSource) -> None:
         if request.needs_client_side_tail:
             last: deque[OutputLine] = deque(maxlen=request.tail)
             async for response in _stream_task_output(notes, request, source, stream):
@@ -168,9 +168,9 @@ async def _show_past_output(
 async def _follow_logs(
     context: Context,
     request: LogRequest,
-    view: View,
-    sources: Sequence[Source],
-    find: Callable[[View], list[Source]],
+    view: TargetView,
+    sources: Sequence[LogSource],
+    find: Callable[[TargetView], list[LogSource]],
     lines: LinePrinter,
     notes: _MissingOutputNotes,
 ) -> None:
@@ -180,7 +180,7 @@ async def _follow_logs(
 
     had_started = {task.id for task in view.tasks if task.status.state >= TaskState.RUNNING} | seen
 
-    async def follow_one(source: Source) -> None:
+    async def follow_one(source: LogSource) -> None:
         wanted = request if source.task.id in had_started else attrs.evolve(request, tail=OUTPUT_TAIL_MAX)
         async for response in _stream_task_output(notes, wanted, source, context.cluster.stream):
             if not past.is_merging(source):
@@ -213,7 +213,9 @@ async def _follow_logs(
     past.show_held()  # --until may have cancelled the merge
 
 
-async def _refresh_sources(context: Context, old_view: View, resolve: Callable[[View], list[Source]]) -> list[Source]:
+async def _refresh_sources(
+    context: Context, old_view: TargetView, resolve: Callable[[TargetView], list[LogSource]]
+) -> list[LogSource]:
     """Resolve the targets again. Return [] after a temporary failure.
 
     Raises NoHost or NoCluster once the cluster has stopped.
@@ -239,24 +241,24 @@ class _MissingOutputNotes:
     _unread: dict[str, ExpectedError] = attrs.field(factory=dict)  # by task ID
     _printed: set[str] = attrs.field(factory=set)
     _with_output: set[str] = attrs.field(factory=set)  # IDs of the tasks and services that have output
-    _held: list[tuple[Source, str]] | None = attrs.field(factory=list)  # None once the past output has been printed
+    _held: list[tuple[LogSource, str]] | None = attrs.field(factory=list)  # None once the past output has been printed
 
-    def report_unread(self, source: Source, error: ExpectedError) -> None:
+    def report_unread(self, source: LogSource, error: ExpectedError) -> None:
         if source.task.id not in self._unread:
             self._unread[source.task.id] = error
             self._context.out.show(Note(f"{source.prefix}: {error}"))
 
-    def forget_unread(self, source: Source) -> None:
+    def forget_unread(self, source: LogSource) -> None:
         self._unread.pop(source.task.id, None)
 
     def raise_if_unread(self) -> None:
         if self._unread:
             raise SomeFailed.of(self._unread.values())
 
-    def record_output(self, source: Source) -> None:
+    def record_output(self, source: LogSource) -> None:
         self._with_output.update((source.task.id, source.task.service_id))
 
-    async def report(self, source: Source, missing: str) -> None:
+    async def report(self, source: LogSource, missing: str) -> None:
         if self._held is None or source.task.id in self._with_output:
             await self._print_notes([(source, missing)])
         else:
@@ -268,7 +270,7 @@ class _MissingOutputNotes:
             [(source, missing) for source, missing in held if source.task.service_id not in self._with_output]
         )
 
-    async def _print_notes(self, sources_without_output: Sequence[tuple[Source, str]]) -> None:
+    async def _print_notes(self, sources_without_output: Sequence[tuple[LogSource, str]]) -> None:
         errors = await self._fetch_task_errors(
             {source.task.service_id for source, _ in sources_without_output if not source.task.status.error}
         )
@@ -292,7 +294,7 @@ class _MissingOutputNotes:
 
 
 async def _stream_task_output(
-    notes: _MissingOutputNotes, request: LogRequest, source: Source, stream: Stream
+    notes: _MissingOutputNotes, request: LogRequest, source: LogSource, stream: Stream
 ) -> AsyncIterator[OutputLines]:
     """Stream one task's lines within the time span, reporting missing output as a note.
 

@@ -12,9 +12,9 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.interactive import containers
-from swarmtui.commands.interactive.attach import Incomplete, NotReached
+from swarmtui.commands.interactive.attach import Incomplete, TaskUnreachable
 from swarmtui.commands.interactive.one_off import CannotRun, Project
-from swarmtui.commands.interactive.one_off_container import Request, create_one_off_container
+from swarmtui.commands.interactive.one_off_container import RunOverrides, create_one_off_container
 from swarmtui.commands.machine.foreground_container import run_in_foreground
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Task
@@ -26,7 +26,7 @@ CANNOT_RUN = 125  # the exit code that `docker run` uses
 CONCURRENT_REQUESTS_MAX = 32
 
 
-async def run_container(context: Context, service: ServiceSpec, request: Request, project: Project) -> int:
+async def run_container(context: Context, service: ServiceSpec, request: RunOverrides, project: Project) -> int:
 
     def show_note(text: str, trouble: str = "", pull: str = "") -> None:
         context.out.show(Note(text))
@@ -43,7 +43,7 @@ async def run_container(context: Context, service: ServiceSpec, request: Request
 async def attach_container(task: TaskSurroundings, *, is_terminal: bool, detach_keys: bytes | None) -> int:
     try:
         return await containers.attach(task.engine, task.container, is_terminal=is_terminal, keys=detach_keys)
-    except NotReached as error:
+    except TaskUnreachable as error:
         raise CommandFailed(str(error)) from None
     except Incomplete as error:
         raise FailedWith(str(error), error.exit_code) from None

@@ -40,7 +40,7 @@ if TYPE_CHECKING:
     from swarmtui.datadir.cluster_records import ClusterRecord
     from swarmtui.host.provision.recovery import Epoch
     from swarmtui.host.provision.restore import Backup
-    from swarmtui.host.provision.survey import Survey
+    from swarmtui.host.provision.survey import ManagerSurvey
     from swarmtui.project.cluster_file import ClusterFile
 
 __all__ = ["CLUSTER_DIRECTORY", "CLUSTER_FILE", "ThisMachine"]
@@ -183,7 +183,7 @@ class ThisMachine:
         except OSError as error:
             raise CommandFailed(f"cannot delete {directory}: {error.strerror}") from None
 
-    def survey_managers(self, directory: Path) -> Sequence[Survey]:
+    def survey_managers(self, directory: Path) -> Sequence[ManagerSurvey]:
         from swarmtui.host.provision.recovery import survey_managers
 
         try:
@@ -254,11 +254,11 @@ class ThisMachine:
         return memory_bytes_of_machine()
 
     async def attach(self, socket: str, *, is_terminal: bool, keys: bytes | None) -> int:
-        from swarmtui.commands.interactive.attach import Incomplete, NotReached, attach_terminal
+        from swarmtui.commands.interactive.attach import Incomplete, TaskUnreachable, attach_terminal
 
         try:
             return await attach_terminal(socket, is_terminal=is_terminal, keys=keys)
-        except NotReached as error:
+        except TaskUnreachable as error:
             raise CommandFailed(str(error)) from None
         except Incomplete as error:
             raise FailedWith(str(error), error.exit_code) from None

@@ -7,7 +7,7 @@ from contextlib import ExitStack, asynccontextmanager, contextmanager, suppress
 from pathlib import Path
 
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.interactive.attach import NotReached
+from swarmtui.commands.interactive.attach import TaskUnreachable
 from swarmtui.commands.interactive.containers import connect_to_engine
 from swarmtui.engine.api import Engine
 from swarmtui.engine.labels import CLUSTER, SERVICE, SLOT, slot_key
@@ -67,5 +67,5 @@ async def _connect_engine(address: str) -> AsyncIterator[Engine]:
     try:
         async with connect_to_engine(address) as engine:
             yield engine
-    except NotReached as error:
+    except TaskUnreachable as error:
         raise CommandFailed(str(error)) from None

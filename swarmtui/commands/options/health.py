@@ -6,7 +6,7 @@ import attrs
 
 from swarmtui.commands.framework.command import Arguments, Parameter, flag, option
 from swarmtui.commands.framework.errors import WrongUsage
-from swarmtui.objects.health import Kind
+from swarmtui.objects.health import CheckKind
 from swarmtui.objects.quantities import parse_duration_ns
 from swarmtui.objects.specs import ContainerSpec, HealthConfig
 from swarmtui.project.compose.healthcheck import parse_retries, parse_test
@@ -53,7 +53,7 @@ def with_health_options(container: ContainerSpec, arguments: Arguments, is_conta
         if written:
             raise WrongUsage("--no-healthcheck cannot be used with --health-* options")
         # Without a check of its own, a container has its image's.
-        return attrs.evolve(container, healthcheck=HealthConfig((Kind.NONE,)) if is_container else None)
+        return attrs.evolve(container, healthcheck=HealthConfig((CheckKind.NONE,)) if is_container else None)
     if not written:
         return container
     health = attrs.evolve(container.healthcheck or HealthConfig(), **written)

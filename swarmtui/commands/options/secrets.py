@@ -10,7 +10,7 @@ from swarmtui.commands.framework.command import Arguments, Completes, Context, P
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.objects.secret_references import CONFIG, KINDS, SECRET, reference_errors
 from swarmtui.objects.specs import ContainerSpec, FileReference, ServiceSpec
-from swarmtui.parsing.tables import Problems, Table
+from swarmtui.parsing.tables import FileTable, Problems
 from swarmtui.project.compose.secrets import REFERENCE_KEYS, read_reference
 
 
@@ -20,9 +20,9 @@ def parse_reference(text: str) -> FileReference:
     fields = {"source" if key == "src" else key: value for key, value in pairs}
     problems = Problems()
     with problems.collecting():
-        reference = read_reference(Table(fields, "", REFERENCE_KEYS, problems))
-    if problems.found:
-        raise ValueError(str(problems.found[0]))
+        reference = read_reference(FileTable(fields, "", REFERENCE_KEYS, problems))
+    if problems.errors:
+        raise ValueError(str(problems.errors[0]))
     return reference
 
 

@@ -12,7 +12,7 @@ import sys
 import trio
 
 from swarmtui.commands.framework.command import YES, Arguments, Command, Context
-from swarmtui.commands.framework.effects import Effect
+from swarmtui.commands.framework.effects import PredictedEffect
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.query.target_effects import predict_effect
@@ -51,12 +51,12 @@ async def _confirm(context: Context, command: Command, arguments: Arguments) -> 
         answered = effect.text
 
 
-async def _fetch_and_predict(context: Context, command: Command, arguments: Arguments) -> Effect:
+async def _fetch_and_predict(context: Context, command: Command, arguments: Arguments) -> PredictedEffect:
     """Predict the command's effect. If the cluster is unreadable, return an empty effect; the command then fails."""
     with trio.move_on_after(PREDICTION_TIMEOUT_S):
         try:
             view = await fetch_view(context, "node", "service", "task")
         except ExpectedError:
-            return Effect()
+            return PredictedEffect()
         return predict_effect(command, view, arguments)
-    return Effect()
+    return PredictedEffect()

@@ -12,7 +12,7 @@ from swarmtui.commands.framework.output import Failure
 from swarmtui.commands.query.container_state import ContainerState, container_state
 from swarmtui.commands.query.filters import apply_filters, parse_filter, task_filters
 from swarmtui.commands.query.listings import task_display_name, task_listing
-from swarmtui.commands.query.views import Tables
+from swarmtui.commands.query.views import TableSnapshot
 from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.dependencies import make_lookup, why_not_running
 from swarmtui.objects.records import Task
@@ -36,7 +36,7 @@ def given_filters(arguments: Arguments) -> list[tuple[str, str]]:
     return [*arguments.repeated(FILTER), *(("status", state) for state in states)]
 
 
-def filter_tasks(arguments: Arguments, tables: Tables, tasks: Sequence[Task]) -> list[Task]:
+def filter_tasks(arguments: Arguments, tables: TableSnapshot, tasks: Sequence[Task]) -> list[Task]:
     names = {task.id: task_display_name(task, {} if arguments.get(NO_RESOLVE) else tables.node_names) for task in tasks}
     down = down_nodes(tables.nodes)
     by_field = task_filters(names, tables.node_names)
@@ -44,7 +44,7 @@ def filter_tasks(arguments: Arguments, tables: Tables, tasks: Sequence[Task]) ->
     return apply_filters(tasks, given_filters(arguments), matches)
 
 
-def show_tasks(context: Context, arguments: Arguments, tables: Tables, tasks: Iterable[Task]) -> None:
+def show_tasks(context: Context, arguments: Arguments, tables: TableSnapshot, tasks: Iterable[Task]) -> None:
     """Print Docker's table of these tasks, honouring --filter, --no-trunc and --no-resolve."""
     resolve = not arguments.get(NO_RESOLVE)
     wanted = filter_tasks(arguments, tables, list(tasks))

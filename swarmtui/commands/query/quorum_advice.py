@@ -22,7 +22,7 @@ from swarmtui.commands.framework.errors import SomeFailed, TryLater
 from swarmtui.commands.framework.output import Failure
 from swarmtui.commands.query.log_replay import managers_reading_logs
 from swarmtui.datadir.manifest_file import UnreadableCluster
-from swarmtui.host.provision.survey import Condition, Survey
+from swarmtui.host.provision.survey import DirectoryCondition, ManagerSurvey
 from swarmtui.util.errors import ExpectedError
 from swarmtui.util.exception_groups import primary_error
 from swarmtui.util.threads import run_in_thread
@@ -73,7 +73,7 @@ class _VoterStates(Struct, frozen=True):
 
     needed: int
     voters: Sequence[NodePower]
-    lost: Sequence[Survey]
+    lost: Sequence[ManagerSurvey]
     has_faults: bool
 
     @property
@@ -82,7 +82,9 @@ class _VoterStates(Struct, frozen=True):
             return ""
         why = "; ".join(f"{one.name}: {one.text}" for one in self.lost)
         lost = f"{_names_with_verb(one.name for one in self.lost)} permanently lost ({why})"
-        if len(self.lost) == len(self.voters) and all(one.condition is not Condition.OLDER for one in self.lost):
+        if len(self.lost) == len(self.voters) and all(
+            one.condition is not DirectoryCondition.OLDER for one in self.lost
+        ):
             return f"{lost}: restore a backup in another directory, or here, which deletes the volumes: {RESTORE}"
         return f"{lost}: recover from a surviving manager: {FORCE_NEW_CLUSTER}"
 
@@ -111,7 +113,7 @@ async def _find_voters(cluster: Cluster, managers: Sequence[NodePower]) -> Seque
     return managers
 
 
-def _lost_voters(cluster: Cluster, voters: Sequence[NodePower]) -> Sequence[Survey]:
+def _lost_voters(cluster: Cluster, voters: Sequence[NodePower]) -> Sequence[ManagerSurvey]:
     from swarmtui.host.provision.recovery import lost_managers
 
     off = [node.name for node in voters if node.power in OFF]
@@ -132,7 +134,11 @@ async def with_quorum_advice(context: Context, raised: Exception) -> Exception:
     """Return the error to raise for a failed command, with recovery advice added if it failed for lack of a quorum."""
     error = primary_error(raised)
     may_lack_quorum = isinstance(error, ExpectedError) and error.is_temporary
-    if context.found is None or not may_lack_quorum or not (advice := await quorum_advice(context.found)):
+    if (
+        context.connected_cluster is None
+        or not may_lack_quorum
+        or not (advice := await quorum_advice(context.connected_cluster))
+    ):
         return raised
     if isinstance(error, SomeFailed):  # the failures were already printed
         context.out.show(Failure(advice))

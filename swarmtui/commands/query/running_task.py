@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from swarmtui.commands.framework.command import Arguments, Completes, Context, positional
-from swarmtui.commands.framework.effects import View
+from swarmtui.commands.framework.effects import TargetView
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.options.compose import REPLICA
 from swarmtui.commands.query.targets import (
-    Kind,
     NodeTarget,
     ServiceTarget,
+    TargetKind,
     TaskTarget,
     has_process,
     live_task,
@@ -39,13 +39,13 @@ async def running_tasks(context: Context, words: Sequence[str]) -> list[Task]:
     view = await fetch_view(context, "node", "service", "task")
     tasks = [] if words else [task for service in view.services for task in _live_tasks(view, ServiceTarget(service))]
     for word in words:
-        target = resolve(word, view, (Kind.TASK, Kind.SERVICE))
+        target = resolve(word, view, (TargetKind.TASK, TargetKind.SERVICE))
         assert not isinstance(target, NodeTarget)
         tasks += _live_tasks(view, target)
     return sorted(filter(has_process, tasks), key=lambda task: (task.service_name, task.slot))
 
 
-def _live_tasks(view: View, target: ServiceTarget | TaskTarget) -> list[Task]:
+def _live_tasks(view: TargetView, target: ServiceTarget | TaskTarget) -> list[Task]:
     """Return the target's live tasks. Stopping tasks are included only if there are no others."""
     if isinstance(target, TaskTarget):
         return [live_task(view, target)]
@@ -56,7 +56,7 @@ def _live_tasks(view: View, target: ServiceTarget | TaskTarget) -> list[Task]:
 async def locate_task(context: Context, word: str, attach: bool) -> tuple[Task, str, TaskSurroundings]:
     """Return the running task that `word` names, its node's name, and its environment."""
     view = await fetch_view(context, "node", "service", "task")
-    target = resolve(word, view, (Kind.TASK, Kind.SERVICE))
+    target = resolve(word, view, (TargetKind.TASK, TargetKind.SERVICE))
     assert not isinstance(target, NodeTarget)
     # Without a quorum, the store still has the tasks of a dead node as running.
     responding = {node.id for node in view.status.nodes if node.state in _RESPONDING}

@@ -12,7 +12,7 @@ from swarmtui.health.faults import ActiveFault, paused_tasks, resume_advice
 from swarmtui.health.headline import Replicas, headline
 from swarmtui.health.quorum import QuorumHealth
 from swarmtui.health.status import quorum_from_status
-from swarmtui.health.troubles import Kind, Trouble
+from swarmtui.health.troubles import Trouble, TroubleKind
 
 if TYPE_CHECKING:
     from swarmtui.client.status import ClusterStatus, NodeStatus, ServiceStatus
@@ -77,7 +77,7 @@ def format_status(
     if status.services:
         words = ", ".join(map(_describe_service, status.services))
         lines.append(f"services: {words}")
-    lines += [f"  {line}" for line in (*(one for one in troubles if one.kind is not Kind.TASK_PAUSED), *waiting)]
+    lines += [f"  {line}" for line in (*(one for one in troubles if one.kind is not TroubleKind.TASK_PAUSED), *waiting)]
     lines.append("tasks: not known, because no manager answers" if is_unread else f"tasks: {tasks}")
     lines += [f"fault: {fault}" for fault in status.faults]
     paused = paused_tasks(faults)

@@ -8,8 +8,8 @@ import attrs
 
 from swarmtui.commands.framework.command import YES, Arguments, Command
 from swarmtui.commands.framework.effects import (
-    Effect,
-    View,
+    PredictedEffect,
+    TargetView,
     predict_demotion,
     predict_drain,
     predict_node_loss,
@@ -32,19 +32,19 @@ from swarmtui.objects.states import UpdateOrder
 from swarmtui.wire.host_calls import PowerAction
 
 
-def predict_effect(command: Command, view: View, arguments: Arguments) -> Effect:
+def predict_effect(command: Command, view: TargetView, arguments: Arguments) -> PredictedEffect:
     """Predict a command's effect, or return an empty one if --yes is given.
 
     A command continues past unknown targets, so the effect of the remaining targets still counts.
     """
     effect = command.effect
     if effect is None or arguments.get(YES):
-        return Effect()
+        return PredictedEffect()
     with suppress(CommandFailed):
         return effect(view, arguments)
     targets = next((one for one in command.parameters if one.repeated and not one.flags), None)
     if targets is None:
-        return Effect()
+        return PredictedEffect()
 
     def with_targets(*words: object) -> Arguments:
         return Arguments({**arguments.values, targets.name: words})
@@ -55,11 +55,11 @@ def predict_effect(command: Command, view: View, arguments: Arguments) -> Effect
             effect(view, with_targets(word))
             found.append(word)
     with suppress(CommandFailed):  # valid targets can still conflict, like a node on both sides of a cut
-        return effect(view, with_targets(*found)) if found else Effect()
-    return Effect()
+        return effect(view, with_targets(*found)) if found else PredictedEffect()
+    return PredictedEffect()
 
 
-def power_off_effect(view: View, arguments: Arguments, action: PowerAction = "kill") -> Effect:
+def power_off_effect(view: TargetView, arguments: Arguments, action: PowerAction = "kill") -> PredictedEffect:
     """Predict the effect of killing, stopping or pausing the target nodes, tasks and services."""
     targets = [resolve(word, view) for word in arguments.get_texts("targets")]
     tasks = {target.task.id for target in targets if isinstance(target, TaskTarget)}
@@ -70,17 +70,17 @@ def power_off_effect(view: View, arguments: Arguments, action: PowerAction = "ki
     return predict_node_loss(view, node_names, tasks, action)
 
 
-def pause_effect(view: View, arguments: Arguments) -> Effect:
+def pause_effect(view: TargetView, arguments: Arguments) -> PredictedEffect:
     return power_off_effect(view, arguments, "pause")
 
 
-def restart_effect(view: View, arguments: Arguments, action: PowerAction = "restart") -> Effect:
+def restart_effect(view: TargetView, arguments: Arguments, action: PowerAction = "restart") -> PredictedEffect:
     """Like `power_off_effect`, but ignore services, whose tasks are restarted one at a time."""
     words = [word for word in arguments.get_texts("targets") if not isinstance(resolve(word, view), ServiceTarget)]
     return power_off_effect(view, Arguments({**arguments.values, "targets": words}), action)
 
 
-def stop_effect(view: View, arguments: Arguments) -> Effect:
+def stop_effect(view: TargetView, arguments: Arguments) -> PredictedEffect:
     """Like `power_off_effect`, but a stopped service stays down, even a global one."""
     targets = [resolve(word, view) for word in arguments.get_texts("targets") or [one.id for one in view.services]]
     stopped = predict_service_stop(
@@ -91,47 +91,47 @@ def stop_effect(view: View, arguments: Arguments) -> Effect:
     return attrs.evolve(rest, text="; ".join(filter(None, (rest.text, stopped.text))), endings=stopped.endings + others)
 
 
-def removal_effect(view: View, arguments: Arguments) -> Effect:
+def removal_effect(view: TargetView, arguments: Arguments) -> PredictedEffect:
     return predict_service_stop(view, [find_service(word, view.services) for word in arguments.get_texts("services")])
 
 
-def scale_effect(view: View, arguments: Arguments) -> Effect:
+def scale_effect(view: TargetView, arguments: Arguments) -> PredictedEffect:
     """Predict the effect of `service scale`, which ends the services that are scaled to zero."""
     replicas_of = dict(arguments.repeated(SCALES))
     stopping = [find_service(word, view.services) for word, count in replicas_of.items() if not count]
     return predict_service_stop(view, stopping)
 
 
-def update_effect(view: View, arguments: Arguments) -> Effect:
+def update_effect(view: TargetView, arguments: Arguments) -> PredictedEffect:
     """Predict the effect of `service update`, which is risky only with `--replicas 0` or `--rollback`."""
     if arguments.get_flag("rollback"):
         return rollback_effect(view, arguments)
     if arguments.get(REPLICAS) != 0:
-        return Effect()
+        return PredictedEffect()
     return predict_service_stop(view, [find_service(arguments.get_text("service"), view.services)])
 
 
-def rollback_effect(view: View, arguments: Arguments) -> Effect:
+def rollback_effect(view: TargetView, arguments: Arguments) -> PredictedEffect:
     """Predict the effect of `service rollback`, whose previous spec may have zero replicas."""
     service = find_service(arguments.get_text("service"), view.services)
     before = service.previous_spec
     if before is None or not attrs.evolve(service, spec=before).wants_none:
-        return Effect()
+        return PredictedEffect()
     return predict_service_stop(view, [service])
 
 
-def _target_node_names(view: View, arguments: Arguments) -> set[str]:
+def _target_node_names(view: TargetView, arguments: Arguments) -> set[str]:
     return {resolve_node(word, view).name for word in arguments.get_texts("nodes")}
 
 
-def drain_effect(view: View, arguments: Arguments) -> Effect:
+def drain_effect(view: TargetView, arguments: Arguments) -> PredictedEffect:
     stops_first = arguments.if_declared(DRAIN_ORDER) is not UpdateOrder.START_FIRST
     return predict_drain(view, _target_node_names(view, arguments), stops_first=stops_first)
 
 
-def demote_effect(view: View, arguments: Arguments) -> Effect:
+def demote_effect(view: TargetView, arguments: Arguments) -> PredictedEffect:
     return predict_demotion(view, _target_node_names(view, arguments))
 
 
-def node_removal_effect(view: View, arguments: Arguments) -> Effect:
+def node_removal_effect(view: TargetView, arguments: Arguments) -> PredictedEffect:
     return predict_node_removal(view, _target_node_names(view, arguments))

@@ -8,10 +8,10 @@ from contextlib import contextmanager
 from swarmtui.client import targets
 from swarmtui.client.errors import Refused
 from swarmtui.client.targets import EVERY_KIND as EVERY_KIND
-from swarmtui.client.targets import Kind as Kind
 from swarmtui.client.targets import NodeTarget as NodeTarget
 from swarmtui.client.targets import ServiceTarget as ServiceTarget
 from swarmtui.client.targets import Target as Target
+from swarmtui.client.targets import TargetKind as TargetKind
 from swarmtui.client.targets import TaskTarget as TaskTarget
 from swarmtui.client.targets import current_tasks as current_tasks
 from swarmtui.client.targets import has_process as has_process
@@ -19,7 +19,7 @@ from swarmtui.client.targets import live_task as live_task
 from swarmtui.client.targets import live_tasks as live_tasks
 from swarmtui.client.targets import node_names as node_names
 from swarmtui.client.targets import tasks_of as tasks_of
-from swarmtui.commands.framework.effects import View
+from swarmtui.commands.framework.effects import TargetView
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.objects.records import Node, Service
 from swarmtui.parsing.suggestions import LOOSELY_SIMILAR, did_you_mean
@@ -45,14 +45,14 @@ def as_command_errors() -> Iterator[None]:
         raise CommandFailed(str(error)) from None
 
 
-def resolve(word: str, view: View, kinds: Collection[Kind] = EVERY_KIND) -> Target:
+def resolve(word: str, view: TargetView, kinds: Collection[TargetKind] = EVERY_KIND) -> Target:
     """Resolve an argument to an object of one of these kinds. Raises UnknownTarget or AmbiguousTarget."""
     with as_command_errors():
         return targets.resolve(word, view, kinds)
 
 
-def resolve_node(word: str, view: View) -> NodeTarget:
-    target = resolve(word, view, (Kind.NODE,))
+def resolve_node(word: str, view: TargetView) -> NodeTarget:
+    target = resolve(word, view, (TargetKind.NODE,))
     if not isinstance(target, NodeTarget):
         raise UnknownTarget(f"no such node: {word}")
     return target

@@ -25,13 +25,13 @@ from swarmtui.wire.node_calls import Consistency, Records
 if TYPE_CHECKING:
     from swarmtui import client
     from swarmtui.client.status import ClusterStatus
-    from swarmtui.commands.framework.effects import View
-    from swarmtui.health.verdict import Verdict
+    from swarmtui.commands.framework.effects import TargetView
+    from swarmtui.health.verdict import ServiceVerdict
 
 HOST_TIMEOUT_S = 0.3
 
 
-class Tables(Struct, frozen=True):
+class TableSnapshot(Struct, frozen=True):
     """The records of some store tables, all read at the same log index."""
 
     index: int
@@ -59,7 +59,7 @@ class Tables(Struct, frozen=True):
             found[task.service_id].append(task)
         return found
 
-    def verdicts(self) -> list[Verdict]:
+    def verdicts(self) -> list[ServiceVerdict]:
         from swarmtui.health.verdict import judge_services  # listings do not need it
 
         return judge_services(self.services, self.tasks, self.nodes)
@@ -69,7 +69,7 @@ class Tables(Struct, frozen=True):
         return RowFormat(context.wall(), is_untruncated, self.stale, context.place.docker is not None)
 
 
-async def fetch_for_listing(context: Context, arguments: Arguments, *tables: str) -> Tables:
+async def fetch_for_listing(context: Context, arguments: Arguments, *tables: str) -> TableSnapshot:
     """Fetch tables for a listing, with a warning if they are stale. With --consistent, fail at once instead."""
     return await fetch(
         context, *tables, quiet=False, consistent=arguments.get_flag("consistent"), wait_for_leader=False
@@ -84,7 +84,7 @@ async def fetch(
     quiet: bool = True,
     consistent: bool = False,
     wait_for_leader: bool = True,
-) -> Tables:
+) -> TableSnapshot:
     """Fetch tables; warn if stale unless `quiet`. With `wait_for_leader`, a consistent read waits for an election."""
     consistency = Consistency.LINEARIZABLE if consistent else Consistency.VIEW
     read = partial(context.state.records, *tables, service_id=service_id, node_id=node_id)
@@ -96,9 +96,9 @@ async def fetch(
     return tables_from_records(records)
 
 
-def tables_from_records(records: Records) -> Tables:
+def tables_from_records(records: Records) -> TableSnapshot:
     found = records.records
-    return Tables(
+    return TableSnapshot(
         index=records.index,
         stale=records.stale,
         nodes=tuple(record for record in found if isinstance(record, Node)),
@@ -126,12 +126,12 @@ async def paused_nodes(cluster: client.Cluster) -> set[str]:
     return set()
 
 
-async def fetch_view(context: Context, *tables: str) -> View:
+async def fetch_view(context: Context, *tables: str) -> TargetView:
     """Fetch the status and these tables concurrently, for resolving targets and predicting effects."""
-    from swarmtui.commands.framework.effects import View  # slow to import, and listings do not need it
+    from swarmtui.commands.framework.effects import TargetView  # slow to import, and listings do not need it
 
-    async def fetch_tables() -> Tables:
-        return await fetch(context, *tables) if tables else Tables(0, False)
+    async def fetch_tables() -> TableSnapshot:
+        return await fetch(context, *tables) if tables else TableSnapshot(0, False)
 
     status, of_store = await gather(context.state.status, fetch_tables)
-    return View(status, of_store.nodes, of_store.services, of_store.tasks, of_store.stale, context.wall())
+    return TargetView(status, of_store.nodes, of_store.services, of_store.tasks, of_store.stale, context.wall())

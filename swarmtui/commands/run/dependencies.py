@@ -18,9 +18,9 @@ import trio
 
 from swarmtui.commands.apply.facts import read_snapshot, read_wanted
 from swarmtui.commands.apply.file_specs import is_written_from_file
-from swarmtui.commands.apply.inputs import Request, Verb
+from swarmtui.commands.apply.inputs import ApplyRequest, Verb
 from swarmtui.commands.apply.plan import decide_services
-from swarmtui.commands.apply.steps import Action, Decision
+from swarmtui.commands.apply.steps import Action, ServiceDecision
 from swarmtui.commands.deploy.project import LoadedProject
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith, SomeFailed
@@ -30,7 +30,7 @@ from swarmtui.commands.machine.child import SIGNALED
 from swarmtui.commands.machine.last_run import read_run, save_run
 from swarmtui.commands.machine.shutdown import shut_down
 from swarmtui.commands.options.up import UpOptions
-from swarmtui.commands.query.views import Tables, fetch
+from swarmtui.commands.query.views import TableSnapshot, fetch
 from swarmtui.commands.up.bring_up import bring_up
 from swarmtui.commands.waiting.polling import POLL_S, STALL_TIMEOUT_S, Poller
 from swarmtui.commands.waiting.stop_start import report_stopped
@@ -120,7 +120,7 @@ def _try_lock(path: Path, lock_mode: int, exit_stack: ExitStack) -> bool:
     return False
 
 
-def _is_outdated(decision: Decision) -> bool:
+def _is_outdated(decision: ServiceDecision) -> bool:
     """`run` applies the plan to ready dependencies only if the file has changed, so a migration does not repeat."""
     if decision.stored is None or decision.action is Action.UPDATE:
         return True
@@ -141,7 +141,7 @@ class _Dependencies:
         if not names or not machine.is_running(self._directory):
             return not names
         async with machine.connect(self._directory) as cluster:
-            tables = await fetch(attrs.evolve(self._context, found=cluster), "service", "task", "node")
+            tables = await fetch(attrs.evolve(self._context, connected_cluster=cluster), "service", "task", "node")
         deployed = [one for one in tables.services if one.name in names and one.run_state is not RunState.LEFT_OUT]
         if len(deployed) < len(names) or self._unmet_dependencies(tables) or self._find_trouble(tables, self._direct):
             return False
@@ -158,9 +158,9 @@ class _Dependencies:
         file = attrs.evolve(self._project.file, services={one.name: self._services[one.name] for one in services})
         file = await provide_images(self._context, file, self._project.env_file.parent, self._options)
         async with self._context.machine.connect(self._directory) as cluster:
-            context = attrs.evolve(self._context, found=cluster)
+            context = attrs.evolve(self._context, connected_cluster=cluster)
             facts = await read_wanted(context, file, await read_snapshot(context, file))
-        return any(map(_is_outdated, decide_services(Request(verb=Verb.RUN, file=file), facts)))
+        return any(map(_is_outdated, decide_services(ApplyRequest(verb=Verb.RUN, file=file), facts)))
 
     async def start(self) -> None:
         names = tuple(one.service for one in self._direct)
@@ -175,7 +175,7 @@ class _Dependencies:
         """Wait until every dependency's condition holds, because `up` may return while a migration is running."""
         last_note = ""
         async with self._context.machine.connect(self._directory) as cluster:
-            context = attrs.evolve(self._context, found=cluster)
+            context = attrs.evolve(self._context, connected_cluster=cluster)
             async for _ in Poller():
                 tables = await fetch(context, "service", "task", "node", consistent=True)
                 if not (missing := self._unmet_dependencies(tables)):
@@ -188,11 +188,11 @@ class _Dependencies:
     def _all_dependency_names(self, dependencies: tuple[Dependency, ...]) -> set[str]:
         return set(select_services(self._services, [one.service for one in dependencies]))
 
-    def _unmet_dependencies(self, tables: Tables) -> tuple[Dependency, ...]:
+    def _unmet_dependencies(self, tables: TableSnapshot) -> tuple[Dependency, ...]:
         lookup = make_lookup(tables.services, tables.tasks, tables.nodes, self._context.wall())
         return unmet_dependencies(self._direct, lookup)
 
-    def _find_trouble(self, tables: Tables, dependencies: tuple[Dependency, ...]) -> str:
+    def _find_trouble(self, tables: TableSnapshot, dependencies: tuple[Dependency, ...]) -> str:
         """Return why one of the dependencies cannot become ready, or "" if all still can."""
         names, tasks = self._all_dependency_names(dependencies), tables.tasks_by_service()
         missing = {one.service for one in self._unmet_dependencies(tables)}

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import attrs
 
-from swarmtui.commands.framework.refusal import Refusal
+from swarmtui.commands.framework.refusal import CommandRefusal
 from swarmtui.commands.up.plan import DataFacts, Prepare, creation_steps, data_refusal
 
 
@@ -26,7 +26,7 @@ class RunPlan:
     starts_dependencies: bool = False  # with an `up`, and a `down` afterwards if the cluster was not running
 
 
-def plan_run(facts: RunFacts) -> RunPlan | Refusal:
+def plan_run(facts: RunFacts) -> RunPlan | CommandRefusal:
     if refusal := data_refusal(facts.data):
         return refusal
     if facts.has_dependencies:

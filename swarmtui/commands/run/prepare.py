@@ -14,7 +14,7 @@ from swarmtui.commands.deploy.project import LoadedProject
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import TryLater
 from swarmtui.commands.framework.output import Note
-from swarmtui.commands.framework.refusal import Refusal
+from swarmtui.commands.framework.refusal import CommandRefusal
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.run.dependencies import StderrOutput, running_dependencies
 from swarmtui.commands.run.plan import RunFacts, plan_run
@@ -42,7 +42,7 @@ async def prepared_for_run(
         needs_cluster_volumes=service is not None and _needs_cluster_volumes(service),
     )
     plan = plan_run(facts)
-    if isinstance(plan, Refusal):
+    if isinstance(plan, CommandRefusal):
         raise plan.error
     # The `up` that starts the dependencies of a stopped cluster shows its own notes.
     for note in () if plan.starts_dependencies and not context.machine.is_running(project.directory) else survey.notes:

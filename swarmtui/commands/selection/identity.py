@@ -22,7 +22,7 @@ from swarmtui.client.discovery import cluster_option
 from swarmtui.commands.framework.command import Arguments, Command, Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note
-from swarmtui.commands.framework.refusal import Reason, Refusal
+from swarmtui.commands.framework.refusal import CommandRefusal, RefusalReason
 from swarmtui.commands.selection.files import COMPOSE_FILE
 from swarmtui.commands.selection.links import entered_project
 from swarmtui.commands.selection.project import Selection, explicit_selector, select, select_files_of
@@ -58,7 +58,7 @@ class Intent(enum.IntEnum):
 
 
 @attrs.frozen(kw_only=True)
-class Identity:
+class ProjectIdentity:
     """How the project that a command names differs from the cluster that it reaches."""
 
     cluster: str  # the cluster's name
@@ -77,20 +77,24 @@ class Identity:
         return (f"{self.new_name.source} is {self.new_name.name}, but the cluster keeps its name, {self.cluster}",)
 
 
-def identity_refusal(identity: Identity, intent: Intent) -> Refusal | None:
+def identity_refusal(identity: ProjectIdentity, intent: Intent) -> CommandRefusal | None:
     if identity.other_name:
         return _name_refusal(identity, identity.other_name, intent)
     if intent >= Intent.STOP and identity.included_file:
         problem = f"{identity.included_file} is only a part of the project in {identity.base}"
-        return Refusal(Reason.INCLUDED, f"{problem}; to act on that whole project, add {cluster_option(identity.base)}")
+        return CommandRefusal(
+            RefusalReason.INCLUDED, f"{problem}; to act on that whole project, add {cluster_option(identity.base)}"
+        )
     if intent >= Intent.DELETE and identity.new_name:
         return _name_refusal(identity, identity.new_name, intent)
     if intent >= Intent.DELETE and identity.has_other_files and not identity.names_second_file:
-        return Refusal(Reason.OTHER_FILES, f"the cluster {identity.cluster} {OTHER_FILES}; {_not_deleted(identity)}")
+        return CommandRefusal(
+            RefusalReason.OTHER_FILES, f"the cluster {identity.cluster} {OTHER_FILES}; {_not_deleted(identity)}"
+        )
     return None
 
 
-def _name_refusal(identity: Identity, stated: StatedName, intent: Intent) -> Refusal:
+def _name_refusal(identity: ProjectIdentity, stated: StatedName, intent: Intent) -> CommandRefusal:
     name = identity.cluster
     problem = f"{stated.source} is {stated.name}, but this directory's cluster is named {name}"
     advice = f"to use that cluster and its data: swarmtui -p {shlex.quote(name)} COMMAND"
@@ -102,10 +106,10 @@ def _name_refusal(identity: Identity, stated: StatedName, intent: Intent) -> Ref
         advice += f"; to delete them: {shlex.join(delete)}"
     elif intent is Intent.DELETE:
         advice = _not_deleted(identity)
-    return Refusal(Reason.OTHER_NAME, f"{problem}; {advice}; a second project needs its own directory")
+    return CommandRefusal(RefusalReason.OTHER_NAME, f"{problem}; {advice}; a second project needs its own directory")
 
 
-def _not_deleted(identity: Identity) -> str:
+def _not_deleted(identity: ProjectIdentity) -> str:
     """Say what -p would do without advising it, because the user may have meant only the data of a test."""
     return f"nothing was deleted; with -p {identity.cluster}, this would delete the data of {identity.cluster} itself"
 
@@ -129,7 +133,9 @@ def refuse_other_project(context: Context, directory: Path, intent: Intent) -> N
         context.out.show(Note(note))
 
 
-def read_identity(context: Context, directory: Path, cluster: Manifest, selection: Selection | None = None) -> Identity:
+def read_identity(
+    context: Context, directory: Path, cluster: Manifest, selection: Selection | None = None
+) -> ProjectIdentity:
     """Compare the command with the cluster that it selected. `selection` has its files, if they were selected too."""
     options, base = context.place.project, directory.parent
     is_selected = bool(explicit_selector(context)) or base == context.machine.default_base()
@@ -137,7 +143,7 @@ def read_identity(context: Context, directory: Path, cluster: Manifest, selectio
     is_task = bool(context.place.selector) and directory.name != DIRECTORY_NAME  # its credentials have no project
     names_files = bool(options.paths) or (selection is not None and selection.is_named)
     if is_task or (not names_files and (is_selected or is_named)):
-        return Identity(cluster=cluster.name, base=base)
+        return ProjectIdentity(cluster=cluster.name, base=base)
     selection = files_in_compose(context, selection or select_files_of(context, directory), cluster)
     stated = None if is_selected else stated_name(context, selection, cluster)
     kept = read_kept_files(directory, cluster)
@@ -151,7 +157,7 @@ def read_identity(context: Context, directory: Path, cluster: Manifest, selectio
     if stated is not None and stated.is_name_of(cluster, base.name):
         stated = None
     is_renamed = stated is not None and not is_named_by_run and _is_in_own_file(stated, selection, base, kept.names)
-    return Identity(
+    return ProjectIdentity(
         cluster=cluster.name,
         base=base,
         other_name=None if is_renamed else stated,

@@ -11,7 +11,7 @@ import trio
 
 from swarmtui.client.cluster import connect_to
 from swarmtui.commands.apply.carry_out import apply_project
-from swarmtui.commands.apply.inputs import Request, Verb
+from swarmtui.commands.apply.inputs import ApplyRequest, Verb
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Failure, Item
@@ -19,8 +19,8 @@ from swarmtui.commands.machine.machine import CLUSTER_DIRECTORY
 from swarmtui.commands.teaching.player import Player
 from swarmtui.commands.temporary.directory import temporary_directory
 from swarmtui.datadir.user_state import state_directory
-from swarmtui.lessons.lesson import Lesson, Step
-from swarmtui.lessons.variables import Condition
+from swarmtui.lessons.lesson import Lesson, LessonStep
+from swarmtui.lessons.variables import LessonCondition
 from swarmtui.objects.specs import ReplicatedMode
 from swarmtui.project.cluster_file import ClusterFile
 
@@ -49,18 +49,19 @@ def lesson_cluster(context: Context, lesson: Lesson, player: Player) -> Iterator
 
 async def _start_cluster(context: Context, directory: Path, lesson: Lesson, player: Player) -> None:
     file, first = lesson.cluster, lesson.cluster.managers[0].name
-    ready = [Condition(f"{node.name}.status", "==", "ready") for node in file.nodes]
+    ready = [LessonCondition(f"{node.name}.status", "==", "ready") for node in file.nodes]
     running = [
-        Condition(f"{name}.running", "==", str(spec.mode.replicas))
+        LessonCondition(f"{name}.running", "==", str(spec.mode.replicas))
         for name, spec in file.services.items()
         if isinstance(spec.mode, ReplicatedMode)
     ]
     await context.machine.ensure_host(directory)
     context.machine.register(directory)
     async with connect_to(directory) as cluster:
-        await player.play(Step(until=(Condition("leader", "!=", "none"), *ready)), cluster)
-        await apply_project(attrs.evolve(context, found=cluster), Request(verb=Verb.DEPLOY, file=file))
+        await player.play(LessonStep(until=(LessonCondition("leader", "!=", "none"), *ready)), cluster)
+        await apply_project(attrs.evolve(context, connected_cluster=cluster), ApplyRequest(verb=Verb.DEPLOY, file=file))
         await player.play(
-            Step(run=(f"raft transfer {first}",), until=(Condition("leader", "==", first), *running)), cluster
+            LessonStep(run=(f"raft transfer {first}",), until=(LessonCondition("leader", "==", first), *running)),
+            cluster,
         )
         await player.play(lesson.setup, cluster)

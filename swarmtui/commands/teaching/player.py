@@ -12,8 +12,8 @@ from swarmtui.client.errors import ClientError
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.request_log import RequestLog
 from swarmtui.commands.teaching.node_values import NodeValues
-from swarmtui.lessons.lesson import Step
-from swarmtui.lessons.variables import NONE, OUTCOME, Condition, Variables, collect_variables, fill_placeholders
+from swarmtui.lessons.lesson import LessonStep
+from swarmtui.lessons.variables import NONE, OUTCOME, LessonCondition, Variables, collect_variables, fill_placeholders
 from swarmtui.wire.node_calls import Consistency, ListRecords
 
 POLL_INTERVAL_S = 0.1
@@ -58,7 +58,7 @@ class Player:
             self.variables = {**self.variables, OUTCOME: self.request_log.requests[-1].outcome}
         return self.variables
 
-    async def play(self, step: Step, cluster: Cluster) -> None:
+    async def play(self, step: LessonStep, cluster: Cluster) -> None:
         """Play one step. Its time limit is extended when the cluster runs in slow motion. Raises CommandFailed."""
         self.doing = "checking the cluster"
         try:
@@ -79,7 +79,7 @@ class Player:
             raise CommandFailed(f"{self.doing}: {error}") from None
         raise CommandFailed(f"timed out after {step.within_s:g} s {self.doing}")
 
-    async def _wait_for_conditions(self, step: Step, cluster: Cluster) -> None:
+    async def _wait_for_conditions(self, step: LessonStep, cluster: Cluster) -> None:
         while True:
             variables = await self.poll(cluster)
             unmet = next((condition for condition in step.until if not condition.holds(variables)), None)
@@ -88,7 +88,7 @@ class Player:
             self.doing = f"waiting for {unmet.describe(variables)}"
             await trio.sleep(POLL_INTERVAL_S)
 
-    async def _assert_conditions(self, conditions: Sequence[Condition], cluster: Cluster) -> Variables:
+    async def _assert_conditions(self, conditions: Sequence[LessonCondition], cluster: Cluster) -> Variables:
         for _ in range(REQUIRE_ATTEMPTS):
             variables = await self.poll(cluster)
             unmet = [condition for condition in conditions if not condition.holds(variables)]

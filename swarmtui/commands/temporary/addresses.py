@@ -10,7 +10,7 @@ import attrs
 
 from swarmtui.commands.temporary.isolation import with_container
 from swarmtui.objects.addresses import LOOPBACK
-from swarmtui.objects.health import Kind
+from swarmtui.objects.health import CheckKind
 from swarmtui.objects.specs import ServiceSpec
 
 LOCAL_HOSTS = ("localhost", LOOPBACK, "[::1]", "0.0.0.0")  # connecting to 0.0.0.0 also reaches this machine
@@ -139,11 +139,11 @@ def _health_check_with_new_ports(
     targets = {port.target_port for port in spec.endpoint_spec.ports}
     own = {move.old: move.new for move in changes if move.service.name == spec.name and move.old not in targets}
     match test:
-        case (Kind.TCP, port) if port.isdecimal():
-            return Kind.TCP, str(own.get(int(port), port))
-        case (Kind.HTTP, url):
+        case (CheckKind.TCP, port) if port.isdecimal():
+            return CheckKind.TCP, str(own.get(int(port), port))
+        case (CheckKind.HTTP, url):
             new_ports = {(host, old): own[old] for host in LOCAL_HOSTS for old in own}
-            return Kind.HTTP, _with_ports_replaced(new_ports, {}, url)
+            return CheckKind.HTTP, _with_ports_replaced(new_ports, {}, url)
     return ()
 
 

@@ -26,7 +26,7 @@ from swarmtui.agent.task.other_user import allow_traversal
 from swarmtui.client.discovery import holds_cluster
 from swarmtui.client.errors import ClientError
 from swarmtui.commands.down.deletion import delete_data
-from swarmtui.commands.down.plan import Rules, Target
+from swarmtui.commands.down.plan import DownTarget, Rules
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.machine.machine import CLUSTER_DIRECTORY
@@ -112,6 +112,6 @@ async def _delete_cluster(context: Context, base: Path) -> None:
         else:
             await context.machine.kill_leftovers(directory)
         record = describe_cluster(directory, manifest)
-        await delete_data(context, Target.CLUSTER, directory, record, Rules(is_full_reset=True))
+        await delete_data(context, DownTarget.CLUSTER, directory, record, Rules(is_full_reset=True))
     shutil.rmtree(base, ignore_errors=True)
     context.machine.clusters()  # listing unregisters the clusters whose directory is gone

@@ -18,7 +18,7 @@ from swarmtui.client.errors import ClientError
 from swarmtui.client.temporary import StartReply, StartRequest
 from swarmtui.commands.framework.command import Context, Place
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.framework.output import Recorder
+from swarmtui.commands.framework.output import CollectedOutput
 from swarmtui.commands.machine.machine import ThisMachine
 from swarmtui.commands.temporary.directory import temporary_directory
 from swarmtui.commands.temporary.ports import Reservations, open_reservations
@@ -38,7 +38,7 @@ def main(caller: int) -> None:
     reply = partial(_send_reply, os.dup(sys.stdout.fileno()))
     os.dup2(sys.stderr.fileno(), sys.stdout.fileno())  # keeps build output out of the reply pipe
     signal.signal(signal.SIGTERM, lambda *_: None)  # SIGTERM must not interrupt the cleanup
-    context = Context(out=Recorder(), place=Place(None, Path.cwd(), os.environ), machine=ThisMachine())
+    context = Context(out=CollectedOutput(), place=Place(None, Path.cwd(), os.environ), machine=ThisMachine())
     root = temporary_root()
     try:
         project = read_isolated_project(context, request)

@@ -23,7 +23,7 @@ from swarmtui.commands.deploy.port_choice import refuse_port_conflicts
 from swarmtui.commands.deploy.project import LoadedProject
 from swarmtui.commands.framework.command import Context, ProjectOptions
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.framework.output import Failure, Note, Recorder
+from swarmtui.commands.framework.output import CollectedOutput, Failure, Note
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.selection.files import NO_PROJECT
@@ -42,7 +42,7 @@ from swarmtui.commands.temporary.ports import (
     with_own_ports,
 )
 from swarmtui.commands.temporary.redis import with_own_redis_data
-from swarmtui.commands.temporary.sharing import Plan, describe_shared, list_shared
+from swarmtui.commands.temporary.sharing import TemporaryPlan, describe_shared, list_shared
 from swarmtui.commands.up.bring_up import prepare, start_host, up_detached
 from swarmtui.datadir.old_port_uses import OldPortReader
 from swarmtui.engine.virtual_machine import wait_for_release
@@ -125,7 +125,7 @@ async def start_project(
     dot_env = read_dot_env(directory, context.place.environment)[0]
     inherited = _inherited_variables(file, {**context.place.environment, **dot_env})
     moved = with_own_ports(file, reservations.reserve_range, inherited, free_ports=request.free_ports)
-    sharing = Plan(
+    sharing = TemporaryPlan(
         file=moved,
         directory=directory,
         dot_env={name: inherited[name] for name in dot_env if name in inherited},
@@ -137,7 +137,7 @@ async def start_project(
         if warning.port not in request.accept_ports:
             warn(warning)
     loaded = LoadedProject(base, with_own_redis_data(moved, directory, base), project.paths)
-    recorder = Recorder()
+    recorder = CollectedOutput()
     context = attrs.evolve(context, out=recorder)
     try:
         deployment, plan = await prepare(context, options, loaded)
@@ -146,7 +146,7 @@ async def start_project(
         await up_detached(context, deployment, plan)
         async with context.machine.connect(loaded.directory) as cluster:
             await wait_for_procfile_servers(cluster.tasks)
-            early_exits = await _check_exits(attrs.evolve(context, found=cluster))
+            early_exits = await _check_exits(attrs.evolve(context, connected_cluster=cluster))
     except (CommandFailed, ClientError) as error:
         raise CommandFailed(await _describe_failure(context, loaded, error, recorder)) from None
     return StartReply(
@@ -158,7 +158,7 @@ async def start_project(
 
 
 async def _check_sharing(
-    context: Context, request: StartRequest, plan: Plan, warn: Callable[[StartWarning], None]
+    context: Context, request: StartRequest, plan: TemporaryPlan, warn: Callable[[StartWarning], None]
 ) -> None:
     """Warn of what the cluster would share with other programs, or raise CommandFailed if the start is strict."""
     shared = await list_shared(context, plan, request.accept_ports)
@@ -224,7 +224,9 @@ def _inherited_variables(file: ClusterFile, variables: Mapping[str, str]) -> dic
     return {key: value for key, value in variables.items() if key not in withheld and not key.startswith("SWARMTUI_")}
 
 
-async def _describe_failure(context: Context, loaded: LoadedProject, error: ExpectedError, recorder: Recorder) -> str:
+async def _describe_failure(
+    context: Context, loaded: LoadedProject, error: ExpectedError, recorder: CollectedOutput
+) -> str:
     """Describe the failure without its advice, because the temporary cluster will be gone."""
     failures = [item.problem or item.text for item in recorder.items if isinstance(item, Failure)]
     lines = [text for text in (*failures, error.problem) if text]

@@ -21,7 +21,7 @@ from swarmtui.project.cluster_file import ClusterFile
 
 
 @attrs.frozen(kw_only=True)
-class Plan:
+class TemporaryPlan:
     """What a temporary cluster is about to run."""
 
     file: ClusterFile  # with its new ports
@@ -47,7 +47,7 @@ class Shared:
         return [port.number for port in self.ports]
 
 
-async def list_shared(context: Context, plan: Plan, accepted_ports: Collection[int]) -> Shared:
+async def list_shared(context: Context, plan: TemporaryPlan, accepted_ports: Collection[int]) -> Shared:
     """Return the databases and the other programs' ports that the tasks could reach, without the user's exceptions."""
     ports = []
     for number, reason in _reasons_to_use_ports(plan).items():
@@ -59,7 +59,7 @@ async def list_shared(context: Context, plan: Plan, accepted_ports: Collection[i
     return Shared(tuple(ports), tuple(databases))
 
 
-def _reasons_to_use_ports(plan: Plan) -> dict[int, str]:
+def _reasons_to_use_ports(plan: TemporaryPlan) -> dict[int, str]:
     """Return the ports that a task may connect to, though the cluster does not serve them. The replaced come first."""
     reasons = {}
     for port, service in sorted(plan.replaced_ports.items()):
@@ -74,7 +74,7 @@ def _reasons_to_use_ports(plan: Plan) -> dict[int, str]:
     return reasons
 
 
-def describe_shared(shared: Shared, request: StartRequest, plan: Plan) -> str:
+def describe_shared(shared: Shared, request: StartRequest, plan: TemporaryPlan) -> str:
     """Return one line for each entry of the list, followed by the remedies."""
     lines = [port.problem for port in shared.ports]
     lines += [f"a test can change {path}" for path in shared.databases]
@@ -102,7 +102,7 @@ def _how_to_accept(shared: Shared, request: StartRequest) -> str:
     return f"pass accept_ports={[*request.accept_ports, *shared.port_numbers]!r}"
 
 
-def _how_to_allow(shared: Shared, request: StartRequest, plan: Plan) -> str:
+def _how_to_allow(shared: Shared, request: StartRequest, plan: TemporaryPlan) -> str:
     """Name each database, because "." would also let containers start on every database mounted from the project."""
     paths = [*plan.file.allow_volumes, *shared.databases]
     if request.is_for_fixture:

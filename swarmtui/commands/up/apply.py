@@ -10,14 +10,14 @@ import trio
 
 from swarmtui.commands.apply.carry_out import Rejections, apply_project
 from swarmtui.commands.apply.facts import read_snapshot
-from swarmtui.commands.apply.inputs import Request, Verb
+from swarmtui.commands.apply.inputs import ApplyRequest, Verb
 from swarmtui.commands.apply.orphans import may_remove_orphans
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Failure, Line, Note
 from swarmtui.commands.progress.starting import UpProgress
 from swarmtui.commands.query.quorum_advice import quorum_advice
-from swarmtui.commands.query.views import Tables, fetch
+from swarmtui.commands.query.views import TableSnapshot, fetch
 from swarmtui.commands.up.create import Deployment, prepare_cluster
 from swarmtui.commands.up.differences import (
     describe_node_differences,
@@ -25,7 +25,7 @@ from swarmtui.commands.up.differences import (
     describe_tuning_differences,
 )
 from swarmtui.commands.up.free_ports import apply_with_free_port
-from swarmtui.commands.up.plan import State, UpPlan
+from swarmtui.commands.up.plan import DirectoryState, UpPlan
 from swarmtui.commands.waiting.cluster import HealthWait, final_status_line
 from swarmtui.commands.waiting.startup import StartupWait, fail_if_cluster_stopped
 from swarmtui.commands.waiting.stop_start import (
@@ -108,7 +108,7 @@ async def apply_and_wait(
 
 
 async def _apply_file(
-    context: Context, deployment: Deployment, plan: UpPlan, file: ClusterFile, tables: Tables
+    context: Context, deployment: Deployment, plan: UpPlan, file: ClusterFile, tables: TableSnapshot
 ) -> Rejections:
     options = deployment.options
     project = deployment.project
@@ -116,7 +116,7 @@ async def _apply_file(
     if options.renew_anon_volumes or (options.force_recreate and deployment.was_running):  # or else all are new anyway
         recreate = Renewal.of(options.names or file.services, with_volumes=options.renew_anon_volumes)
     removes_orphans = options.remove_orphans and bool(project.paths)
-    request = Request(
+    request = ApplyRequest(
         verb=Verb.RUN if options.for_run else Verb.UP,
         file=file,
         names_services=bool(options.names),
@@ -131,7 +131,7 @@ async def _apply_file(
         recreate=recreate,
         previous_path=deployment.previous_path,
     )
-    record_project = partial(prepare_cluster, context, options, project, State.RUNNING, plan.once_accepted)
+    record_project = partial(prepare_cluster, context, options, project, DirectoryState.RUNNING, plan.once_accepted)
     apply = apply_with_free_port if project.is_packaged else apply_project
     return await apply(context, request, tables, record_project)
 
@@ -144,7 +144,7 @@ def _has_kept_files(deployment: Deployment) -> bool:
     return {path.resolve() for path in kept if path.exists()} <= {path.resolve() for path in project.paths}
 
 
-def _compare_settings(context: Context, deployment: Deployment, file: ClusterFile, tables: Tables) -> int:
+def _compare_settings(context: Context, deployment: Deployment, file: ClusterFile, tables: TableSnapshot) -> int:
     for line in describe_node_differences(file, deployment.manifest, tables.nodes):
         context.out.show(Note(line))
     # A limit that was changed by hand is not reported while the file has the one that the cluster began with.

@@ -18,7 +18,7 @@ from swarmtui.commands.framework.concurrently import gather
 from swarmtui.commands.framework.errors import SomeFailed
 from swarmtui.commands.framework.follow_ups import OpenConsole
 from swarmtui.commands.framework.output import Line, Note
-from swarmtui.commands.framework.refusal import Refusal
+from swarmtui.commands.framework.refusal import CommandRefusal
 from swarmtui.commands.framework.up_behind_console import RestOfUp
 from swarmtui.commands.machine.shutdown import shut_down
 from swarmtui.commands.options.up import UpOptions
@@ -64,7 +64,7 @@ async def prepare(context: Context, options: UpOptions, project: LoadedProject) 
 async def _decide(context: Context, options: UpOptions, project: LoadedProject) -> tuple[DataSurvey, UpPlan]:
     facts, survey = await read_up_facts(context, project)
     plan = plan_up(facts, options)
-    if isinstance(plan, Refusal):
+    if isinstance(plan, CommandRefusal):
         raise plan.error
     return survey, plan
 
@@ -91,7 +91,9 @@ async def _up_with_console(context: Context, deployment: Deployment, plan: UpPla
         from swarmtui.commands.up.apply import apply_and_wait
 
         async with context.machine.connect(directory) as cluster:
-            await apply_and_wait(attrs.evolve(context, found=cluster), deployment, plan, health_timeout_s, on_applied)
+            await apply_and_wait(
+                attrs.evolve(context, connected_cluster=cluster), deployment, plan, health_timeout_s, on_applied
+            )
 
     async def stop(context: Context) -> None:
         from swarmtui.commands.up.foreground import stop_project
@@ -105,7 +107,7 @@ async def _up_with_console(context: Context, deployment: Deployment, plan: UpPla
 async def up_detached(context: Context, deployment: Deployment, plan: UpPlan) -> None:
     await _start_or_upgrade_host(context, deployment, plan)
     async with context.machine.connect(deployment.project.directory) as cluster:
-        connected = attrs.evolve(context, found=cluster)
+        connected = attrs.evolve(context, connected_cluster=cluster)
         failures = await _apply_project(connected, deployment, plan, lambda: None)
         if deployment.options.watch:
             from swarmtui.commands.watch.actions import watch_project

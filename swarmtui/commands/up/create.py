@@ -17,7 +17,7 @@ from swarmtui.commands.framework.docker_text import counted
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.options.up import UpOptions
-from swarmtui.commands.up.plan import Prepare, State
+from swarmtui.commands.up.plan import DirectoryState, Prepare
 from swarmtui.datadir.cluster_records import prune_records, remember_cluster
 from swarmtui.datadir.markers.for_run import update_run_marker
 from swarmtui.datadir.markers.left_out import record_holds_pending, record_left_out
@@ -38,7 +38,7 @@ class Deployment(Struct, frozen=True):
 
 
 async def prepare_cluster(
-    context: Context, options: UpOptions, project: LoadedProject, state: State, steps: Sequence[Prepare]
+    context: Context, options: UpOptions, project: LoadedProject, state: DirectoryState, steps: Sequence[Prepare]
 ) -> Deployment:
     path = with_saved_shell(project.directory, {}).get("PATH")
     for step in steps:
@@ -56,8 +56,10 @@ async def prepare_cluster(
             case Prepare.CLAIM_NAMES:
                 from swarmtui.commands.up.taken_names import claim_names  # loads an HTTP client
 
-                await claim_names(context, project, was_running=state is State.RUNNING)
-    return Deployment(options, project, context.machine.manifest(project.directory), state is State.RUNNING, path)
+                await claim_names(context, project, was_running=state is DirectoryState.RUNNING)
+    return Deployment(
+        options, project, context.machine.manifest(project.directory), state is DirectoryState.RUNNING, path
+    )
 
 
 async def provide_project_images(context: Context, options: UpOptions, project: LoadedProject) -> LoadedProject:
@@ -67,8 +69,8 @@ async def provide_project_images(context: Context, options: UpOptions, project: 
     return attrs.evolve(project, file=await provide_images(context, project.file, project.env_file.parent, options))
 
 
-def _record_project(context: Context, options: UpOptions, project: LoadedProject, state: State) -> None:
-    directory, is_running = project.directory, state is State.RUNNING
+def _record_project(context: Context, options: UpOptions, project: LoadedProject, state: DirectoryState) -> None:
+    directory, is_running = project.directory, state is DirectoryState.RUNNING
     remember_project_files(context, options, project, is_new=not state.has_cluster)
     _record_skipped_services(options, project, is_running, existed=state.has_cluster)
     update_run_marker(directory, for_run=options.for_run, is_new=not is_running)

@@ -15,7 +15,7 @@ from swarmtui.commands.deploy.declared_volumes import ask_engine
 from swarmtui.commands.deploy.project import LoadedProject
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.up.checkouts import Checkout
-from swarmtui.commands.up.plan import State
+from swarmtui.commands.up.plan import DirectoryState
 from swarmtui.datadir.directory_id import directory_id
 from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.markers.shared_volumes import SharedVolumes
@@ -71,7 +71,7 @@ async def with_compose_history(context: Context, checkout: Checkout, name: str, 
 
 
 async def describe_existing_data(
-    context: Context, project: LoadedProject, manifest: Manifest, state: State
+    context: Context, project: LoadedProject, manifest: Manifest, state: DirectoryState
 ) -> list[str]:
     """Return notes on the volumes that exist already: those that the cluster takes over, and those that it leaves."""
 
@@ -79,7 +79,9 @@ async def describe_existing_data(
         volumes = [await find_volume(engine, mount, manifest) for mount in named_mounts(project.services.values())]
         composes = [one.name for one in volumes if one.owner is Owner.COMPOSE and manifest.uses_compose_volumes]
         notes = [f"using volumes created by Docker Compose: {', '.join(composes)}"] if composes else []
-        if state is State.DELETED and (own := [one.name for one in volumes if one.owner is Owner.THIS_CLUSTER]):
+        if state is DirectoryState.DELETED and (
+            own := [one.name for one in volumes if one.owner is Owner.THIS_CLUSTER]
+        ):
             notes.append(f"using the volumes of this directory's earlier cluster: {', '.join(own)}")
         if not state.has_cluster:
             notes += await _orphan_volume_notes(context, engine, manifest)

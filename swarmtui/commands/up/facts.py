@@ -22,7 +22,7 @@ from swarmtui.commands.selection.links import earlier_cluster_beside_target
 from swarmtui.commands.selection.project import Selection
 from swarmtui.commands.up.checkouts import Checkout, gets_compose_volumes
 from swarmtui.commands.up.hints import hosts_hint, inactive_venv_note
-from swarmtui.commands.up.plan import DataFacts, State, UpFacts
+from swarmtui.commands.up.plan import DataFacts, DirectoryState, UpFacts
 from swarmtui.commands.up.shell_changes import changed_shell_note
 from swarmtui.commands.waiting.polling import POLL_S
 from swarmtui.datadir.cluster_records import former_clusters
@@ -55,7 +55,7 @@ async def read_up_facts(context: Context, project: LoadedProject) -> tuple[UpFac
     state, host_version = await _ask_host(context, project)
     survey = await survey_data(context, project, state)
     services = project.file.services if project.file is not None else {}
-    is_running = state is State.RUNNING
+    is_running = state is DirectoryState.RUNNING
     is_writable = not state.has_cluster or os.access(project.directory, os.W_OK)
     unwritable = "" if is_writable else f"{project.directory} is not writable: {permission_advice(project.directory)}"
     facts = UpFacts(
@@ -78,24 +78,24 @@ async def read_up_facts(context: Context, project: LoadedProject) -> tuple[UpFac
     return facts, attrs.evolve(survey, notes=(*survey.notes, *filter(None, hints)))
 
 
-async def read_state(context: Context, project: LoadedProject) -> State:
+async def read_state(context: Context, project: LoadedProject) -> DirectoryState:
     """Return the directory's state, without asking its host whether it is stopping."""
     with try_lock(project.directory, alone=False) as is_free:
         if not is_free:
-            return State.BEING_DELETED
+            return DirectoryState.BEING_DELETED
     if project.copied is not None:
-        return State.COPY
+        return DirectoryState.COPY
     # A deleted cluster that is not taken back may still be stopping too, and holds the project's ports until then.
     last = project.former or (None if project.cluster_exists else next(iter(former_clusters(project.base)), None))
     has_ended = last is None or await wait_until_ended(context, last, project.directory)
     if project.cluster_exists:  # checked last, because another `up` may have created it meanwhile
-        return State.RUNNING if context.machine.is_running(project.directory) else State.STOPPED
+        return DirectoryState.RUNNING if context.machine.is_running(project.directory) else DirectoryState.STOPPED
     if not has_ended:
-        return State.ENDING
-    return State.NO_CLUSTER if project.former is None else State.DELETED
+        return DirectoryState.ENDING
+    return DirectoryState.NO_CLUSTER if project.former is None else DirectoryState.DELETED
 
 
-async def _ask_host(context: Context, project: LoadedProject) -> tuple[State, str | None]:
+async def _ask_host(context: Context, project: LoadedProject) -> tuple[DirectoryState, str | None]:
     """Return the state and the host's version, once the host, if any, has answered or exited.
 
     A killed process can take a while to exit, so only an answer shows that the cluster is still running. A host that
@@ -103,7 +103,7 @@ async def _ask_host(context: Context, project: LoadedProject) -> tuple[State, st
     """
     state = await read_state(context, project)
     with trio.move_on_after(HOST_ANSWER_TIMEOUT_S):
-        while state is State.RUNNING:
+        while state is DirectoryState.RUNNING:
             try:
                 async with context.machine.connect(project.directory) as cluster:
                     report = await cluster.host.report()
@@ -111,16 +111,16 @@ async def _ask_host(context: Context, project: LoadedProject) -> tuple[State, st
                 await trio.sleep(POLL_S)
                 state = await read_state(context, project)
             else:
-                return State.STOPPING if report.is_shutting_down else State.RUNNING, report.version
+                return DirectoryState.STOPPING if report.is_shutting_down else DirectoryState.RUNNING, report.version
     return state, None
 
 
-async def survey_data(context: Context, project: LoadedProject, state: State) -> DataSurvey:
+async def survey_data(context: Context, project: LoadedProject, state: DirectoryState) -> DataSurvey:
     """Look at the volumes and directories that the project's services would use.
 
     An engine that does not answer yields no facts. Each task then makes the same checks when it starts.
     """
-    if state is State.NO_CLUSTER:
+    if state is DirectoryState.NO_CLUSTER:
         project = await _with_compose_volumes_decided(context, project)
     manifest, file = _manifest_after_creation(context, project, state), project.file
     renamed = find_changed_volume_names(project.directory, file) if file is not None else []
@@ -130,7 +130,7 @@ async def survey_data(context: Context, project: LoadedProject, state: State) ->
         return DataSurvey(facts, project, notes)
     from swarmtui.commands.up import engine_facts  # loads an HTTP client
 
-    services, is_running = file.services.values(), state is State.RUNNING
+    services, is_running = file.services.values(), state is DirectoryState.RUNNING
     network = await find_network_problem(context, services, manifest if is_running else None)
     missing, warnings = await find_declared_volume_problems(context, services, project.base, manifest)
     uses = await engine_facts.read_uses(context, project, manifest, shared_volumes_of(file))
@@ -139,7 +139,7 @@ async def survey_data(context: Context, project: LoadedProject, state: State) ->
     return DataSurvey(facts, project, (*notes, *warnings, *existing, *warning_texts(uses)))
 
 
-def _manifest_after_creation(context: Context, project: LoadedProject, state: State) -> Manifest:
+def _manifest_after_creation(context: Context, project: LoadedProject, state: DirectoryState) -> Manifest:
     """Return the cluster's manifest, or what a new one will say about its volumes. A new ID matches no label."""
     file = project.copied or project.file
     if state.has_cluster or file is None:

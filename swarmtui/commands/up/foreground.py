@@ -16,7 +16,7 @@ from swarmtui.commands.logs.task_output import LOG_OPTIONS, show_logs
 from swarmtui.commands.machine.child import SIGNALED
 from swarmtui.commands.machine.shutdown import shut_down
 from swarmtui.commands.options.up import UpOptions
-from swarmtui.commands.query.targets import Kind
+from swarmtui.commands.query.targets import TargetKind
 from swarmtui.commands.up.create import Deployment
 from swarmtui.commands.waiting.task_exits import ExitWatcher
 from swarmtui.util.errors import ExpectedError
@@ -88,7 +88,7 @@ async def stay_in_foreground(context: Context, deployment: Deployment, start: St
         if stopping.is_set():
             return
         async with context.machine.connect(directory) as cluster, trio.open_nursery() as nursery:
-            inner = attrs.evolve(quiet, found=cluster)
+            inner = attrs.evolve(quiet, connected_cluster=cluster)
             nursery.start_soon(watch_exits, inner)
             nursery.start_soon(follow_output, inner)
             succeeded = await _run_until_stopping(
@@ -180,4 +180,4 @@ async def _follow_output(options: UpOptions, began: float, context: Context) -> 
     arguments = Arguments.of(
         LOG_OPTIONS, follow=True, since=lambda _: began, raw=options.no_log_prefix, timestamps=options.timestamps
     )
-    await show_logs(context, arguments, options.attach, (Kind.SERVICE,))
+    await show_logs(context, arguments, options.attach, (TargetKind.SERVICE,))

@@ -11,10 +11,10 @@ from msgspec.structs import replace
 
 from swarmtui.commands.apply.carry_out import RecordProject, Rejections, apply_project
 from swarmtui.commands.apply.facts import read_snapshot
-from swarmtui.commands.apply.inputs import Request
+from swarmtui.commands.apply.inputs import ApplyRequest
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note
-from swarmtui.commands.query.views import Tables, fetch
+from swarmtui.commands.query.views import TableSnapshot, fetch
 from swarmtui.commands.waiting.polling import Poller
 from swarmtui.objects.renewal import NO_RENEWAL
 from swarmtui.objects.specs import EndpointSpec
@@ -24,7 +24,7 @@ LISTEN_LIMIT_S = 5.0  # time for the host to try to bind a port
 
 
 async def apply_with_free_port(
-    context: Context, request: Request, tables: Tables, record_project: RecordProject
+    context: Context, request: ApplyRequest, tables: TableSnapshot, record_project: RecordProject
 ) -> Rejections:
     """Apply services that publish one port, moving to the next free port if needed.
 

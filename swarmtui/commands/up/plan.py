@@ -13,14 +13,14 @@ import enum
 import attrs
 from msgspec import Struct
 
-from swarmtui.commands.framework.refusal import Reason, Refusal
+from swarmtui.commands.framework.refusal import CommandRefusal, RefusalReason
 from swarmtui.commands.options.up import UpOptions
-from swarmtui.commands.selection.identity import Identity, Intent, identity_refusal
+from swarmtui.commands.selection.identity import Intent, ProjectIdentity, identity_refusal
 from swarmtui.engine.one_writer import DataUse, refusal_text
 from swarmtui.version import __version__, rank
 
 
-class State(enum.Enum):
+class DirectoryState(enum.Enum):
     """What the project's directory holds."""
 
     NO_CLUSTER = enum.auto()
@@ -34,7 +34,7 @@ class State(enum.Enum):
 
     @property
     def has_cluster(self) -> bool:
-        return self in (State.STOPPED, State.STOPPING, State.RUNNING)
+        return self in (DirectoryState.STOPPED, DirectoryState.STOPPING, DirectoryState.RUNNING)
 
 
 @attrs.frozen(kw_only=True)
@@ -42,8 +42,8 @@ class DataFacts:
     """Which cluster's volumes the command would use, and who else uses them. `run` decides by these facts too."""
 
     name: str
-    state: State
-    identity: Identity | None = None  # None if the directory has no cluster whose name could differ
+    state: DirectoryState
+    identity: ProjectIdentity | None = None  # None if the directory has no cluster whose name could differ
     uses: tuple[DataUse, ...] = ()  # other containers' mounts of the same volumes and directories
     missing: tuple[str, ...] = ()  # an error for each declared volume or network that cannot be used
 
@@ -76,13 +76,13 @@ class UpPlan(Struct, frozen=True):
     once_accepted: tuple[Prepare, ...]  # these wait until the plan for the services can no longer refuse
 
 
-def plan_up(facts: UpFacts, options: UpOptions) -> UpPlan | Refusal:
+def plan_up(facts: UpFacts, options: UpOptions) -> UpPlan | CommandRefusal:
     if refusal := data_refusal(facts.data) or _start_refusal(facts):
         return refusal
     steps = creation_steps(facts.data.state)
     if facts.has_containers:
         steps += (Prepare.CLAIM_NAMES,)
-    is_running = facts.data.state is State.RUNNING
+    is_running = facts.data.state is DirectoryState.RUNNING
     may_upgrade = is_running and facts.host_version != __version__
     can_wait = facts.has_file and is_running and not may_upgrade  # a host reads the markers when it starts
     return UpPlan(
@@ -93,45 +93,47 @@ def plan_up(facts: UpFacts, options: UpOptions) -> UpPlan | Refusal:
     )
 
 
-def data_refusal(facts: DataFacts) -> Refusal | None:
+def data_refusal(facts: DataFacts) -> CommandRefusal | None:
     """Refuse another project's cluster, data that is still in use, and a missing volume or network."""
     if facts.identity is not None and (refusal := identity_refusal(facts.identity, Intent.CHANGE)):
         return refusal
-    if facts.state is State.ENDING:
-        return Refusal(Reason.STOPPING, f"the deleted cluster {facts.name} has not stopped yet; try again later")
-    if facts.state is State.BEING_DELETED:
-        return Refusal(
-            Reason.STOPPING, f"the cluster {facts.name} is stopping to be deleted; try again when it is down"
+    if facts.state is DirectoryState.ENDING:
+        return CommandRefusal(
+            RefusalReason.STOPPING, f"the deleted cluster {facts.name} has not stopped yet; try again later"
+        )
+    if facts.state is DirectoryState.BEING_DELETED:
+        return CommandRefusal(
+            RefusalReason.STOPPING, f"the cluster {facts.name} is stopping to be deleted; try again when it is down"
         )
     if text := refusal_text(facts.uses):
-        return Refusal(Reason.IN_USE, text)
-    return Refusal(Reason.MISSING, "\n".join(facts.missing)) if facts.missing else None
+        return CommandRefusal(RefusalReason.IN_USE, text)
+    return CommandRefusal(RefusalReason.MISSING, "\n".join(facts.missing)) if facts.missing else None
 
 
-def _start_refusal(facts: UpFacts) -> Refusal | None:
+def _start_refusal(facts: UpFacts) -> CommandRefusal | None:
     name, state = facts.data.name, facts.data.state
-    if state is State.STOPPING:
-        return Refusal(Reason.STOPPING, f"the cluster {name} is stopping; try again when it is down")
-    if state is State.RUNNING:
+    if state is DirectoryState.STOPPING:
+        return CommandRefusal(RefusalReason.STOPPING, f"the cluster {name} is stopping; try again when it is down")
+    if state is DirectoryState.RUNNING:
         return version_refusal(name, facts.host_version)
     if facts.permission_problem:
-        return Refusal(Reason.NOT_WRITABLE, facts.permission_problem)
+        return CommandRefusal(RefusalReason.NOT_WRITABLE, facts.permission_problem)
     # A second checkout would connect to the first one's database, and migrate it.
-    return Refusal(Reason.PORT_TAKEN, facts.port_problem) if facts.port_problem else None
+    return CommandRefusal(RefusalReason.PORT_TAKEN, facts.port_problem) if facts.port_problem else None
 
 
-def version_refusal(name: str, host_version: str | None) -> Refusal | None:
+def version_refusal(name: str, host_version: str | None) -> CommandRefusal | None:
     """Refuse a host that is newer than this command, because they might read the Raft log differently."""
     if host_version is None or rank(host_version) <= rank(__version__):
         return None
     problem = f"{name} runs swarmtui {host_version}, and this is {__version__}"
-    return Refusal(Reason.NEWER_CLUSTER, f"{problem}: use the newer one; nothing was changed")
+    return CommandRefusal(RefusalReason.NEWER_CLUSTER, f"{problem}: use the newer one; nothing was changed")
 
 
-def creation_steps(state: State) -> tuple[Prepare, ...]:
+def creation_steps(state: DirectoryState) -> tuple[Prepare, ...]:
     """Return the steps after which the directory has a cluster of its own, which knows the project."""
     steps = {
-        Prepare.TAKE_BACK_VOLUMES: state is State.DELETED,
+        Prepare.TAKE_BACK_VOLUMES: state is DirectoryState.DELETED,
         Prepare.CREATE_CLUSTER: not state.has_cluster,
         Prepare.RECORD_PROJECT: True,
     }

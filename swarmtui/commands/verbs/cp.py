@@ -15,7 +15,7 @@ from swarmtui.commands.framework.errors import CommandFailed, SomeFailed, WrongU
 from swarmtui.commands.machine.docker_command import docker_argv_for_engine
 from swarmtui.commands.options.compose import REPLICA
 from swarmtui.commands.query.running_task import locate_task, replica_name, running_tasks
-from swarmtui.commands.query.targets import Kind, has_process, resolve, tasks_of
+from swarmtui.commands.query.targets import TargetKind, has_process, resolve, tasks_of
 from swarmtui.commands.query.views import fetch_view
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
@@ -70,7 +70,7 @@ def _one_per_working_directory(replicas: list[Task]) -> list[Task]:
 async def _stopped_tasks(context: Context, word: str) -> list[Task]:
     """Return the last task that ran in each slot of the target."""
     view = await fetch_view(context, "node", "service", "task")
-    tasks = tasks_of(view, resolve(word, view, (Kind.TASK, Kind.SERVICE)))
+    tasks = tasks_of(view, resolve(word, view, (TargetKind.TASK, TargetKind.SERVICE)))
     ended = sorted(
         (task for task in tasks if task.status.state > TaskState.RUNNING), key=lambda task: task.spec_version
     )

@@ -70,7 +70,7 @@ async def _exec_in_container(context: Context, found: TaskSurroundings, argument
 
     if LOCK_VARIABLE not in context.place.environment or arguments.get_flag("detach"):
         return await run({})  # As with Compose, the command outlives an interrupted `exec`.
-    from swarmtui.commands.interactive.attach import NotReached
+    from swarmtui.commands.interactive.attach import TaskUnreachable
     from swarmtui.commands.interactive.exec_guard import guard_command  # loads an HTTP client
 
     try:
@@ -79,7 +79,7 @@ async def _exec_in_container(context: Context, found: TaskSurroundings, argument
                 context.out.show(Note("cannot run /bin/sh in the container, so the command may outlive the lock"))
             code = await run(guard.variables)
             guard.has_command_ended = code == 0  # Any other code may be the docker command's own.
-    except NotReached as error:
+    except TaskUnreachable as error:
         raise CommandFailed(str(error)) from None
     return code
 

@@ -12,18 +12,18 @@ import trio
 from swarmtui.client.errors import ClientError
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, positional
 from swarmtui.commands.framework.concurrently import gather
-from swarmtui.commands.framework.effects import View
+from swarmtui.commands.framework.effects import TargetView
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.framework.output import Document
 from swarmtui.commands.query.event_lines import event_line
 from swarmtui.commands.query.targets import NodeTarget, ServiceTarget, TaskTarget, node_names, resolve
-from swarmtui.commands.query.views import Tables, fetch
+from swarmtui.commands.query.views import TableSnapshot, fetch
 from swarmtui.explain.cluster import explain_cluster
 from swarmtui.explain.elections import explain_term
 from swarmtui.explain.entries import Copy, explain_entry
 from swarmtui.explain.events import explain_event
 from swarmtui.explain.explanation import Explanation
-from swarmtui.explain.facts import Facts, Standing
+from swarmtui.explain.facts import Facts, ReportedRaftState
 from swarmtui.explain.nodes import explain_node
 from swarmtui.explain.services import explain_service
 from swarmtui.explain.tasks import explain_task
@@ -54,7 +54,7 @@ def _as_json(explanation: Explanation) -> dict[str, object]:
     }
 
 
-async def _choose_explainer(context: Context, words: Sequence[str], facts: Facts, view: View) -> Explainer:
+async def _choose_explainer(context: Context, words: Sequence[str], facts: Facts, view: TargetView) -> Explainer:
     match words:
         case ():
             return explain_cluster
@@ -91,15 +91,15 @@ def _find_event(words: Sequence[str], facts: Facts) -> Event:
     raise CommandFailed(f"no retained event matches {' '.join(words)!r}; see swarmtui events --no-follow")
 
 
-async def _gather_facts(context: Context) -> tuple[Facts, View]:
+async def _gather_facts(context: Context) -> tuple[Facts, TargetView]:
     cluster = context.cluster
     reports: list[NodeReport] = []
 
-    async def fetch_tables() -> Tables:
+    async def fetch_tables() -> TableSnapshot:
         try:
             return await fetch(context, "cluster", "node", "service", "task", quiet=False)
         except ClientError:  # even without any manager, the nodes' events can explain what happened
-            return Tables(0, stale=True)
+            return TableSnapshot(0, stale=True)
 
     async def fetch_report(name: str) -> None:
         if (answer := await cluster.report(name)) is not None:
@@ -112,10 +112,10 @@ async def _gather_facts(context: Context) -> tuple[Facts, View]:
         return [event async for event in cluster.events(since=0.0, follow=False)]
 
     (status, tables), events = await gather(lambda: gather(cluster.status, fetch_tables), fetch_reports_and_events)
-    view = View(status, tables.nodes, tables.services, tables.tasks, tables.stale)
+    view = TargetView(status, tables.nodes, tables.services, tables.tasks, tables.stale)
     names = node_names(view)
     standings = {
-        one.name: Standing(
+        one.name: ReportedRaftState(
             one.raft_role,
             one.term,
             names.get(one.vote, one.vote),

@@ -23,7 +23,7 @@ from swarmtui.commands.framework.command import (
     positional,
 )
 from swarmtui.commands.framework.concurrently import gather
-from swarmtui.commands.framework.effects import Effect, View, predict_link_cut, predict_partition
+from swarmtui.commands.framework.effects import PredictedEffect, TargetView, predict_link_cut, predict_partition
 from swarmtui.commands.framework.errors import CommandFailed, TryLater, WrongUsage
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.query.quorum_advice import recovery_advice
@@ -58,7 +58,7 @@ FOR = option(
 )
 
 
-async def _fetch_view_for_targets(context: Context, words: Sequence[str]) -> View:
+async def _fetch_view_for_targets(context: Context, words: Sequence[str]) -> TargetView:
     """Fetch services and tasks only if an argument may name one, so that node faults work without any manager."""
     view = await fetch_view(context)
     words = [word for word in words if word != GROUP_SEPARATOR]
@@ -74,14 +74,14 @@ async def _fetch_view_for_targets(context: Context, words: Sequence[str]) -> Vie
     return attrs.evolve(view, services=tables.services, tasks=tables.tasks)
 
 
-def _are_nodes(words: Sequence[str], view: View) -> bool:
+def _are_nodes(words: Sequence[str], view: TargetView) -> bool:
     try:
         return all(resolve_node(word, view) for word in words)
     except CommandFailed:
         return False
 
 
-def resolve_groups(words: Sequence[str], view: View) -> tuple[tuple[End, ...], ...]:
+def resolve_groups(words: Sequence[str], view: TargetView) -> tuple[tuple[End, ...], ...]:
     """Parse `A B / C D E` into groups of nodes, or of services and tasks."""
     written: list[list[str]] = [[]]
     for word in words:
@@ -106,7 +106,7 @@ def _link_arguments(arguments: Arguments) -> tuple[str, str]:
     return arguments.get_text("source"), arguments.get_text("target")
 
 
-def _resolve_link_ends(arguments: Arguments, view: View) -> tuple[End, End]:
+def _resolve_link_ends(arguments: Arguments, view: TargetView) -> tuple[End, End]:
     with as_command_errors():
         (source,), (target,) = resolve_sides([[word] for word in _link_arguments(arguments)], view)
     if source == target:
@@ -128,10 +128,10 @@ async def run_partition(context: Context, arguments: Arguments) -> None:
     await _report_affected_traffic(context, text)
 
 
-def partition_effect(view: View, arguments: Arguments) -> Effect:
+def partition_effect(view: TargetView, arguments: Arguments) -> PredictedEffect:
     groups = resolve_groups(arguments.get_texts("nodes"), view)
     if groups[0][0].kind is not EndKind.NODE:
-        return Effect()
+        return PredictedEffect()
     return predict_partition(view, [[end.name for end in group] for group in groups])
 
 
@@ -139,9 +139,9 @@ async def run_cut(context: Context, arguments: Arguments) -> None:
     await _set_link(context, arguments, {}, cut=True)
 
 
-def cut_effect(view: View, arguments: Arguments) -> Effect:
+def cut_effect(view: TargetView, arguments: Arguments) -> PredictedEffect:
     source, target = _resolve_link_ends(arguments, view)
-    return predict_link_cut(view, [(source.name, target.name)]) if source.kind is EndKind.NODE else Effect()
+    return predict_link_cut(view, [(source.name, target.name)]) if source.kind is EndKind.NODE else PredictedEffect()
 
 
 async def _set_link(context: Context, arguments: Arguments, link_settings: Mapping[str, float], *, cut: bool) -> None:
@@ -243,10 +243,10 @@ async def run_link(context: Context, arguments: Arguments) -> None:
     await _set_link(context, arguments, dict(arguments.repeated(AMOUNTS)), cut=False)
 
 
-def link_effect(view: View, arguments: Arguments) -> Effect:
+def link_effect(view: TargetView, arguments: Arguments) -> PredictedEffect:
     """Treat a link with 100 % loss as cut."""
     loses_all = dict(arguments.repeated(AMOUNTS)).get("loss") == 1
-    return cut_effect(view, arguments) if loses_all else Effect()
+    return cut_effect(view, arguments) if loses_all else PredictedEffect()
 
 
 async def run_heal(context: Context, arguments: Arguments) -> None:

@@ -20,7 +20,7 @@ from swarmtui.commands.framework.command import (
     positional,
 )
 from swarmtui.commands.framework.docker_text import demoted_text, promoted_text
-from swarmtui.commands.framework.effects import View
+from swarmtui.commands.framework.effects import TargetView
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Line, Note
@@ -87,7 +87,7 @@ async def run_rm(context: Context, arguments: Arguments) -> None:
     await for_each(context, arguments.repeated(NODES), remove)
 
 
-def _resolve_for_removal(context: Context, word: str, view: View) -> tuple[str, str]:
+def _resolve_for_removal(context: Context, word: str, view: TargetView) -> tuple[str, str]:
     """Return a node's ID and name, even if an interrupted removal deleted its record but left its directory."""
     try:
         target = resolve_node(word, view)

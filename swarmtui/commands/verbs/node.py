@@ -10,7 +10,7 @@ from msgspec.structs import replace
 from swarmtui.client.changes import change_spec
 from swarmtui.commands.framework.command import YES, Arguments, Command, Completes, Context, Risk, flag, positional
 from swarmtui.commands.framework.concurrently import gather
-from swarmtui.commands.framework.effects import Effect, View, predict_demotion, predict_drain
+from swarmtui.commands.framework.effects import PredictedEffect, TargetView, predict_demotion, predict_drain
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Inspection, Line, Note
@@ -33,7 +33,7 @@ from swarmtui.commands.query.listings import STALE, manager_status, node_listing
 from swarmtui.commands.query.pretty import pretty_node
 from swarmtui.commands.query.target_effects import drain_effect
 from swarmtui.commands.query.targets import find_node, resolve_node
-from swarmtui.commands.query.views import Tables, fetch, fetch_for_listing, fetch_view
+from swarmtui.commands.query.views import TableSnapshot, fetch, fetch_for_listing, fetch_view
 from swarmtui.commands.verbs.members import DETACH, progress_printer
 from swarmtui.commands.verbs.rebalance import TABLES, TIMEOUT, wait_for_drain
 from swarmtui.objects.records import Node
@@ -46,7 +46,7 @@ NODES = positional("nodes", repeated=True, completes=Completes.NODE, metavar="NO
 
 
 async def run_ls(context: Context, arguments: Arguments) -> None:
-    async def fetch_tables() -> Tables:
+    async def fetch_tables() -> TableSnapshot:
         return await fetch_for_listing(context, arguments, "node")
 
     tables, status = await gather(fetch_tables, context.state.status)
@@ -55,11 +55,11 @@ async def run_ls(context: Context, arguments: Arguments) -> None:
 
 
 async def run_inspect(context: Context, arguments: Arguments) -> None:
-    async def fetch_tables() -> Tables:
+    async def fetch_tables() -> TableSnapshot:
         return await fetch_for_listing(context, arguments, "node")
 
     tables, status = await gather(fetch_tables, context.state.status)
-    view = View(status, tables.nodes)
+    view = TargetView(status, tables.nodes)
     found, missing = look_up_all(
         arguments.repeated(NODES), lambda word: find_node(_resolve_node_id(word, tables, view), tables.nodes)
     )
@@ -72,7 +72,7 @@ async def run_inspect(context: Context, arguments: Arguments) -> None:
     report_missing(context, missing)
 
 
-def _resolve_node_id(word: str, tables: Tables, view: View) -> str:
+def _resolve_node_id(word: str, tables: TableSnapshot, view: TargetView) -> str:
     """Resolve a node argument to an ID. Docker's `self` means the manager that responded."""
     return tables.answering if word == SELF and tables.answering else resolve_node(word, view).id
 
@@ -80,7 +80,7 @@ def _resolve_node_id(word: str, tables: Tables, view: View) -> str:
 async def run_ps(context: Context, arguments: Arguments) -> None:
     """List tasks by node. The default is all nodes, not Docker's `self`, because the CLI runs on no node."""
     tables = await fetch_for_listing(context, arguments, "task", "node")
-    view = View(await context.state.status(), tables.nodes)
+    view = TargetView(await context.state.status(), tables.nodes)
     ids = {_resolve_node_id(word, tables, view) for word in arguments.get_texts("nodes")}
     show_tasks(context, arguments, tables, [task for task in tables.tasks if task.node_id in ids or not ids])
 
@@ -132,11 +132,11 @@ async def change_node(context: Context, node: Node, change: Callable[[NodeSpec],
         await fetch(context, "node", consistent=True)  # nothing was written, so check for a quorum
 
 
-def node_update_effect(view: View, arguments: Arguments) -> Effect:
+def node_update_effect(view: TargetView, arguments: Arguments) -> PredictedEffect:
     """Predict the effect of `node update`, which may drain or demote the node."""
     names = {resolve_node(arguments.value(NODE), view).name}
-    demotion = predict_demotion(view, names) if arguments.get(ROLE) is NodeRole.WORKER else Effect()
-    drain = predict_drain(view, names) if arguments.get(AVAILABILITY) is Availability.DRAIN else Effect()
+    demotion = predict_demotion(view, names) if arguments.get(ROLE) is NodeRole.WORKER else PredictedEffect()
+    drain = predict_drain(view, names) if arguments.get(AVAILABILITY) is Availability.DRAIN else PredictedEffect()
     return demotion if demotion.needs_confirmation else drain
 
 

@@ -29,7 +29,7 @@ from swarmtui.commands.framework.command import (
     flag,
     positional,
 )
-from swarmtui.commands.framework.effects import View
+from swarmtui.commands.framework.effects import TargetView
 from swarmtui.commands.framework.errors import CommandFailed, Reworded, WrongUsage
 from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Line, Note
@@ -116,11 +116,11 @@ async def _apply_action(context: Context, arguments: Arguments, action: PowerAct
         await for_all_services(context, action, apply_to_target, skipped=skipped, before_raising=restarts.wait)
 
 
-async def _fetch_full_view(context: Context) -> View:
+async def _fetch_full_view(context: Context) -> TargetView:
     return await fetch_view(context, "node", "service", "task")
 
 
-async def _try_fetch_view(context: Context) -> View | None:
+async def _try_fetch_view(context: Context) -> TargetView | None:
     """Fetch the cluster view, or return None if that fails or is slow: nodes can be controlled without a manager."""
     with trio.move_on_after(VIEW_TIMEOUT_S), suppress(ExpectedError):
         return await _fetch_full_view(context)
@@ -143,7 +143,7 @@ async def _start_node(context: Context, name: str, action: PowerAction) -> None:
 
 async def _apply_to_service_or_task(
     context: Context,
-    view: View | None,
+    view: TargetView | None,
     target: TaskTarget | ServiceTarget,
     action: PowerAction,
     skipped: Collection[str],

@@ -6,7 +6,7 @@ from collections.abc import Collection
 
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, flag, positional
 from swarmtui.commands.framework.concurrently import gather
-from swarmtui.commands.framework.effects import View
+from swarmtui.commands.framework.effects import TargetView
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.query.container_state import without_replaced_tasks
 from swarmtui.commands.query.filters import has_filter
@@ -22,20 +22,20 @@ from swarmtui.commands.query.listing_options import (
     show_tasks,
 )
 from swarmtui.commands.query.targets import resolve, tasks_of
-from swarmtui.commands.query.views import Tables, fetch_for_listing
+from swarmtui.commands.query.views import TableSnapshot, fetch_for_listing
 from swarmtui.commands.waiting.stop_start import report_stopped
 from swarmtui.health.verdict import find_troubles, judge_services
 from swarmtui.objects.states import TaskState
 
 
 async def run_ps(context: Context, arguments: Arguments) -> None:
-    async def fetch_tables() -> Tables:
+    async def fetch_tables() -> TableSnapshot:
         return await fetch_for_listing(context, arguments, "service", "task", "node")
 
     filters = given_filters(arguments)
     if words := arguments.get_texts("target"):
         tables, status = await gather(fetch_tables, context.state.status)
-        view = View(status, tables.nodes, tables.services, tables.tasks)
+        view = TargetView(status, tables.nodes, tables.services, tables.tasks)
         tasks = list({task.id: task for word in words for task in tasks_of(view, resolve(word, view))}.values())
     else:
         tables = await fetch_tables()
@@ -60,7 +60,7 @@ async def run_ps(context: Context, arguments: Arguments) -> None:
             report_stopped(context, tables.services)
 
 
-def _explain_hidden_services(context: Context, tables: Tables, service_ids: Collection[str]) -> None:
+def _explain_hidden_services(context: Context, tables: TableSnapshot, service_ids: Collection[str]) -> None:
     """Print the problem, if any, of each service whose tasks are hidden because they have all exited."""
     hidden = [service for service in tables.services if service.id in service_ids]
     for trouble in find_troubles(judge_services(hidden, tables.tasks, tables.nodes), None, context.wall()):

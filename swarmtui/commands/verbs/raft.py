@@ -30,7 +30,7 @@ from swarmtui.wire.node_calls import (
 )
 
 if TYPE_CHECKING:
-    from swarmtui.commands.framework.effects import View
+    from swarmtui.commands.framework.effects import TargetView
     from swarmtui.objects.specs import TaskSpec
 
 ENTRIES_DEFAULT = 20
@@ -151,7 +151,7 @@ async def run_log(context: Context, arguments: Arguments) -> None:
     context.out.show(Listing(LOG_COLUMNS, rows, quiet="index"))
 
 
-def _node_or_leader(word: str, view: View) -> str:
+def _node_or_leader(word: str, view: TargetView) -> str:
     if word:
         return resolve_node(word, view).name
     if view.status.leader is None:

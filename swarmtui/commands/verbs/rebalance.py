@@ -10,9 +10,9 @@ import attrs
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Risk, flag, option, positional
 from swarmtui.commands.framework.docker_text import counted
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith
-from swarmtui.commands.framework.output import Column, Listing, Note, Progress, Row
+from swarmtui.commands.framework.output import Column, Listing, Note, Row, WaitProgress
 from swarmtui.commands.query.targets import find_service
-from swarmtui.commands.query.views import Tables, fetch
+from swarmtui.commands.query.views import TableSnapshot, fetch
 from swarmtui.commands.verbs.members import DETACH
 from swarmtui.commands.waiting.polling import Poller
 from swarmtui.health.slot_progress import SlotMark, SlotProgress
@@ -67,7 +67,7 @@ async def run_rebalance(context: Context, arguments: Arguments) -> None:
     if dry_run or arguments.get(DETACH):
         return
 
-    def is_over(latest: Tables, _slots: Sequence[SlotProgress]) -> bool:
+    def is_over(latest: TableSnapshot, _slots: Sequence[SlotProgress]) -> bool:
         return not latest.stale and not any(one.id == service.id and one.moves for one in latest.services)
 
     tasks = {task.id: task for task in tables.tasks}
@@ -78,7 +78,7 @@ async def run_rebalance(context: Context, arguments: Arguments) -> None:
         raise CommandFailed(f"the rebalance of {name} stopped after {moved}: {_describe_first_blocker(left)}")
 
 
-def _rows_for_moves(service: Service, moves: Sequence[Move], tables: Tables) -> list[Row]:
+def _rows_for_moves(service: Service, moves: Sequence[Move], tables: TableSnapshot) -> list[Row]:
     names = tables.node_names
     own = {task.id: task for task in tables.tasks if task.service_id == service.id}
     held = Counter(names.get(task.node_id) for task in own.values() if task.desired_state <= TaskState.RUNNING)
@@ -93,7 +93,9 @@ def _rows_for_moves(service: Service, moves: Sequence[Move], tables: Tables) -> 
     return rows
 
 
-async def wait_for_drain(context: Context, arguments: Arguments, before: Tables, node_ids: Collection[str]) -> None:
+async def wait_for_drain(
+    context: Context, arguments: Arguments, before: TableSnapshot, node_ids: Collection[str]
+) -> None:
     """Wait until these nodes are empty and their former tasks run elsewhere, unless --detach is given."""
     on_nodes = (task for task in before.tasks if task.node_id in node_ids)
     running = [task for task in on_nodes if task.status.state is task.desired_state is TaskState.RUNNING]
@@ -108,7 +110,7 @@ async def wait_for_drain(context: Context, arguments: Arguments, before: Tables,
     if arguments.get(DETACH):
         return
 
-    def is_over(latest: Tables, slots: Sequence[SlotProgress]) -> bool:
+    def is_over(latest: TableSnapshot, slots: Sequence[SlotProgress]) -> bool:
         for node in latest.nodes:
             if node.id in node_ids and node.spec.availability is not Availability.DRAIN and not latest.stale:
                 raise CommandFailed(f"the drain was cancelled: {node.name} is set to {node.spec.availability}")
@@ -125,9 +127,9 @@ async def wait_for_drain(context: Context, arguments: Arguments, before: Tables,
 async def _follow_moves(
     context: Context,
     title: str,
-    before: Tables,
+    before: TableSnapshot,
     moving: Sequence[Task],
-    is_over: Callable[[Tables, Sequence[SlotProgress]], bool],
+    is_over: Callable[[TableSnapshot, Sequence[SlotProgress]], bool],
     timeout_s: float,
 ) -> Sequence[SlotProgress]:
     """Show the progress of the moving tasks until `is_over` returns true, and return the final progress."""
@@ -146,7 +148,7 @@ async def _follow_moves(
         poller.observe((tasks[-1] for _, tasks in found if not tasks[-1].failures), moved)
         over = is_over(tables, slots)
         gives_up = poller.has_stalled(timeout_s)
-        context.out.show(Progress(title, slots, moved, len(slots), done=over or gives_up, word="moved"))
+        context.out.show(WaitProgress(title, slots, moved, len(slots), done=over or gives_up, word="moved"))
         if over:
             break
         if gives_up:
@@ -157,7 +159,7 @@ async def _follow_moves(
     return slots
 
 
-def _move_progress(old: Task, slot_tasks: Sequence[Task], tables: Tables, now: float) -> SlotProgress:
+def _move_progress(old: Task, slot_tasks: Sequence[Task], tables: TableSnapshot, now: float) -> SlotProgress:
     names, new = tables.node_names, slot_tasks[-1]
     source = names.get(old.node_id, "its node")
     if new.spec_version <= old.spec_version:

@@ -93,12 +93,12 @@ async def _run_one_off(context: Context, arguments: Arguments, project: LoadedPr
     specs = described | {one.name: one.spec for one in there.values()}
     around = Project(project.base, file, manifest, published_addresses(specs.values()), files, withheld)
     if service.task_template.is_container:
-        from swarmtui.commands.interactive.one_off_container import Request
+        from swarmtui.commands.interactive.one_off_container import RunOverrides
         from swarmtui.commands.machine.container_commands import run_container
 
         is_own_command = not command and arguments.get(ENTRYPOINT) is None
         publishes = is_own_command or arguments.get_flag("service_ports")
-        request = Request(command, env_overrides(arguments, context), wants_terminal(arguments), publishes)
+        request = RunOverrides(command, env_overrides(arguments, context), wants_terminal(arguments), publishes)
         if code := await run_container(context, service, request, around):
             raise FailedWith("", code)
         return
@@ -150,7 +150,7 @@ async def _running_services(context: Context, directory: Path) -> dict[str, Serv
         return {}
     try:
         async with context.machine.connect(directory) as cluster:
-            context.found = cluster
+            context.connected_cluster = cluster
             return {service.name: service for service in (await fetch(context, "service")).services}
     except ExpectedError:
         return {}

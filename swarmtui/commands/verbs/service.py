@@ -39,7 +39,7 @@ from swarmtui.commands.query.listing_options import (
 from swarmtui.commands.query.listings import STALE
 from swarmtui.commands.query.pretty import pretty_service
 from swarmtui.commands.query.target_effects import removal_effect, rollback_effect, scale_effect, update_effect
-from swarmtui.commands.query.targets import Kind, find_service
+from swarmtui.commands.query.targets import TargetKind, find_service
 from swarmtui.commands.query.views import fetch, fetch_for_listing
 from swarmtui.commands.verbs.service_listings import SERVICES
 from swarmtui.commands.waiting.services import wait_for_changed_services, wait_for_services
@@ -72,7 +72,9 @@ async def run_inspect(context: Context, arguments: Arguments) -> None:
 
 
 async def run_logs(context: Context, arguments: Arguments) -> None:
-    await show_logs(context, arguments, (arguments.value(SERVICE),), (Kind.TASK, Kind.SERVICE), as_docker=True)
+    await show_logs(
+        context, arguments, (arguments.value(SERVICE),), (TargetKind.TASK, TargetKind.SERVICE), as_docker=True
+    )
 
 
 async def run_create(context: Context, arguments: Arguments) -> None:

@@ -26,7 +26,7 @@ from swarmtui.commands.query.listing_options import (
 from swarmtui.commands.query.listings import service_listing
 from swarmtui.commands.query.targets import find_service
 from swarmtui.commands.query.troubles import fetch_troubles
-from swarmtui.commands.query.views import Tables, fetch_for_listing
+from swarmtui.commands.query.views import TableSnapshot, fetch_for_listing
 from swarmtui.objects.records import Service
 
 SERVICES = positional("services", repeated=True, completes=Completes.SERVICE, metavar="SERVICE")
@@ -37,7 +37,9 @@ async def run_ls(context: Context, arguments: Arguments) -> None:
     await show_services(context, arguments, tables, tables.services)
 
 
-async def show_services(context: Context, arguments: Arguments, tables: Tables, services: Iterable[Service]) -> None:
+async def show_services(
+    context: Context, arguments: Arguments, tables: TableSnapshot, services: Iterable[Service]
+) -> None:
     """Print Docker's table of the services that match the filters, followed by their problems."""
     services = apply_filters(services, arguments.repeated(FILTER), SERVICE_FILTERS)
     context.out.show(service_listing(services, tables.tasks, tables.nodes, tables.row_format(context, arguments)))

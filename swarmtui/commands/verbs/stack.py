@@ -19,7 +19,7 @@ from swarmtui.commands.framework.command import (
     option,
     positional,
 )
-from swarmtui.commands.framework.effects import Effect, View, predict_service_stop
+from swarmtui.commands.framework.effects import PredictedEffect, TargetView, predict_service_stop
 from swarmtui.commands.framework.errors import WrongUsage
 from swarmtui.commands.framework.output import Column, Listing, Row
 from swarmtui.commands.options.compose import DEPLOY_TIMEOUT
@@ -104,7 +104,7 @@ async def run_rm(context: Context, arguments: Arguments) -> None:
     await remove_stacks(context, arguments.get_texts("stacks"), detach=arguments.get_flag("detach"))
 
 
-def removal_effect(view: View, arguments: Arguments) -> Effect:
+def removal_effect(view: TargetView, arguments: Arguments) -> PredictedEffect:
     return predict_service_stop(
         view, [one for name in arguments.get_texts("stacks") for one in stack_services(name, view.services)]
     )

@@ -22,7 +22,7 @@ from swarmtui.util.natural_order import natural_sort_key
 if TYPE_CHECKING:
     from swarmtui.agent.processes.usage import Usage
     from swarmtui.client.cluster import Cluster
-    from swarmtui.commands.framework.effects import View
+    from swarmtui.commands.framework.effects import TargetView
     from swarmtui.commands.framework.machine_api import Machine
 
 SAMPLE_INTERVAL_S = 1.0  # between the two samples from which CPU usage is computed
@@ -78,7 +78,7 @@ async def usage_of_tasks(
     return found
 
 
-def _running_tasks(view: View, words: Sequence[str]) -> list[Task]:
+def _running_tasks(view: TargetView, words: Sequence[str]) -> list[Task]:
     wanted: set[str] = set()
     for word in words:
         target = resolve(word, view)

@@ -10,10 +10,10 @@ from swarmtui.commands.framework.command import Arguments, Command, Context
 from swarmtui.commands.framework.output import Document
 from swarmtui.commands.query.quorum_advice import quorum_advice
 from swarmtui.commands.query.status_text import format_status, status_json
-from swarmtui.commands.query.views import Tables, tables_from_records
+from swarmtui.commands.query.views import TableSnapshot, tables_from_records
 from swarmtui.commands.selection.project import selecting_options
 from swarmtui.health.faults import faults_of_poll
-from swarmtui.health.verdict import Verdict, find_troubles
+from swarmtui.health.verdict import ServiceVerdict, find_troubles
 from swarmtui.objects.causes import cause_of
 from swarmtui.objects.dependencies import make_lookup, why_not_running
 from swarmtui.objects.run_state import RunState
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 async def run_status(context: Context, arguments: Arguments) -> None:
     status, records, host = await context.cluster.status_with_sources()
     advice = await quorum_advice(context.cluster, status)
-    tables = tables_from_records(records) if records is not None else Tables(0, False)
+    tables = tables_from_records(records) if records is not None else TableSnapshot(0, False)
     verdicts = tables.verdicts()
     troubles = find_troubles(verdicts, host, context.wall())
     waiting = _describe_waiting_services(tables, verdicts, context.wall()) if status.quorum.held else ()
@@ -43,7 +43,9 @@ def _upgrade_note(host: HostReport | None) -> str:
     return f"\nNOTE: the cluster runs an older swarmtui ({running}); upgrade it to {__version__} with: swarmtui up"
 
 
-def _describe_waiting_services(tables: Tables, verdicts: Sequence[Verdict], now: float) -> tuple[str, ...]:
+def _describe_waiting_services(
+    tables: TableSnapshot, verdicts: Sequence[ServiceVerdict], now: float
+) -> tuple[str, ...]:
     """Describe what each service's tasks are waiting for, as in `api waits for db to be healthy`."""
     known = make_lookup(tables.services, tables.tasks, tables.nodes, now)
     waits = {verdict.convergence.no_node_note for verdict in verdicts} - {""}

@@ -28,7 +28,7 @@ from swarmtui.commands.query.quorum_advice import RESTORE
 from swarmtui.commands.selection.identity import Intent, refuse_other_project
 from swarmtui.commands.selection.project import select
 from swarmtui.commands.selection.scopes import SCOPES
-from swarmtui.host.provision.survey import Condition, Survey
+from swarmtui.host.provision.survey import DirectoryCondition, ManagerSurvey
 from swarmtui.objects.membership import majority, node_of
 from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.node_calls import Consistency, GetStatus, ListRecords, LogLines, LogRange, NodeReport
@@ -48,22 +48,22 @@ COUNTED_TABLES = ("service", "secret", "config", "node")
 class RecoveryPlan:
     """The manager to recover from and the `others` to exclude. `better` is a manager with a newer log, if any."""
 
-    survivor: Survey
-    others: tuple[Survey, ...]
-    better: Survey | None = None
+    survivor: ManagerSurvey
+    others: tuple[ManagerSurvey, ...]
+    better: ManagerSurvey | None = None
 
 
-def plan_recovery(surveys: Sequence[Survey], node_name: str, *, force: bool) -> RecoveryPlan:
+def plan_recovery(surveys: Sequence[ManagerSurvey], node_name: str, *, force: bool) -> RecoveryPlan:
     """Choose the manager to recover from: `node_name`, or else the most up-to-date. Raises CommandFailed.
 
     With `force`, proceed even if a quorum could be restored.
     """
-    usable = [one for one in surveys if one.condition in (Condition.INTACT, Condition.RUNNING)]
-    older = [one for one in surveys if one.condition is Condition.OLDER]  # restored from a copy; a last resort
+    usable = [one for one in surveys if one.condition in (DirectoryCondition.INTACT, DirectoryCondition.RUNNING)]
+    older = [one for one in surveys if one.condition is DirectoryCondition.OLDER]  # restored from a copy; a last resort
     if not usable and not older:
         what = "; ".join(f"{one.name}: {one.text or one.condition}" for one in surveys)
         raise CommandFailed(f"no manager is left to recover from ({what}); restore a backup: {RESTORE}")
-    best = max(usable or older, key=lambda one: (one.rank, one.condition is Condition.RUNNING))
+    best = max(usable or older, key=lambda one: (one.rank, one.condition is DirectoryCondition.RUNNING))
     chosen = next((one for one in surveys if one.name == node_name), None) if node_name else best
     if chosen is None:
         raise CommandFailed(f"no such manager: {node_name}; the managers are {' '.join(one.name for one in surveys)}")
@@ -75,7 +75,7 @@ def plan_recovery(surveys: Sequence[Survey], node_name: str, *, force: bool) -> 
     return RecoveryPlan(chosen, others, best if best.rank > chosen.rank else None)
 
 
-def _refuse_if_quorum_recoverable(most_up_to_date: Survey, usable: Sequence[Survey]) -> None:
+def _refuse_if_quorum_recoverable(most_up_to_date: ManagerSurvey, usable: Sequence[ManagerSurvey]) -> None:
     """Raise if the usable managers are a majority of the voters (during a membership change, of old and new)."""
     here = {one.id for one in usable}
     halves = [half for half in (most_up_to_date.voters, most_up_to_date.outgoing) if half]
@@ -85,15 +85,15 @@ def _refuse_if_quorum_recoverable(most_up_to_date: Survey, usable: Sequence[Surv
         voters, needed = len(most_up_to_date.voters), majority(len(most_up_to_date.voters))
         names = ", ".join(f"{one.name} {_describe_manager_state(one)}" for one in usable)
         # Suggest `heal` if a manager is running: it also ends pauses and network cuts, but needs the host process.
-        back = "heal" if any(one.condition is Condition.RUNNING for one in usable) else "up"
+        back = "heal" if any(one.condition is DirectoryCondition.RUNNING for one in usable) else "up"
         raise CommandFailed(
             f"{len(here)} of {voters} managers are recoverable ({names}) and a quorum needs {needed}; bring them "
             f"back with: swarmtui {back}; to abandon them instead, use --force"
         )
 
 
-def _describe_manager_state(survey: Survey) -> str:
-    return "is running" if survey.condition is Condition.RUNNING else "can be started"
+def _describe_manager_state(survey: ManagerSurvey) -> str:
+    return "is running" if survey.condition is DirectoryCondition.RUNNING else "can be started"
 
 
 def describe_recovery(plan: RecoveryPlan, cluster: str, contents: str) -> list[str]:
@@ -106,7 +106,7 @@ def describe_recovery(plan: RecoveryPlan, cluster: str, contents: str) -> list[s
         f"  may be lost: any writes that a majority without {one.name} acknowledged after index {one.last_index}",
         "  locks: one acquired after that index is free again, so first end the commands that hold locks",
     ]
-    if one.condition is Condition.OLDER:
+    if one.condition is DirectoryCondition.OLDER:
         lines.append(f"  certainly lost: what {one.name} lost when its directory was restored from a copy")
     if plan.better is not None:
         lines.append(f"  certainly lost: the later entries on {plan.better.name}, up to index {plan.better.last_index}")
@@ -115,12 +115,12 @@ def describe_recovery(plan: RecoveryPlan, cluster: str, contents: str) -> list[s
     return lines
 
 
-def _describe_exclusion(excluded: Survey) -> str:
-    if excluded.condition is Condition.RUNNING:
+def _describe_exclusion(excluded: ManagerSurvey) -> str:
+    if excluded.condition is DirectoryCondition.RUNNING:
         return "which is running and will be stopped with its tasks"
-    if excluded.condition is Condition.INTACT:
+    if excluded.condition is DirectoryCondition.INTACT:
         return "which is intact but will not be started again"
-    if excluded.condition is Condition.OUT:
+    if excluded.condition is DirectoryCondition.OUT:
         return "as before"
     return f"{excluded.condition}: {excluded.text}"
 
@@ -139,11 +139,11 @@ async def run_init(context: Context, arguments: Arguments) -> None:
         _report_recovery(context, directory, plan, epoch, "start it with: swarmtui up")
         return
     async with machine.connect(directory) as cluster:
-        context = attrs.evolve(context, found=cluster)
+        context = attrs.evolve(context, connected_cluster=cluster)
         _refuse_if_quorum_exists(await cluster.status())
         plan = await _plan_and_confirm(context, arguments, directory)
         _refuse_if_quorum_exists(await cluster.status())  # a manager may have returned during the prompt
-        running = [one.name for one in (*plan.others, plan.survivor) if one.condition is Condition.RUNNING]
+        running = [one.name for one in (*plan.others, plan.survivor) if one.condition is DirectoryCondition.RUNNING]
         await _stop_nodes(cluster, running)
         epoch = await _force_new_cluster(context, directory, plan)
         await cluster.host.power(plan.survivor.name, "start")
@@ -162,10 +162,12 @@ def _refuse_if_quorum_exists(status: ClusterStatus) -> None:
 
 async def _plan_and_confirm(context: Context, arguments: Arguments, directory: Path) -> RecoveryPlan:
     surveys = await trio.to_thread.run_sync(context.machine.survey_managers, directory)
-    if context.found is not None:
+    if context.connected_cluster is not None:
         members = {node_of(one.id): one.id for one in surveys}
         surveys = [
-            await _survey_running_manager(context.found, one, members) if one.condition is Condition.RUNNING else one
+            await _survey_running_manager(context.connected_cluster, one, members)
+            if one.condition is DirectoryCondition.RUNNING
+            else one
             for one in surveys
         ]
     force = arguments.get_flag("force")
@@ -181,8 +183,8 @@ async def _plan_and_confirm(context: Context, arguments: Arguments, directory: P
     return plan
 
 
-async def _survey_running_manager(cluster: Cluster, survey: Survey, members: Mapping[str, str]) -> Survey:
-    """Add a running manager's own report to its `Survey`, or leave that unchanged if the manager does not respond.
+async def _survey_running_manager(cluster: Cluster, survey: ManagerSurvey, members: Mapping[str, str]) -> ManagerSurvey:
+    """Add a running manager's own report to its survey, or leave that unchanged if the manager does not respond.
 
     The report lists node IDs, which `members` maps to Raft member IDs.
     """
@@ -201,12 +203,12 @@ async def _survey_running_manager(cluster: Cluster, survey: Survey, members: Map
     )
 
 
-async def _count_objects(context: Context, survivor: Survey) -> str:
+async def _count_objects(context: Context, survivor: ManagerSurvey) -> str:
     """Describe how many objects the surviving manager holds, or return "" if it cannot be queried."""
-    if context.found is None or survivor.condition is not Condition.RUNNING:
+    if context.connected_cluster is None or survivor.condition is not DirectoryCondition.RUNNING:
         return ""
     try:
-        answer = await context.found.ask(survivor.name, ListRecords(COUNTED_TABLES, Consistency.STALE))
+        answer = await context.connected_cluster.ask(survivor.name, ListRecords(COUNTED_TABLES, Consistency.STALE))
     except ExpectedError:
         return ""
     count = {table: sum(table == record.TABLE for record in answer.records) for table in COUNTED_TABLES}
@@ -245,19 +247,19 @@ def _report_recovery(context: Context, directory: Path, plan: RecoveryPlan, epoc
     value = {"survivor": epoch.survivor, "index": epoch.index, "term": epoch.term, "out": list(epoch.out)}
     text = f"{epoch.survivor} is now the only manager, starting at index {epoch.index} and term {epoch.term}; {ending}"
     context.out.show(Document(value, text))
-    excluded = {other.name: other.condition for other in plan.others if other.condition is not Condition.OUT}
+    excluded = {other.name: other.condition for other in plan.others if other.condition is not DirectoryCondition.OUT}
     if excluded:
         nodes = [node for node in context.machine.manifest(directory).nodes if node.name in excluded]
         commands = " && ".join(_commands_to_bring_back(node, excluded[node.name]) for node in nodes)
         context.out.show(Note(f"excluded: {', '.join(excluded)}; to make them managers again: {commands}"))
 
 
-def _commands_to_bring_back(node: NodeEntry, condition: Condition) -> str:
+def _commands_to_bring_back(node: NodeEntry, condition: DirectoryCondition) -> str:
     """Return the commands that the host, and so `status` and the console, advise for an excluded manager."""
     from swarmtui.datadir.members import commands_to_rejoin
     from swarmtui.host.provision.create import commands_to_replace_manager
 
-    if condition is Condition.LOST:
+    if condition is DirectoryCondition.LOST:
         return commands_to_replace_manager(node)
     return commands_to_rejoin(node.name)
 

@@ -27,7 +27,7 @@ from swarmtui.commands.framework.output import Failure, Note, ProgressLine
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.progress.starting import UpProgress, nodes_line, service_line, trouble_line
 from swarmtui.commands.query.port_notes import pending_ports, port_problems
-from swarmtui.commands.query.views import Tables, fetch, tables_from_records
+from swarmtui.commands.query.views import TableSnapshot, fetch, tables_from_records
 from swarmtui.commands.waiting.dependencies import is_any_service_running, unfinished_one_shots
 from swarmtui.commands.waiting.env_notes import outdated_env_notes
 from swarmtui.commands.waiting.jobs import next_run_text
@@ -44,14 +44,14 @@ from swarmtui.health.readiness import UP, describe_progress, describe_replaced_s
 from swarmtui.health.slot_progress import SlotMark
 from swarmtui.health.status import LIVE_MANAGER_STATES
 from swarmtui.health.troubles import (
-    Kind,
     Trouble,
+    TroubleKind,
     explain_delay,
     find_rollback_since,
     port_troubles,
     worst_first,
 )
-from swarmtui.health.verdict import Verdict
+from swarmtui.health.verdict import ServiceVerdict
 from swarmtui.objects.dependencies import RecordLookup, make_lookup, why_not_running
 from swarmtui.objects.health import HEALTHY_AFTER_S, enabled_health_check
 from swarmtui.objects.jobs import job_status_of
@@ -79,7 +79,7 @@ class HealthOutcome(Struct, frozen=True):
 
 
 class _ServiceState(Struct, frozen=True):
-    verdict: Verdict
+    verdict: ServiceVerdict
     waits_for: str  # why a task is not running yet, or ""
     must_complete: bool = False  # other services are waiting for this one to complete
 
@@ -99,7 +99,7 @@ class _ServiceState(Struct, frozen=True):
         return list_exits(self.verdict.slots)
 
 
-def _service_state(verdict: Verdict, lookup: RecordLookup, one_shots: Collection[str]) -> _ServiceState:
+def _service_state(verdict: ServiceVerdict, lookup: RecordLookup, one_shots: Collection[str]) -> _ServiceState:
     waits_for = next(filter(None, (why_not_running(task, lookup) for task in verdict.tasks)), "")
     return _ServiceState(verdict, waits_for, verdict.service.name in one_shots)
 
@@ -151,7 +151,7 @@ class HealthWait:
     def _report_port_holders(self, troubles: Sequence[Trouble]) -> None:
         """Report which process holds the port of each service for which the host or the program found it taken."""
         troubled = {one.service for one in troubles}
-        crashed = (one for one in troubles if one.kind is not Kind.UNREACHABLE)
+        crashed = (one for one in troubles if one.kind is not TroubleKind.UNREACHABLE)
         lacking = {one.service for one in crashed if PROGRAM_FINDS_PORT_TAKEN in one.text.lower()}
         lacking |= troubled & self._with_taken_port
         for name, port in self._ports:
@@ -200,8 +200,8 @@ class HealthWait:
             self._show_progress(nodes, states, fatal)
             return HealthOutcome(lost_nodes, fatal, counted_status)
         waiting = self._reasons_to_wait(status, report, states, [name for name in unready if not away.get(name)])
-        recoverable = [one for one in troubles if one.kind in (Kind.CRASHING, Kind.NOT_STARTING)]
-        unproven = (one.service for one in recoverable if one.kind is Kind.CRASHING)
+        recoverable = [one for one in troubles if one.kind in (TroubleKind.CRASHING, TroubleKind.NOT_STARTING)]
+        unproven = (one.service for one in recoverable if one.kind is TroubleKind.CRASHING)
         waiting += [f"{name} crashed recently and is being monitored" for name in unproven]
         if waiting:
             self._healthy_since = None
@@ -234,7 +234,7 @@ class HealthWait:
         return self._services is None or name in self._services
 
     def _find_troubles(
-        self, states: Sequence[_ServiceState], tables: Tables, report: HostReport
+        self, states: Sequence[_ServiceState], tables: TableSnapshot, report: HostReport
     ) -> tuple[Trouble, ...]:
         now = self._context.wall()
         found = [one.verdict.trouble(now) for one in states]
@@ -246,7 +246,7 @@ class HealthWait:
     def _fatal_troubles(self, troubles: Sequence[Trouble], states: Sequence[_ServiceState]) -> Iterator[Trouble]:
         by_name = {state.service.name: state for state in states}
         for trouble in troubles:
-            if trouble.kind is Kind.UNREACHABLE:
+            if trouble.kind is TroubleKind.UNREACHABLE:
                 yield trouble
                 continue
             state = by_name[trouble.service]
@@ -338,7 +338,7 @@ class HealthWait:
             self._context.out.show(Note(text))
 
 
-def _notes_on_success(verdict: Verdict, began: float, now: float) -> Iterator[str]:
+def _notes_on_success(verdict: ServiceVerdict, began: float, now: float) -> Iterator[str]:
     """Yield what the user must know about a service that does not fail the wait."""
     name = verdict.service.name
     loops = filter(None, (recent_crash_loop(slot, now) for slot in verdict.slots))

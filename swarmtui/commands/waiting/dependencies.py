@@ -6,11 +6,11 @@ from collections.abc import Iterable, Sequence
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.framework.output import Progress
-from swarmtui.commands.query.views import Tables, fetch
+from swarmtui.commands.framework.output import WaitProgress
+from swarmtui.commands.query.views import TableSnapshot, fetch
 from swarmtui.commands.waiting.polling import STALL_TIMEOUT_S, Poller
 from swarmtui.health.obstacles import diagnose_unmet, unmet_services
-from swarmtui.health.troubles import Kind
+from swarmtui.health.troubles import TroubleKind
 from swarmtui.objects.dependencies import (
     Condition,
     RecordLookup,
@@ -20,7 +20,7 @@ from swarmtui.objects.dependencies import (
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.states import TaskState
 
-_FATAL = (Kind.PAUSED, Kind.CRASHING, Kind.NOT_STARTING, Kind.FAILED)
+_FATAL = (TroubleKind.PAUSED, TroubleKind.CRASHING, TroubleKind.NOT_STARTING, TroubleKind.FAILED)
 
 
 async def wait_for_one_shots(context: Context, service_ids: Sequence[str], *, quiet: bool) -> None:
@@ -36,14 +36,14 @@ async def wait_for_one_shots(context: Context, service_ids: Sequence[str], *, qu
         one_shots, first = [one for one in services if one.name in names], min(names)
         _raise_if_failed(one_shots, tables, known)
         if not quiet:
-            context.out.show(Progress(first, (), 0, 1, text=f"waiting for {first} to complete", word="completed"))
+            context.out.show(WaitProgress(first, (), 0, 1, text=f"waiting for {first} to complete", word="completed"))
         runs = not tables.stale and is_any_service_running(names, known)
         poller.observe(_tasks_of(one_shots, known), one_shot_runs=runs)
         if poller.has_stalled(STALL_TIMEOUT_S):
             raise CommandFailed(f"{first} has not completed", advice=f"see: swarmtui service ps {first}")
 
 
-def observe_with_dependencies(poller: Poller, service: Service, tables: Tables, lookup: RecordLookup) -> None:
+def observe_with_dependencies(poller: Poller, service: Service, tables: TableSnapshot, lookup: RecordLookup) -> None:
     """Record a poll of a service, with the progress of its unmet dependencies. Raises CommandFailed if one fails."""
     needed = _unmet_dependencies(service, lookup)
     _raise_if_failed(needed, tables, lookup)
@@ -74,7 +74,7 @@ def _unmet_dependencies(service: Service, lookup: RecordLookup) -> list[Service]
     return unmet_services(service, lookup) if is_held_back else []
 
 
-def _raise_if_failed(services: Iterable[Service], tables: Tables, lookup: RecordLookup) -> None:
+def _raise_if_failed(services: Iterable[Service], tables: TableSnapshot, lookup: RecordLookup) -> None:
     for service in services:
         trouble = diagnose_unmet(service, lookup, tables.nodes)
         if trouble is not None and trouble.kind in _FATAL:

@@ -6,12 +6,12 @@ from collections.abc import Mapping, Sequence
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.framework.output import Note, Progress
-from swarmtui.commands.query.views import Tables, fetch
+from swarmtui.commands.framework.output import Note, WaitProgress
+from swarmtui.commands.query.views import TableSnapshot, fetch
 from swarmtui.commands.waiting.polling import STALL_TIMEOUT_S, STUCK_S, Poller
 from swarmtui.health.slot_progress import SlotMark, SlotProgress
 from swarmtui.objects.dependencies import make_lookup, why_not_running
-from swarmtui.objects.jobs import Run, is_run_requested, job_status_of, run_progress
+from swarmtui.objects.jobs import JobRun, is_run_requested, job_status_of, run_progress
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.schedules import format_local_time
 from swarmtui.objects.slots.account import SlotAccount, account_for_slots
@@ -43,7 +43,7 @@ async def wait_for_job(context: Context, service: Service, *, quiet: bool) -> No
         if not quiet and (done or not run.is_over):
             slots = tuple(_slot_progress(task, tables.node_names) for task in run.active)
             text = f"Job {name} is complete" if run.is_complete else why
-            context.out.show(Progress(name, slots, run.completed, run.total, done, text, word="completed"))
+            context.out.show(WaitProgress(name, slots, run.completed, run.total, done, text, word="completed"))
         _raise_if_failed(service, run, tables, context.wall(), done)
         if done:
             return
@@ -58,7 +58,7 @@ def next_run_text(service: Service) -> str:
     return f"{service.name} runs next at {when}; run it now with: swarmtui start {service.name}"
 
 
-async def _fetch_job(context: Context, service: Service) -> tuple[Service, Tables]:
+async def _fetch_job(context: Context, service: Service) -> tuple[Service, TableSnapshot]:
     tables = await fetch(context, "service", "task", "node", service_id="" if service.spec.depends_on else service.id)
     for now in tables.services:
         if now.id == service.id:
@@ -66,7 +66,7 @@ async def _fetch_job(context: Context, service: Service) -> tuple[Service, Table
     raise CommandFailed(f"{service.name} was removed before it completed")
 
 
-def _raise_if_failed(service: Service, run: Run, tables: Tables, wall: float, done: bool) -> None:
+def _raise_if_failed(service: Service, run: JobRun, tables: TableSnapshot, wall: float, done: bool) -> None:
     name = service.name
     if done and run.failed:
         raise CommandFailed(f"{name}: {run}: {run.error}", advice=f"see: swarmtui logs {name}")
@@ -89,7 +89,7 @@ def _find_endless_retries(service: Service, slots: Sequence[SlotAccount]) -> Cra
     return None
 
 
-def _waiting_reason(run: Run, tables: Tables, wall: float) -> str:
+def _waiting_reason(run: JobRun, tables: TableSnapshot, wall: float) -> str:
     if tables.stale:
         return tables.why_stale
     known = make_lookup(tables.services, tables.tasks, tables.nodes, wall)

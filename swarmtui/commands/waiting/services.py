@@ -14,7 +14,7 @@ from msgspec.structs import replace
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.framework.output import Note, Progress
+from swarmtui.commands.framework.output import Note, WaitProgress
 from swarmtui.commands.query.port_notes import show_port_problems
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.waiting.dependencies import observe_with_dependencies, wait_for_one_shots
@@ -23,7 +23,7 @@ from swarmtui.commands.waiting.polling import STALL_TIMEOUT_S, STUCK_S, Poller
 from swarmtui.health.convergence import Convergence
 from swarmtui.health.readiness import CHANGE, describe_replaced_script, is_fatal, why_not_ready
 from swarmtui.health.troubles import explain_delay, paused_update_trouble, stuck_advice
-from swarmtui.health.verdict import Verdict, judge_service
+from swarmtui.health.verdict import ServiceVerdict, judge_service
 from swarmtui.objects.dependencies import make_lookup, names_to_complete, why_not_running
 from swarmtui.objects.health import HEALTHY_AFTER_S, enabled_health_check
 from swarmtui.objects.quantities import SECOND_NS
@@ -156,7 +156,7 @@ class _ServiceWait:
     def _awaits_update(self) -> bool:
         return self._until_updated and self._outcome.is_open
 
-    def fail_if_tasks_failed(self, verdict: Verdict, now: float) -> None:
+    def fail_if_tasks_failed(self, verdict: ServiceVerdict, now: float) -> None:
         """Raise CommandFailed if the tasks cannot recover."""
         ended = {end.task_id for end in list_exits(verdict.slots)}
         if self._ended_before is None:
@@ -224,9 +224,9 @@ def _raise_if_failed(service: Service, convergence: Convergence, outcome: Update
 
 def _build_progress(
     service: Service, convergence: Convergence, done: bool, reached: bool, why_stale: str, wait_reason: str
-) -> Progress:
+) -> WaitProgress:
     if done and convergence.ended and not convergence.running and not convergence.failures:
-        return Progress(
+        return WaitProgress(
             convergence.service, convergence.slots, convergence.ended, convergence.wanted, done, word="completed"
         )
     if service.stopped:
@@ -248,6 +248,6 @@ def _build_progress(
     else:
         text = wait_reason
     word = _restarted_or_updated(service) if convergence.updating else "ready"
-    return Progress(
+    return WaitProgress(
         convergence.service, convergence.slots, convergence.running, convergence.wanted, done, text, word=word
     )

@@ -12,7 +12,7 @@ from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.query.listings import task_display_name
 from swarmtui.commands.query.targets import has_process
-from swarmtui.commands.query.views import Tables, fetch
+from swarmtui.commands.query.views import TableSnapshot, fetch
 from swarmtui.objects.causes import was_lost_in_restart
 from swarmtui.objects.jobs import run_progress
 from swarmtui.objects.records import Task
@@ -60,7 +60,7 @@ class ExitWatcher:
             return 1
         return None
 
-    def _attached_exit_code(self, ended: Sequence[Task], tables: Tables) -> int | None:
+    def _attached_exit_code(self, ended: Sequence[Task], tables: TableSnapshot) -> int | None:
         """As in Compose, succeed once the named or else the attached services have exited for good, with any code."""
         exited = {verdict.service.name for verdict in tables.verdicts() if verdict.has_exited}
         awaited = set(self._options.names or self._options.attach)
@@ -75,12 +75,12 @@ class ExitWatcher:
         status = task.status
         return status.state in _EXITED_STATES and status.timestamp >= self._since and not was_lost_in_restart(status)
 
-    def _is_awaited_service_running(self, tables: Tables) -> bool:
+    def _is_awaited_service_running(self, tables: TableSnapshot) -> bool:
         running = (task for task in tables.tasks if task.status.state is TaskState.RUNNING)
         return any(task.service_name == self._options.exit_code_from for task in running)
 
 
-def awaited_exit_code(options: UpOptions, ended: Sequence[Task], tables: Tables) -> int | None:
+def awaited_exit_code(options: UpOptions, ended: Sequence[Task], tables: TableSnapshot) -> int | None:
     """Return the exit code if one of these exits ends the command. A job has succeeded only once its whole run has."""
     own = [task for task in ended if _is_awaited(options, task)]
     if not own:
@@ -102,7 +102,7 @@ def _is_awaited(options: UpOptions, task: Task) -> bool:
     return task.service_name == options.exit_code_from if options.exit_code_from else options.abort_on_container_exit
 
 
-def _describe_exit(task: Task, tables: Tables) -> str:
+def _describe_exit(task: Task, tables: TableSnapshot) -> str:
     name, status = task_display_name(task, tables.node_names), task.status
     if status.exit_code is None:
         return f"{name} stopped: {status.error or status.state.word.lower()}"

@@ -18,7 +18,7 @@ import attrs
 from swarmtui.commands.deploy.renew import change_and_renew
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.interactive.attach import NotReached
+from swarmtui.commands.interactive.attach import TaskUnreachable
 from swarmtui.commands.interactive.containers import connect_to_engine
 from swarmtui.commands.machine.docker_command import docker_argv_for_engine, exec_variables, image_id, run_docker
 from swarmtui.commands.query.targets import find_service, node_names
@@ -119,7 +119,7 @@ async def _connect(address: str) -> AsyncIterator[Engine]:
     try:
         async with connect_to_engine(address) as engine:
             yield engine
-    except NotReached as error:
+    except TaskUnreachable as error:
         raise CommandFailed(str(error)) from None
 
 

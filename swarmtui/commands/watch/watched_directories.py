@@ -18,24 +18,24 @@ DirectoryFilter = Callable[[Path], bool]
 
 
 @attrs.frozen
-class Root:
+class WatchRoot:
     """A watched path, resolved, and the directory that reports its changes (None if that is missing)."""
 
     real: Path
     directory: Path | None
 
 
-def resolve_roots(paths: Iterable[Path]) -> dict[Path, Root]:
+def resolve_roots(paths: Iterable[Path]) -> dict[Path, WatchRoot]:
     roots = {}
     for path in paths:
         real = _real_path(path)
-        roots[path] = Root(real, next(filter(_is_readable_directory, (real, real.parent)), None))
+        roots[path] = WatchRoot(real, next(filter(_is_readable_directory, (real, real.parent)), None))
     return roots
 
 
 @attrs.frozen
 class WatchedDirectories:
-    roots: Mapping[Path, Root]
+    roots: Mapping[Path, WatchRoot]
     names: Mapping[Path, set[Path]]  # real directory -> the watched paths that lead to it
 
     @classmethod

@@ -8,10 +8,10 @@ from string import Template
 from swarmtui.console.actions.context import KeyContext
 from swarmtui.console.actions.dispatch import CommandDispatcher
 from swarmtui.console.actions.programs import open_in_browser, run_on_terminal
-from swarmtui.console.keys.commands import Invocation, Target, target_argument
+from swarmtui.console.keys.commands import Invocation, KeyTarget, target_argument
 from swarmtui.console.keys.remedies import service_to_roll_back
 from swarmtui.console.keys.user_keys import CustomKey
-from swarmtui.console.layouts import OUTPUT, Layout, remember_layout
+from swarmtui.console.layouts import OUTPUT, ScreenLayout, remember_layout
 from swarmtui.console.model.picture import Picture
 from swarmtui.console.model.services import ServiceRow
 from swarmtui.console.output_follower import last_exited_task
@@ -22,7 +22,7 @@ HINT_SECONDS = 30.0
 SHELL = ("sh", "-c", 'exec "${SHELL:-$(command -v bash || echo sh)}"')  # fall back to bash or sh if $SHELL is unset
 
 
-def target_variables(target: Target | None, picture: Picture) -> dict[str, str]:
+def target_variables(target: KeyTarget | None, picture: Picture) -> dict[str, str]:
     """Return the variables, such as $NAME and $PID, that keys in `keys.toml` can use for this target."""
     if target is None:
         return {}
@@ -47,7 +47,7 @@ class DeveloperKeys:
         *,
         prompt: Callable[[str], None],
         run_typed: Callable[[list[str]], None],
-        show_output: Callable[[Target], None],
+        show_output: Callable[[KeyTarget], None],
     ) -> None:
         self._context, self._app, self._screen, self._state = context, context.app, context.screen, context.state
         self._dispatcher = dispatcher
@@ -175,7 +175,7 @@ class DeveloperKeys:
         if target is None:
             self._app.notify(self._screen.why_no_target)
         elif task := last_exited_task(target, self._state.live_picture()):
-            self._show_output(Target("task", task.name, task.id))
+            self._show_output(KeyTarget("task", task.name, task.id))
         else:
             self._app.notify(f"{target.name} has no previous attempt")
 
@@ -199,8 +199,8 @@ class DeveloperKeys:
         pane.follow(not pane.following)
 
     def switch_layout(self) -> None:
-        with_nodes = Layout.SWARM if self._screen.is_swarm else Layout.RAFT
-        layout = with_nodes if self._screen.pane_layout is Layout.SERVICES else Layout.SERVICES
+        with_nodes = ScreenLayout.SWARM if self._screen.is_swarm else ScreenLayout.RAFT
+        layout = with_nodes if self._screen.pane_layout is ScreenLayout.SERVICES else ScreenLayout.SERVICES
         self._screen.use_layout(layout)
         if self._state.directory is not None and not self._state.read_only:
             remember_layout(layout, self._state.directory)

@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 from swarmtui.console.actions.context import KeyContext
 from swarmtui.console.actions.dispatch import CommandDispatcher
-from swarmtui.console.keys.commands import Invocation, NotApplicable, Target, invocation_for
+from swarmtui.console.keys.commands import Invocation, KeyTarget, NotApplicable, invocation_for
 from swarmtui.console.modals.partition import Partition, Split
 from swarmtui.console.model.faults import slow_motion_factor
 from swarmtui.objects.slow_motion import step_pace
@@ -22,7 +22,7 @@ class OrderKeys:
         self._is_sending = False
         self._answered_at = 0.0
 
-    def run_key_command(self, action: str, open_output: Callable[[Target], None]) -> None:
+    def run_key_command(self, action: str, open_output: Callable[[KeyTarget], None]) -> None:
         if self._dispatcher.refuse_if_read_only(action):
             return
         target = self._screen.target
@@ -36,7 +36,7 @@ class OrderKeys:
         is_followed = target == self._screen.output_target
         task = self._state.live_picture().task(target.id) if target is not None and is_followed else None
         if action == "restart" and task is not None:  # a new task will replace this one, so follow the service
-            open_output(Target("service", task.service))
+            open_output(KeyTarget("service", task.service))
 
     def open_partition_dialog(self) -> None:
         if self._dispatcher.refuse_if_read_only("partition"):

@@ -11,12 +11,12 @@ from contextlib import suppress
 import attrs
 
 from swarmtui.commands.framework.command import YES, Command, Risk
-from swarmtui.commands.framework.effects import Effect, View
+from swarmtui.commands.framework.effects import PredictedEffect, TargetView
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.logs.sources import with_stacks_expanded
 from swarmtui.commands.query.target_effects import predict_effect
 from swarmtui.commands.query.targets import resolve
-from swarmtui.console.keys.commands import Invocation, Target
+from swarmtui.console.keys.commands import Invocation, KeyTarget
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.picture import NodeRow, Picture
@@ -41,9 +41,9 @@ _STATES = {
 
 
 @attrs.frozen
-class Prediction:
+class RiskPrediction:
     command: Command
-    effect: Effect
+    effect: PredictedEffect
     roles: Mapping[str, str]  # the node that an argument such as `leader` selects now
     may_ask: bool  # the command's effect is predicted, and --yes was not given
 
@@ -52,7 +52,7 @@ class Prediction:
         return self.command.risk is not Risk.READ
 
 
-def predict(invocation: Invocation, model: Model, picture: Picture) -> Prediction | None:
+def predict(invocation: Invocation, model: Model, picture: Picture) -> RiskPrediction | None:
     """Predict the command's effect. Return None for a help request or an invalid command, which is harmless to run."""
     try:
         parsed = parse(invocation.words)
@@ -67,18 +67,18 @@ def predict(invocation: Invocation, model: Model, picture: Picture) -> Predictio
             if command.effect is not None and word in NODE_ROLES and (name := resolve(word, view).name) != word:
                 roles[word] = name
     may_ask = command.effect is not None and not parsed.arguments.get(YES)
-    return Prediction(command, predict_effect(command, view, parsed.arguments), roles, may_ask)
+    return RiskPrediction(command, predict_effect(command, view, parsed.arguments), roles, may_ask)
 
 
-def resolve_log_targets(words: Sequence[str], model: Model, picture: Picture) -> list[Target]:
+def resolve_log_targets(words: Sequence[str], model: Model, picture: Picture) -> list[KeyTarget]:
     """Resolve the arguments of `logs` to targets, expanding each stack to its services. Raises CommandFailed."""
     view = view_for_prediction(model, picture)
     found = (resolve(word, view) for word in with_stacks_expanded(words, view))
-    return [Target(str(one.kind), one.name, one.id) for one in found]
+    return [KeyTarget(str(one.kind), one.name, one.id) for one in found]
 
 
-def view_for_prediction(model: Model, picture: Picture) -> View:
-    """Convert the console's state to the `View` that the commands use to predict their effect."""
+def view_for_prediction(model: Model, picture: Picture) -> TargetView:
+    """Convert the console's state to the `TargetView` that the commands use to predict their effect."""
     quorum, leadership, live_voters = picture.quorum, picture.leadership, picture.connectivity.live
 
     def node_status(node: NodeRow) -> NodeStatus:
@@ -115,4 +115,4 @@ def view_for_prediction(model: Model, picture: Picture) -> View:
         cuts=sorted_pairs(picture.connectivity.cuts),
     )
     stored = model.records.records_of
-    return View(status, stored(Node), stored(Service), stored(Task), stale=not quorum.held, now=picture.now)
+    return TargetView(status, stored(Node), stored(Service), stored(Task), stale=not quorum.held, now=picture.now)

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from itertools import chain, repeat
 
 from swarmtui.console.drawing.ink import Line, Pen, Span, fit_to_width, merge_spans
-from swarmtui.console.drawing.node_card import CARD_ROWS, CARD_WIDTH_MIN, Card, Standing, node_card
+from swarmtui.console.drawing.node_card import CARD_ROWS, CARD_WIDTH_MIN, Card, CardStyle, node_card
 
 CARD_WIDTH_MAX = 26
 ROOMY_CARD_WIDTH = 18
@@ -61,11 +61,11 @@ def _draw_links(cards: Sequence[Card], columns: Sequence[int], card_width: int) 
     """Draw the links between cards. The arrows point in the direction of AppendEntries and RequestVote."""
     cells: list[Span] = [(" ", "")] * (columns[-1] + card_width)
     middles = {card.name: column + card_width // 2 for card, column in zip(cards, columns, strict=True)}
-    for source in sorted(cards, key=lambda card: card.standing is Standing.LEADER):
+    for source in sorted(cards, key=lambda card: card.standing is CardStyle.LEADER):
         linked = [card for card in cards if card.follows == source.name and card is not source]
         if not linked:
             continue
-        leads, origin = source.standing is Standing.LEADER, middles[source.name]
+        leads, origin = source.standing is CardStyle.LEADER, middles[source.name]
         ink = "link" if leads else "warn"
         ends = sorted(chain([origin], (middles[card.name] for card in linked)))
         cells[ends[0] : ends[-1]] = [("─" if leads else "╌", ink)] * (ends[-1] - ends[0])

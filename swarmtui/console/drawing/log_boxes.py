@@ -18,7 +18,7 @@ ELISION = "… "
 CHANGE_MARK = "*"
 
 
-class Entry(enum.Enum):
+class EntryState(enum.Enum):
     """The state of one index in one node's log."""
 
     COMMITTED = enum.auto()
@@ -29,13 +29,13 @@ class Entry(enum.Enum):
     COMPACTED = enum.auto()  # replaced by a snapshot
 
 
-SIGNS = {Entry.MISSING: ("·", "frame"), Entry.UNKNOWN: ("?", "quiet"), Entry.COMPACTED: ("▤", "quiet")}
-MEANINGS = {Entry.COMPACTED: "in a snapshot", Entry.MISSING: "missing", Entry.UNKNOWN: "unknown"}
+SIGNS = {EntryState.MISSING: ("·", "frame"), EntryState.UNKNOWN: ("?", "quiet"), EntryState.COMPACTED: ("▤", "quiet")}
+MEANINGS = {EntryState.COMPACTED: "in a snapshot", EntryState.MISSING: "missing", EntryState.UNKNOWN: "unknown"}
 
 
 @attrs.frozen
 class Box:
-    entry: Entry
+    entry: EntryState
     term: int = 0
     is_changed: bool = False
     is_pale: bool = False
@@ -61,9 +61,9 @@ def legend(rows: Sequence[BoxRow]) -> list[Span]:
 def legend_of_signs(indexes: Sequence[int], rows: Sequence[BoxRow]) -> list[Span]:
     """Explain each other symbol that appears. A missing entry comes and goes with every write, so it always is."""
     boxes = [box for row in rows for box in row.boxes]
-    shown = {Entry.MISSING, *(box.entry for box in boxes)}
+    shown = {EntryState.MISSING, *(box.entry for box in boxes)}
     texts = [f"{SIGNS[entry][0]} {meaning}" for entry, meaning in MEANINGS.items() if entry in shown]
-    if conflicting := [box for box in boxes if box.entry is Entry.CONFLICTING]:
+    if conflicting := [box for box in boxes if box.entry is EntryState.CONFLICTING]:
         texts.insert(0, f"!{_highest_term(conflicting)}! conflicting")
     if indexes and indexes[-1] - indexes[0] >= len(indexes):
         texts.append(f"{ELISION}left out")
@@ -128,6 +128,6 @@ def box_span(box: Box, width: int, *, is_faded: bool = False, is_solid: bool = T
         sign, ink = SIGNS[box.entry]
         return sign.center(width), ink
     term = last_digits(box.term, width - 2).rjust(width - 2)
-    if box.entry is Entry.COMMITTED:
+    if box.entry is EntryState.COMMITTED:
         return f"[{term}]", f"{term_ink(box.term)}-{'faded' if is_faded else 'fill' if is_solid else 'tint'}"
-    return (f"!{term}!", "bad") if box.entry is Entry.CONFLICTING else (f"({term})", term_ink(box.term))
+    return (f"!{term}!", "bad") if box.entry is EntryState.CONFLICTING else (f"({term})", term_ink(box.term))

@@ -27,7 +27,7 @@ FOOTER_EDGES = 5  # the corners, and the strokes that remain beside the term
 ARROW_HEAD_INSET, ARROW_TAIL_INSET = 3, 5  # cells from the right edge to where a move arrives and leaves
 
 
-class Standing(enum.Enum):
+class CardStyle(enum.Enum):
     """The style of a card: its border's characters and colour, and the colour of its role."""
 
     LEADER = HEAVY, "leader", "leader-fill"
@@ -49,7 +49,7 @@ class Card:
     """
 
     name: str
-    standing: Standing
+    standing: CardStyle
     role: str
     term: int = 0
     timer: float | None = None
@@ -90,7 +90,7 @@ def node_card(card: Card, width: int, task_rows: int = 0) -> Sequence[Line]:
 
 def _term_spans(card: Card, width: int) -> list[Span]:
     """Return the card's term in the longest form that fits whole, because a part of a number reads as another."""
-    ink = "quiet" if card.standing is Standing.DEAD else term_ink(card.term)
+    ink = "quiet" if card.standing is CardStyle.DEAD else term_ink(card.term)
     texts = (f" term {card.term} ", f" t{card.term} ") if card.term else ()
     return [(text, ink) for text in texts if len(text) + FOOTER_EDGES <= width][:1]
 
@@ -104,7 +104,7 @@ def _election_row(card: Card, room: int) -> Line:
     if card.note is not None:
         return pen.write(*card.note).line()
     if card.votes:
-        verb, count, voters = "won" if card.standing is Standing.LEADER else "has", sum(card.votes), len(card.votes)
+        verb, count, voters = "won" if card.standing is CardStyle.LEADER else "has", sum(card.votes), len(card.votes)
         texts = (
             f"{verb} {count} of {voters} votes",
             f"{verb} {count} vote{'s' * (count != 1)}",

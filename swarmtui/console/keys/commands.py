@@ -15,7 +15,7 @@ from swarmtui.console.keys.table import DEFAULT_HINTS, KeyHints
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.console.model.picture import NodeRow, Picture
 from swarmtui.console.model.services import ServiceState, TaskRow
-from swarmtui.health.connectivity import Writes
+from swarmtui.health.connectivity import WriteAvailability
 from swarmtui.health.faults import paused_tasks, resume_advice
 from swarmtui.health.partitions import complete_sides
 from swarmtui.objects.killed_tasks import services_left_down, start_advice
@@ -23,7 +23,7 @@ from swarmtui.objects.records import Service, Task
 from swarmtui.objects.states import Availability
 
 if TYPE_CHECKING:
-    from swarmtui.commands.framework.effects import Effect
+    from swarmtui.commands.framework.effects import PredictedEffect
 
 SHORT_FORMS = ("scale", "rollback")  # `service` subcommands that can be typed without `service`
 PARTITION_SEPARATOR = "/"
@@ -31,7 +31,7 @@ LAST_REPLICAS_LISTED_MAX = 4  # services named in a question, so that the dialog
 
 
 @attrs.frozen
-class Target:
+class KeyTarget:
     """The node, task or service that a key acts on. `name` is its name on the command line."""
 
     kind: str
@@ -75,7 +75,7 @@ def expand_short_form(words: Sequence[str]) -> tuple[str, ...]:
 
 
 def invocation_for(
-    action: str, target: Target | None, picture: Picture, hint: KeyHints = DEFAULT_HINTS
+    action: str, target: KeyTarget | None, picture: Picture, hint: KeyHints = DEFAULT_HINTS
 ) -> Invocation | NotApplicable:
     """Return the command that a key such as K or R runs, given the target's current state."""
     if action in ("undo", "heal"):
@@ -120,7 +120,7 @@ def _describe_remaining_faults(picture: Picture) -> str:
     return "; ".join(sentences)
 
 
-def is_paused_alone(target: Target, picture: Picture) -> bool:
+def is_paused_alone(target: KeyTarget, picture: Picture) -> bool:
     """Whether the target is a task that was paused without its node, or a service that has such a task."""
     if target.kind == "service":
         return any(task.is_paused_alone for task in picture.tasks_by_service.get(target.name, ()))
@@ -131,7 +131,7 @@ def is_paused_alone(target: Target, picture: Picture) -> bool:
 def _exited_task_invocation(action: str, task: TaskRow, picture: Picture, hint: KeyHints) -> Invocation | NotApplicable:
     if any(other.name == task.name and not other.past for other in picture.tasks):
         return NotApplicable(f"this attempt of {task.name} has exited; select the current one in Tasks (3)")
-    service = target_argument(Target("service", task.service), picture)
+    service = target_argument(KeyTarget("service", task.service), picture)
     if service is None or not picture.can.injects_faults:
         return NotApplicable(f"{task.name} has exited")
     if action == "restart":
@@ -139,7 +139,7 @@ def _exited_task_invocation(action: str, task: TaskRow, picture: Picture, hint: 
     return NotApplicable(f"{task.name} has exited" + hint("target.restart", ": {} starts it"))
 
 
-def target_argument(target: Target, picture: Picture) -> str | None:
+def target_argument(target: KeyTarget, picture: Picture) -> str | None:
     """Return an unambiguous command-line argument for the target, or None if it no longer exists.
 
     That is its name, `kind/name` if the name is ambiguous, or the ID for a task that has been replaced.
@@ -190,7 +190,7 @@ def parse_sides(words: Sequence[str]) -> tuple[tuple[str, ...], ...]:
 
 def confirmation_for(
     invocation: Invocation,
-    effect: Effect,
+    effect: PredictedEffect,
     picture: Picture,
     *,
     verb: str = "",
@@ -261,7 +261,7 @@ def _describe_way_back(verb: str, arguments: Sequence[str], picture: Picture, hi
     return hint(key_id, "select it, then " * typed + ("{} starts it again" if is_service_stop else text))
 
 
-def _describe_last_replica_losses(effect: Effect) -> Iterator[str]:
+def _describe_last_replica_losses(effect: PredictedEffect) -> Iterator[str]:
     endings = effect.endings
     for ending in endings[:LAST_REPLICAS_LISTED_MAX]:
         yield f"{ending.service}: {ending.running} of {ending.wanted} running becomes 0."
@@ -289,6 +289,10 @@ UNDO = {
 def describe_partition_side(side: Sequence[str], picture: Picture) -> str:
     """Describe one side of a partition: `n1 n2: 2 of 5 managers, 3 needed: no writes`."""
     alone = picture.connectivity.within(side)
-    verdict = {Writes.CONTINUE: "writes continue", Writes.MAY_STOP: "writes may stop", Writes.STOP: "no writes"}
+    verdict = {
+        WriteAvailability.CONTINUE: "writes continue",
+        WriteAvailability.MAY_STOP: "writes may stop",
+        WriteAvailability.STOP: "no writes",
+    }
     count = f"{alone.reach} of {picture.quorum.voters} managers, {alone.needed} needed"
     return f"{' '.join(side)}: {count}: {verdict[alone.writes]}"

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from swarmtui.console.keys.commands import Target, is_paused_alone
+from swarmtui.console.keys.commands import KeyTarget, is_paused_alone
 from swarmtui.console.model.picture import Picture
 from swarmtui.console.model.services import ServiceRow
 from swarmtui.health.faults import paused_tasks
-from swarmtui.health.troubles import Kind
+from swarmtui.health.troubles import TroubleKind
 from swarmtui.objects.states import UpdateState
 
 COMMAND = "app.command"
@@ -23,7 +23,7 @@ class Remedy(NamedTuple):
     subject: str = ""
 
 
-def remedies(picture: Picture, target: Target | None) -> Iterator[Remedy]:
+def remedies(picture: Picture, target: KeyTarget | None) -> Iterator[Remedy]:
     """Yield the remedies, the most urgent first. Where a key would act on another `target`, a command is offered."""
     if paused := paused_tasks(picture.faults):
         if target is not None and is_paused_alone(target, picture):
@@ -37,7 +37,7 @@ def remedies(picture: Picture, target: Target | None) -> Iterator[Remedy]:
         yield Remedy("fault.heal", "heal all")
 
 
-def service_to_roll_back(picture: Picture, target: Target | None) -> ServiceRow | None:
+def service_to_roll_back(picture: Picture, target: KeyTarget | None) -> ServiceRow | None:
     """Return the selected service or, if none is selected, the only one whose update is paused."""
     if target is not None and target.kind == "service":
         return picture.service(target.name)
@@ -57,7 +57,7 @@ def _paused_updates(picture: Picture) -> list[ServiceRow]:
     ]
 
 
-def _rollback_remedy(picture: Picture, target: Target | None) -> Iterator[Remedy]:
+def _rollback_remedy(picture: Picture, target: KeyTarget | None) -> Iterator[Remedy]:
     paused = _paused_updates(picture)
     service = service_to_roll_back(picture, target)
     if service is not None and service in paused:
@@ -66,8 +66,10 @@ def _rollback_remedy(picture: Picture, target: Target | None) -> Iterator[Remedy
         yield Remedy(COMMAND, "rollback", paused[0].name)
 
 
-def _start_remedy(picture: Picture, target: Target | None) -> Iterator[Remedy]:
-    failed = [service.name for service in picture.services if service.trouble and service.trouble.kind is Kind.FAILED]
+def _start_remedy(picture: Picture, target: KeyTarget | None) -> Iterator[Remedy]:
+    failed = [
+        service.name for service in picture.services if service.trouble and service.trouble.kind is TroubleKind.FAILED
+    ]
     if target is not None and target.kind == "service" and target.name in failed:
         yield Remedy("target.restart", "restart", target.name)
     elif failed and picture.can.is_local:

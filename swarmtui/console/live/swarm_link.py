@@ -16,7 +16,7 @@ from swarmtui.console.live.trio_host import TrioHost, TrioStopped
 from swarmtui.console.model.event_book import EVENTS_MAX
 from swarmtui.console.model.observations import EventSeen, Observation, RecordsSeen, SwarmSeen
 from swarmtui.docker_swarm.client import DockerSwarm
-from swarmtui.docker_swarm.poller import Link, Poller, Update
+from swarmtui.docker_swarm.poller import PollResult, PollState, SwarmPoller
 from swarmtui.interpreter.answer import Answer
 from swarmtui.interpreter.captured_run import docker_console_command_names, run_captured_on_docker
 from swarmtui.objects.events import Event
@@ -29,10 +29,10 @@ class SwarmLink:
 
     def __init__(self, swarm: DockerSwarm) -> None:
         self.swarm = swarm
-        self.poller = Poller(swarm)
+        self.poller = SwarmPoller(swarm)
         self._trio = TrioHost(self._on_exit)
         self._sink: Sink = lambda _: None
-        self._last = Update(0, Link.LIVE)
+        self._last = PollResult(0, PollState.LIVE)
         self._output: SwarmOutput | None = None
 
     def start(self, sink: Sink) -> None:
@@ -50,7 +50,7 @@ class SwarmLink:
 
     async def run(self, words: Sequence[str], agreed: str = "") -> Answer:
         """Run a command. If it changes the swarm, return a confirmation question; pass that as `agreed` to proceed."""
-        if self._last.state is not Link.LIVE and not {"help", "--help"}.intersection(words):
+        if self._last.state is not PollState.LIVE and not {"help", "--help"}.intersection(words):
             return Answer(4, error=self._last.reason)  # fail at once; Docker would take 20 s
         try:
             answer = await self._trio.call(partial(run_captured_on_docker, self.swarm, words, confirmed=agreed))
@@ -74,7 +74,7 @@ class SwarmLink:
             self._output = SwarmOutput(self.swarm, sink, nursery)
             await self.poller.run(self._emit_update)
 
-    def _emit_update(self, update: Update) -> None:
+    def _emit_update(self, update: PollResult) -> None:
         before, self._last = self._last, update
         for observation in _observations(before, update, self.swarm.context):
             self._sink(observation)
@@ -83,11 +83,11 @@ class SwarmLink:
         self._output = None
         if error is not None:
             reason = f"the console's connection failed; quit and reopen it: {primary_error(error)!r}"
-            self._emit_update(Update(self._last.number + 1, Link.UNREACHABLE, reason, self._last.snapshot))
+            self._emit_update(PollResult(self._last.number + 1, PollState.UNREACHABLE, reason, self._last.snapshot))
 
 
-def _observations(before: Update, update: Update, context: str) -> Iterator[Observation]:
-    seen = SwarmSeen(failure=update.reason, is_leaderless=update.state is Link.NO_LEADER)
+def _observations(before: PollResult, update: PollResult, context: str) -> Iterator[Observation]:
+    seen = SwarmSeen(failure=update.reason, is_leaderless=update.state is PollState.NO_LEADER)
     if update.snapshot is not None:
         seen = attrs.evolve(seen, managers=update.snapshot.quorum.managers, read_at=update.snapshot.time)
     yield seen

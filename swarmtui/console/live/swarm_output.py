@@ -13,7 +13,7 @@ from swarmtui.console.live.output_streams import OUTPUT_TAIL
 from swarmtui.console.model.observations import OutputSeen
 from swarmtui.console.model.output_book import OUTPUT_LINES_MAX
 from swarmtui.docker_swarm.client import DockerSwarm
-from swarmtui.docker_swarm.logs import STDOUT, LogGap, LogLine, follow_logs, why_unreadable
+from swarmtui.docker_swarm.logs import STDOUT, LogGap, SwarmLogLine, follow_logs, why_unreadable
 from swarmtui.docker_swarm.snapshot import Snapshot
 from swarmtui.objects.records import Service
 from swarmtui.wire.task_calls import OutputLine, OutputLines
@@ -28,9 +28,9 @@ class SwarmOutput:
         self._swarm, self._sink, self._nursery = swarm, sink, nursery
         self._streams: dict[str, trio.CancelScope] = {}  # by service ID
         self._task_ids: Collection[str] = ()
-        self._ready: deque[LogLine] = deque(maxlen=OUTPUT_LINES_MAX)
+        self._ready: deque[SwarmLogLine] = deque(maxlen=OUTPUT_LINES_MAX)
         # Buffers lines from tasks that are not followed yet, because a new task can print before a poll finds it.
-        self._unclaimed: deque[LogLine] = deque(maxlen=OUTPUT_LINES_MAX)
+        self._unclaimed: deque[SwarmLogLine] = deque(maxlen=OUTPUT_LINES_MAX)
         nursery.start_soon(self._deliver)
 
     def follow(self, task_ids: Collection[str], snapshot: Snapshot, *, restart: bool) -> None:
@@ -62,14 +62,14 @@ class SwarmOutput:
         with scope:
             await follow_logs(self._swarm, "service", service.id, self._on_line, tail=tail)
 
-    async def _on_line(self, line: LogLine | LogGap) -> None:
+    async def _on_line(self, line: SwarmLogLine | LogGap) -> None:
         await trio.lowlevel.checkpoint_if_cancelled()
-        if isinstance(line, LogLine):
+        if isinstance(line, SwarmLogLine):
             self._queue(line)
             return
         self._sink(OutputSeen("", OutputLines(GAP_LABEL, (OutputLine(time.time(), "stderr", line.text),))))
 
-    def _queue(self, line: LogLine) -> None:
+    def _queue(self, line: SwarmLogLine) -> None:
         (self._ready if line.task_id in self._task_ids else self._unclaimed).append(line)
 
     async def _deliver(self) -> None:

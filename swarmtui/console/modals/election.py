@@ -18,7 +18,7 @@ from swarmtui.console.drawing.styles import resolve_style
 from swarmtui.console.modals.text import PageKey, TextPage
 from swarmtui.console.modals.why import FRAME
 from swarmtui.console.panes.election_rows import election_rows, fold_pre_votes, participants
-from swarmtui.console.panes.sequence_diagram import Row, sequence_diagram, text_width
+from swarmtui.console.panes.sequence_diagram import DiagramRow, sequence_diagram, text_width
 from swarmtui.console.view import View
 from swarmtui.objects.events import Event
 
@@ -90,7 +90,7 @@ def election_lines(events: Sequence[Event], width: int) -> list[Line]:
     for time, row in timed[-ROWS_MAX:]:
         first, *rest = textwrap.wrap(f"{row.text} {row.detail}", room) or [""]
         rows.append(attrs.evolve(row, text=first[: len(row.text)], detail=first[len(row.text) + 1 :]))
-        rows += [Row("", "", "", more) for more in rest]
+        rows += [DiagramRow("", "", "", more) for more in rest]
         times += [f"{time - events[0].time:.3f}", *[""] * len(rest)]
     diagram = sequence_diagram(names, rows, width - TIME_WIDTH)
     note = NOTE + (f" Only the last {ROWS_MAX} of {len(timed)} rows are shown." if len(timed) > ROWS_MAX else "")

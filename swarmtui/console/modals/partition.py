@@ -11,11 +11,11 @@ from textual.containers import Horizontal, Vertical
 from textual.widgets import Button, Label
 
 from swarmtui.client.targets import argument_for
-from swarmtui.console.keys.commands import Invocation, Target, describe_partition_side
+from swarmtui.console.keys.commands import Invocation, KeyTarget, describe_partition_side
 from swarmtui.console.modals.dialog import Dialog
 from swarmtui.console.model.picture import Picture
 from swarmtui.console.model.traffic_marks import task_place
-from swarmtui.health.connectivity import Writes
+from swarmtui.health.connectivity import WriteAvailability
 from swarmtui.objects.traffic import End, EndKind
 
 FOR_TASKS = [
@@ -46,7 +46,7 @@ class Partition(Dialog[Split | None]):
         Binding("escape,n,q", "leave", "leave", show=False, priority=True),
     ]
 
-    def __init__(self, picture: Picture, chosen: Target) -> None:
+    def __init__(self, picture: Picture, chosen: KeyTarget) -> None:
         super().__init__()
         self.picture = picture
         self.kind = chosen.kind
@@ -88,7 +88,9 @@ class Partition(Dialog[Split | None]):
         if self.kind != "node" or not leader:
             return ""
         others = [name for name in self.names if (name in self.left) != (leader in self.left)]
-        return leader if others and self.picture.connectivity.within(others).writes is not Writes.STOP else ""
+        return (
+            leader if others and self.picture.connectivity.within(others).writes is not WriteAvailability.STOP else ""
+        )
 
     def _update_labels(self) -> None:
         def side_markup(names: list[str]) -> str:

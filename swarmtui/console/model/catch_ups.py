@@ -14,7 +14,7 @@ EVENT_LAG_S = 0.2  # a node sends its new state just before the events that say 
 
 
 @attrs.define
-class CatchUp:
+class ManagerCatchUp:
     """A manager left with the commit index `had`, or 0 if that is unknown. `goal` is the leader's when it returned."""
 
     had: int
@@ -43,13 +43,13 @@ class CatchUp:
 
 class CatchUps:
     def __init__(self) -> None:
-        self._latest: dict[str, CatchUp] = {}
+        self._latest: dict[str, ManagerCatchUp] = {}
 
     def expect(self, node: str, had: int = 0) -> None:
         if self._unfinished(node) is None:
-            self._latest[node] = CatchUp(had)
+            self._latest[node] = ManagerCatchUp(had)
 
-    def _unfinished(self, node: str) -> CatchUp | None:
+    def _unfinished(self, node: str) -> ManagerCatchUp | None:
         catch_up = self._latest.get(node)
         return catch_up if catch_up is not None and catch_up.done_at is None else None
 

@@ -13,7 +13,7 @@ from swarmtui.wire.host_calls import ConnectionCounts, PortCount
 
 
 @attrs.frozen
-class Connections:
+class ConnectionTotals:
     """What became of some connections. The fields are those of `PortCount`.
 
     `to_old` and `to_new` count the accepted connections by the version of their task, while an update lasts.
@@ -38,9 +38,9 @@ class Connections:
     def has_trouble(self) -> bool:
         return bool(self.waited or self.waiting or self.failed or self.broken or self.was_closed)
 
-    def beside(self, other: Connections) -> Connections:
+    def beside(self, other: ConnectionTotals) -> ConnectionTotals:
         """Add the connections of another port in the same second."""
-        return Connections(
+        return ConnectionTotals(
             accepted=self.accepted + other.accepted,
             waited=self.waited + other.waited,
             longest_wait_s=max(self.longest_wait_s, other.longest_wait_s),
@@ -53,17 +53,17 @@ class Connections:
             to_new=self.to_new + other.to_new,
         )
 
-    def followed_by(self, later: Connections) -> Connections:
+    def followed_by(self, later: ConnectionTotals) -> ConnectionTotals:
         """Add the connections of a later second."""
         closed_s = self.closed_s + later.closed_s
         return attrs.evolve(self.beside(later), waiting=later.waiting, closed_s=closed_s, is_closed=later.is_closed)
 
 
-ByService = Mapping[str, Connections]
+ByService = Mapping[str, ConnectionTotals]
 
 
-def total(services: Iterable[Connections]) -> Connections:
-    result = Connections()
+def total(services: Iterable[ConnectionTotals]) -> ConnectionTotals:
+    result = ConnectionTotals()
     for connections in services:
         result = result.beside(connections)
     return result
@@ -84,9 +84,9 @@ class ConnectionBook:
         second = int(report.time)
         if second in self.reports:
             return
-        services: dict[str, Connections] = {}
+        services: dict[str, ConnectionTotals] = {}
         for count in report.ports:
-            other_ports = services.get(count.service, Connections())
+            other_ports = services.get(count.service, ConnectionTotals())
             services[count.service] = other_ports.beside(_connections_of(count, generations))
         self.reports = {at: kept for at, kept in self.reports.items() if abs(second - at) <= GRAPH_SECONDS}
         self.seconds = {**{at: self.seconds[at] for at in self.reports}, second: services}
@@ -99,11 +99,11 @@ class ConnectionBook:
         return frozenset(name for name, counted in services.items() if counted.is_closed)
 
 
-def _connections_of(count: PortCount, generations: Mapping[str, Generation]) -> Connections:
+def _connections_of(count: PortCount, generations: Mapping[str, Generation]) -> ConnectionTotals:
     by_generation = Counter[Generation]()
     for task_id, accepted in count.accepted.items():
         by_generation[generations.get(task_id, Generation.NONE)] += accepted
-    return Connections(
+    return ConnectionTotals(
         accepted=by_generation.total(),
         waited=count.waited,
         longest_wait_s=count.longest_wait_s,

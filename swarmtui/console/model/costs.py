@@ -12,7 +12,7 @@ from collections.abc import Iterable, Sequence
 
 import attrs
 
-from swarmtui.console.model.connection_book import ConnectionBook, Connections
+from swarmtui.console.model.connection_book import ConnectionBook, ConnectionTotals
 from swarmtui.console.model.incidents import Incidents
 from swarmtui.console.model.picture import Banner
 from swarmtui.console.model.recovery import Recovery
@@ -36,7 +36,7 @@ class Cost:
     counted_until: float
     ends: float
     left_out: frozenset[str]
-    services: dict[str, Connections] = attrs.field(factory=dict)
+    services: dict[str, ConnectionTotals] = attrs.field(factory=dict)
 
     def count(self, book: ConnectionBook, limit: float) -> None:
         """Add the reports that are new. After the time `limit`, only the ports that it has closed are followed."""
@@ -50,8 +50,8 @@ class Cost:
             for name in self.left_out & self.services.keys():
                 self.services[name] = attrs.evolve(self.services[name], is_closed=False)  # its time no longer grows
             for name in (self.services.keys() | reported.keys()) - self.left_out:
-                so_far = self.services.get(name, Connections())
-                self.services[name] = so_far.followed_by(reported.get(name, Connections()))
+                so_far = self.services.get(name, ConnectionTotals())
+                self.services[name] = so_far.followed_by(reported.get(name, ConnectionTotals()))
             if any(connections.has_trouble for connections in reported.values()):
                 self.ends = max(self.ends, report.time + CALM_S)
 
@@ -134,7 +134,7 @@ def _rollback_times(services: Iterable[Service]) -> set[float]:
     return {update.started_at for update in updates if update.state is UpdateState.ROLLBACK_STARTED}
 
 
-def describe_cost(connections: Connections) -> str:
+def describe_cost(connections: ConnectionTotals) -> str:
     """Return a text such as `41 connections, none failed`."""
     count = connections.accepted + connections.failed + connections.waiting
     parts = []

@@ -37,7 +37,7 @@ class Act(enum.Enum):
 
 
 @attrs.frozen
-class Step:
+class ElectionStep:
     """One sentence about an election, and the nodes that act in it. The cards show the time `earlier_s` before it.
 
     `targets` are the nodes that they send a message to. A request is known only from its answer.
@@ -62,7 +62,7 @@ def undecided_term(events: Iterable[Event]) -> int:
     return 0 if is_won else term
 
 
-def election_steps(events: Iterable[Event]) -> list[Step]:
+def election_steps(events: Iterable[Event]) -> list[ElectionStep]:
     """Return the steps of the last election that had a winner, oldest first, or none if there was no such election."""
     ordered = sorted(events, key=lambda event: event.time)
     wins = [event for event in ordered if new_role(event) == "leader"]
@@ -78,7 +78,7 @@ def election_steps(events: Iterable[Event]) -> list[Step]:
     cause = _cause(faults, first)
     order = cause.data.get("order") if cause is not None else None  # shared by the faults of one command
     causes = [one for one in faults if one is cause or (order and one.data.get("order") == order)]
-    later = [Step(one.time, (), one.text) for one in faults if one.time > first.time and one not in causes]
+    later = [ElectionStep(one.time, (), one.text) for one in faults if one.time > first.time and one not in causes]
     rivals = _idle_rivals(campaign)
     told = [event for event in campaign if pre_vote_asker(event) not in rivals]
     steps = _merge_alike(
@@ -91,11 +91,13 @@ def election_steps(events: Iterable[Event]) -> list[Step]:
     steps = sorted([*steps, *later[-LATER_FAULTS_MAX:]], key=lambda step: step.time)
     if cause is not None:
         steps = _with_timers(steps, campaign, cause)
-        steps.insert(0, Step(min(cause.time, first.time - BEFORE_S), (), ", ".join(one.text for one in causes)))
+        steps.insert(0, ElectionStep(min(cause.time, first.time - BEFORE_S), (), ", ".join(one.text for one in causes)))
     before = steps[0].time - BEFORE_S
     if earlier is not None and _still_leads(earlier.node, before, since):
         margin_s = min(REPORT_DELAY_S, (before - earlier.time) / 2)  # a fault takes effect before its event's time
-        steps.insert(0, Step(before, (earlier.node,), f"{earlier.node} leads term {earlier.term}", margin_s, Act.LEAD))
+        steps.insert(
+            0, ElectionStep(before, (earlier.node,), f"{earlier.node} leads term {earlier.term}", margin_s, Act.LEAD)
+        )
     return steps
 
 
@@ -116,7 +118,7 @@ def _idle_rivals(campaign: Sequence[Event]) -> set[str]:
     return set(askers).difference(askers[:1], stood, outdated)
 
 
-def _with_timers(steps: list[Step], campaign: Sequence[Event], cause: Event) -> list[Step]:
+def _with_timers(steps: list[ElectionStep], campaign: Sequence[Event], cause: Event) -> list[ElectionStep]:
     """Add a step for the wait, if the election began because a timer ran out."""
     asked = next(filter(starts_pre_vote, campaign), None)
     if asked is None or asked.data.get("rule") != "timer" or "forced" in asked.data.get("operands", {}):
@@ -124,7 +126,7 @@ def _with_timers(steps: list[Step], campaign: Sequence[Event], cause: Event) -> 
     if asked.time - TIMER_END_S <= cause.time:
         return steps
     text = f"without heartbeats the timers ran down, {asked.node}'s first"
-    wait = Step(asked.time, (asked.node,), text, TIMER_END_S, Act.WAIT)
+    wait = ElectionStep(asked.time, (asked.node,), text, TIMER_END_S, Act.WAIT)
     return sorted([wait, *steps], key=lambda step: step.time)
 
 
@@ -181,9 +183,9 @@ def _is_answer(event: Event) -> bool:
     return event.kind == "election" and "to" in event.data
 
 
-def _merge_alike(events: Sequence[Event], answers: Sequence[Event]) -> list[Step]:
+def _merge_alike(events: Sequence[Event], answers: Sequence[Event]) -> list[ElectionStep]:
     """Make one step of what several nodes do alike between two moves of a candidate. Noticing precedes answering."""
-    steps: list[Step] = []
+    steps: list[ElectionStep] = []
     for is_reaction, group in groupby(events, lambda event: _is_answer(event) or new_role(event) == "follower"):
         run = list(group)
         if is_reaction:  # a node that refuses and agrees a moment later has noticed in between
@@ -197,7 +199,7 @@ def _merge_alike(events: Sequence[Event], answers: Sequence[Event]) -> list[Step
             time = max([event.time for event in same] + [step.time for step in steps[-1:]])
             text = f"{join_names(nodes)} {predicate}{_describe_spare_votes(same[0], answers)}"
             targets = set.intersection(*(_targets(event, answers) for event in same))
-            steps.append(Step(time, nodes, text, act=_act(same[0]), targets=tuple(natural_order(targets))))
+            steps.append(ElectionStep(time, nodes, text, act=_act(same[0]), targets=tuple(natural_order(targets))))
     return steps
 
 

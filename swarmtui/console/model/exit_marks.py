@@ -11,7 +11,7 @@ from swarmtui.objects.states import TaskState
 
 
 @attrs.frozen
-class Mark:
+class ExitMark:
     """A line about a task, drawn in the style `ink`. If it `is_start`, it belongs above all output of the task.
 
     Unless it `has_time`, its `time` only gives it a place among the lines.
@@ -25,7 +25,7 @@ class Mark:
     has_time: bool = True
 
 
-def marks_of(tasks: Sequence[TaskRow]) -> list[Mark]:
+def marks_of(tasks: Sequence[TaskRow]) -> list[ExitMark]:
     """Return the marks of these started tasks, which are ordered newest first within each slot."""
     oldest = {task.name: task.id for task in tasks}
     older, last = {}, dict[str, TaskRow]()
@@ -37,9 +37,9 @@ def marks_of(tasks: Sequence[TaskRow]) -> list[Mark]:
         if is_restart and task.state is not TaskState.REJECTED:
             time = task.started_at or task.since
             text = "started as a replacement" if _overlaps(older.get(task.id), time) else "restarted"
-            marks.append(Mark(task.id, time, text, "good", is_start=True, has_time=bool(task.started_at)))
+            marks.append(ExitMark(task.id, time, text, "good", is_start=True, has_time=bool(task.started_at)))
         if ending := _ending(task):
-            marks.append(Mark(task.id, task.since, *ending, has_time=bool(task.since)))
+            marks.append(ExitMark(task.id, task.since, *ending, has_time=bool(task.since)))
     return marks
 
 

@@ -28,7 +28,7 @@ from swarmtui.console.model.reasons import Reasons, collect_facts
 from swarmtui.console.model.record_book import RecordBook
 from swarmtui.console.model.reported_ends import ReportedEnds
 from swarmtui.console.model.service_book import ServiceBook
-from swarmtui.console.model.service_table import NodeContext, ServiceTable
+from swarmtui.console.model.service_table import NodeContext, ServiceRows
 from swarmtui.console.model.situation import Situation
 from swarmtui.console.model.swarm_situation import SWARM_PROFILE, SwarmSituation
 from swarmtui.console.model.task_moves import MoveBook
@@ -80,7 +80,7 @@ class Model:
         self._paths: dict[str, str] = {}
         self.swarm = observations.SwarmSeen() if manifest.profile == SWARM_PROFILE else None
         self.can = LOCAL_CLUSTER if self.swarm is None else DOCKER_SWARM
-        self._table: ServiceTable | None = None
+        self._table: ServiceRows | None = None
         self._is_table_current = False
         self._settled_at = 0.0
         self._records_at = 0.0
@@ -332,13 +332,13 @@ class Model:
     def _services(self) -> list[Service]:
         return sorted(self.records.records_of(Service), key=lambda service: service.name)
 
-    def _service_table(self, situation: Situation) -> ServiceTable:
+    def _service_table(self, situation: Situation) -> ServiceRows:
         """Return the service table, rebuilding it if the records or a node's state have changed."""
         outages = situation.outages
         if self._table is None or not self._is_table_current or outages != self._table.context.outages:
             context = NodeContext(self.records.records_of(Node), dict(self.names), outages, self.swarm is not None)
             inks = self.service_inks.assign_colours(self._services())
-            self._table = ServiceTable(
+            self._table = ServiceRows(
                 self.records, self.reported_ends, inks, self._paths, context, self._records_at, self._table
             )
             self._is_table_current = True

@@ -19,8 +19,8 @@ from swarmtui.console.model.services import TaskRow
 from swarmtui.console.model.situation import Situation
 from swarmtui.console.model.task_moves import TaskMove
 from swarmtui.console.model.task_places import describe_moves
-from swarmtui.health.connectivity import Writes
-from swarmtui.health.quorum import Quorum, QuorumHealth
+from swarmtui.health.connectivity import WriteAvailability
+from swarmtui.health.quorum import QuorumHealth, QuorumState
 from swarmtui.util.durations import format_duration
 
 SHOWN_FOR_S = 180.0
@@ -188,13 +188,13 @@ class Incident:
             return ""
         return "no leader yet" if self.leader_before in self.nodes else "no leader"
 
-    def _outage_text(self, now: float, quorum: Quorum) -> str:
+    def _outage_text(self, now: float, quorum: QuorumState) -> str:
         if quorum.health.stops_writes:
             since = self.began if self.writes_after_s is None else self.last_fault_at
             return f"no writes for {format_duration(now - since)}"
         return "" if self.writes_after_s is None else f"writes stopped for {format_duration(self.writes_after_s)}"
 
-    def _tasks_text(self, quorum: Quorum) -> str:
+    def _tasks_text(self, quorum: QuorumState) -> str:
         moved, left = len(self.moved), len(self.slots) - len(self.moved)
         took = f" in {format_duration(max(self.moved.values()))}" if moved else ""
         if left and quorum.held:
@@ -220,7 +220,9 @@ def _way_to_quorum(situation: Situation) -> str:
     off = [name for name in situation.voters if name not in now.live]
     missing = now.needed - len(now.live)
     choices = (names for count in range(max(1, missing), len(off) + 1) for names in combinations(off, count))
-    enough = (names for names in choices if replace(now, live=now.live.union(names)).writes is not Writes.STOP)
+    enough = (
+        names for names in choices if replace(now, live=now.live.union(names)).writes is not WriteAvailability.STOP
+    )
     without_healing = len(next(enough, ())) if now.cuts else missing
     if without_healing == missing > 0:
         return _come_back_text(missing)

@@ -6,7 +6,7 @@ from swarmtui.console.model.leaderships import Leaderships
 from swarmtui.console.model.node_book import NodeKnowledge
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.picture import NodeRow
-from swarmtui.console.model.service_table import ServiceTable
+from swarmtui.console.model.service_table import ServiceRows
 from swarmtui.console.model.services import TaskRow
 from swarmtui.console.model.situation import Situation
 from swarmtui.objects.membership import node_of
@@ -15,7 +15,7 @@ from swarmtui.objects.records import Node
 ELECTED = (NodeCondition.LEADER, NodeCondition.CANDIDATE)
 
 
-def node_rows(situation: Situation, table: ServiceTable, leaderships: Leaderships) -> tuple[NodeRow, ...]:
+def node_rows(situation: Situation, table: ServiceRows, leaderships: Leaderships) -> tuple[NodeRow, ...]:
     """Return a row for each node, managers first."""
     records = {record.id: record for record in table.context.nodes}
     nodes = sorted(situation.nodes.values(), key=lambda node: (not node.is_manager, len(node.name), node.name))

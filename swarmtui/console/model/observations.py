@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import attrs
 
-from swarmtui.docker_swarm.quorum import Manager
+from swarmtui.docker_swarm.quorum import SwarmManager
 from swarmtui.objects.events import Event
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.wire.host_calls import ConnectionCounts, HostReport
@@ -146,7 +146,7 @@ class SwarmSeen:
     `is_leaderless` is true if the engine itself responded.
     """
 
-    managers: tuple[Manager, ...] = ()
+    managers: tuple[SwarmManager, ...] = ()
     read_at: float | None = None
     failure: str = ""
     is_leaderless: bool = False

@@ -9,7 +9,7 @@ from collections import deque
 
 import attrs
 
-from swarmtui.console.model.exit_marks import Mark
+from swarmtui.console.model.exit_marks import ExitMark
 from swarmtui.util.screen_text import one_line, sanitize_for_terminal
 from swarmtui.wire.task_calls import OutputLines
 
@@ -72,7 +72,7 @@ class OutputBook:
             self._marked -= {(oldest, True), (oldest, False)}
             self._starts.pop(oldest, None)
 
-    def add_mark(self, mark: Mark) -> None:
+    def add_mark(self, mark: ExitMark) -> None:
         """Add the line for an exit or restart, unless it was added before."""
         if (mark.task_id, mark.is_start) in self._marked or self._is_cleared(mark.task_id, mark.time):
             return

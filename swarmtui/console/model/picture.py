@@ -21,7 +21,7 @@ from swarmtui.explain.facts import Facts
 from swarmtui.health.connectivity import Connectivity
 from swarmtui.health.faults import ActiveFault
 from swarmtui.health.headline import Headline, headline
-from swarmtui.health.quorum import Quorum
+from swarmtui.health.quorum import QuorumState
 from swarmtui.health.troubles import worst_first
 from swarmtui.objects.records import Node
 from swarmtui.objects.states import Availability
@@ -61,7 +61,7 @@ class NodeRow:
 
 
 @attrs.frozen
-class Leadership:
+class CurrentLeader:
     """The current leader. `claims` has the (name, term) of other nodes that claim to lead, as in a partition."""
 
     name: str = ""
@@ -70,7 +70,7 @@ class Leadership:
     claims: tuple[tuple[str, int], ...] = ()
 
 
-class Connection(enum.Enum):
+class ConnectionState(enum.Enum):
     """The state of the console's connection to the cluster."""
 
     CONNECTING = "CONNECTING"
@@ -111,11 +111,11 @@ class Banner:
 class Picture:
     now: float
     name: str
-    connection: Connection
+    connection: ConnectionState
     connection_since: float | None
     connection_reason: str
-    quorum: Quorum
-    leadership: Leadership
+    quorum: QuorumState
+    leadership: CurrentLeader
     nodes: tuple[NodeRow, ...]
     voters: tuple[str, ...]
     reachable: frozenset[str]  # the voters that the leader reaches; without a leader, all that respond

@@ -14,7 +14,7 @@ from swarmtui.console.model.recovery import Recovery
 from swarmtui.console.model.situation import Situation
 from swarmtui.explain.elections import describe_leaderless_terms, describe_win, find_win
 from swarmtui.explain.entries import describe_truncations, is_truncation
-from swarmtui.explain.facts import Facts, Standing
+from swarmtui.explain.facts import Facts, ReportedRaftState
 from swarmtui.explain.tasks import why_not_replaced
 from swarmtui.objects.events import Event
 from swarmtui.objects.membership import node_of
@@ -29,7 +29,9 @@ def collect_facts(situation: Situation, records: tuple[Record, ...], pace: float
     for name, node in situation.nodes.items():
         if name in situation.responding_nodes and (mark := node.mark) is not None:
             vote, follows = (situation.names.get(node_of(id), id) for id in (mark.vote, mark.leader_id))
-            standings[name] = Standing(mark.raft_role, mark.term, vote, follows, mark.first, mark.last, mark.commit)
+            standings[name] = ReportedRaftState(
+                mark.raft_role, mark.term, vote, follows, mark.first, mark.last, mark.commit
+            )
     leader, halted = situation.leadership.name, situation.dead_or_paused_nodes
     return Facts(situation.now, records, (), standings, situation.voters, leader, pace=pace, halted=halted)
 

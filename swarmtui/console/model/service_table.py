@@ -26,15 +26,15 @@ from swarmtui.console.model.update_progress import task_generations, update_prog
 from swarmtui.health.faults import ActiveFault, list_faults
 from swarmtui.health.headline import Replicas
 from swarmtui.health.troubles import (
-    Kind,
     Trouble,
+    TroubleKind,
 )
-from swarmtui.health.verdict import Verdict, find_troubles, judge_service
+from swarmtui.health.verdict import ServiceVerdict, find_troubles, judge_service
 from swarmtui.objects.causes import brief_error
 from swarmtui.objects.counting import completed_slot_count, count_replicas, down_nodes
 from swarmtui.objects.dependencies import make_lookup, why_not_running
 from swarmtui.objects.health import is_paused
-from swarmtui.objects.jobs import Run, describe_job, run_progress
+from swarmtui.objects.jobs import JobRun, describe_job, run_progress
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.slots.account import SlotAccount
 from swarmtui.objects.slots.crash_loops import find_crash_loop
@@ -78,7 +78,7 @@ class _Entry:
         return tuple(filter(is_paused, self.tasks))
 
     @cached_property
-    def _verdict(self) -> Verdict:
+    def _verdict(self) -> ServiceVerdict:
         assert self.service is not None
         return judge_service(self.service, self.tasks, self.context.nodes)
 
@@ -121,7 +121,7 @@ class _Entry:
         return self._row_without_crash_loop
 
 
-class ServiceTable:
+class ServiceRows:
     """The service and task rows for one state of the records. Unchanged rows are reused from `earlier`."""
 
     def __init__(
@@ -132,7 +132,7 @@ class ServiceTable:
         paths: Mapping[str, str],
         context: NodeContext,
         changed_at: float,
-        earlier: ServiceTable | None,
+        earlier: ServiceRows | None,
     ) -> None:
         self.context = context
         services = {service.name: service for service in records.records_of(Service)}
@@ -184,20 +184,22 @@ def _with_brief_errors(text: str, service: Service, tasks: Sequence[Task]) -> st
     return text
 
 
-def _add_trouble_to_row(row: ServiceRow, verdict: Verdict, trouble: Trouble | None, now: float) -> ServiceRow:
+def _add_trouble_to_row(row: ServiceRow, verdict: ServiceVerdict, trouble: Trouble | None, now: float) -> ServiceRow:
     service = verdict.service
     tasks = verdict.tasks
-    if trouble is not None and trouble.kind is Kind.TASK_PAUSED:
+    if trouble is not None and trouble.kind is TroubleKind.TASK_PAUSED:
         # A task that died with its node is still recorded as paused.
         return attrs.evolve(row, trouble=trouble, text=trouble.reason) if row.state is ServiceState.PAUSED else row
     if trouble is not None:
         text = trouble.reason
-        if service.is_job and trouble.kind is Kind.FAILED:
+        if service.is_job and trouble.kind is TroubleKind.FAILED:
             run = run_progress(service, tasks)
             text = f"{run.error} ({describe_job(service, run)})"
         text = _with_brief_errors(text, service, tasks)
         update = row.update
-        if update is not None and trouble.kind is Kind.PAUSED:  # the trouble adds the error that Docker's message lacks
+        if (
+            update is not None and trouble.kind is TroubleKind.PAUSED
+        ):  # the trouble adds the error that Docker's message lacks
             update = replace(update, cause=without_outcome(text, update.state))
             text = update.text
         return attrs.evolve(row, state=ServiceState.IN_TROUBLE, text=text, trouble=trouble, update=update)
@@ -206,7 +208,7 @@ def _add_trouble_to_row(row: ServiceRow, verdict: Verdict, trouble: Trouble | No
     return row
 
 
-def job_row(row: ServiceRow, service: Service, run: Run) -> ServiceRow:
+def job_row(row: ServiceRow, service: Service, run: JobRun) -> ServiceRow:
     state, text = (
         (row.state, row.text)
         if row.state in (ServiceState.STOPPED, ServiceState.PAUSED)
@@ -215,7 +217,7 @@ def job_row(row: ServiceRow, service: Service, run: Run) -> ServiceRow:
     return attrs.evolve(row, state=state, text=text)
 
 
-def _job_state_and_text(row: ServiceRow, service: Service, run: Run) -> tuple[ServiceState, str]:
+def _job_state_and_text(row: ServiceRow, service: Service, run: JobRun) -> tuple[ServiceState, str]:
     words = describe_job(service, run)
     if run.is_over:
         return ServiceState.SCHEDULED if service.schedule else ServiceState.COMPLETE, words

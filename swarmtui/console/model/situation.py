@@ -11,11 +11,11 @@ import attrs
 
 from swarmtui.console.model.node_book import CONDITION_OF_POWER, NodeKnowledge
 from swarmtui.console.model.node_condition import NodeCondition
-from swarmtui.console.model.picture import Connection, Leadership
+from swarmtui.console.model.picture import ConnectionState, CurrentLeader
 from swarmtui.console.model.services import Outages
 from swarmtui.health import partitions
 from swarmtui.health.connectivity import Connectivity
-from swarmtui.health.quorum import Quorum
+from swarmtui.health.quorum import QuorumState
 from swarmtui.objects.membership import TERMS_SKIPPED, majority, node_of
 from swarmtui.objects.states import NodeState
 from swarmtui.wire.node_calls import LinkFault
@@ -245,20 +245,20 @@ class Situation:
         return [name for name in self.nodes if name in votes]
 
     @cached_property
-    def leadership(self) -> Leadership:
+    def leadership(self) -> CurrentLeader:
         leader = self.leader
         claims = tuple((node.name, node.term) for node in self.claimed_leaders if node is not leader)
         if leader is None:
-            return Leadership(term=max((node.term for node in self.nodes.values()), default=0), claims=claims)
-        return Leadership(leader.name, leader.term, leader.leader_since, claims)
+            return CurrentLeader(term=max((node.term for node in self.nodes.values()), default=0), claims=claims)
+        return CurrentLeader(leader.name, leader.term, leader.leader_since, claims)
 
     @cached_property
-    def quorum(self) -> Quorum:
+    def quorum(self) -> QuorumState:
         """The voters that the leader reaches or, without a leader, the largest connected group of voters."""
         if self.leader is not None:
             refuses = self.leader.mark is not None and self.leader.mark.refuses_writes
             up, cut = len(self.reachable_voters), self.connectivity if self.cut_pairs else None
-            return Quorum(
+            return QuorumState(
                 len(self.voters),
                 up,
                 held=True,
@@ -278,7 +278,7 @@ class Situation:
         campaigning = (NodeCondition.PRE_CANDIDATE, NodeCondition.CANDIDATE)
         asks = any(one in campaigning for one in self.direct_conditions.values())
         known = known and (answering > 0 or self._host_reports_all_voters_off())
-        return Quorum(len(self.voters), answering, held=False, known=known, has_candidate=asks)
+        return QuorumState(len(self.voters), answering, held=False, known=known, has_candidate=asks)
 
     def _host_reports_all_voters_off(self) -> bool:
         """Whether faults have hit every voter. Nodes that await their start, or that `down` stopped, do not count."""
@@ -329,16 +329,16 @@ class Situation:
         return tuple(other for other in self.nodes if frozenset((name, other)) not in self.cut_pairs)
 
     @cached_property
-    def connection(self) -> tuple[Connection, float | None, str]:
+    def connection(self) -> tuple[ConnectionState, float | None, str]:
         """The connection state, its start time and its reason. It is LIVE while any node responds."""
         heard = [node.heard_at for node in self.nodes.values() if node.heard_at is not None]
         reasons = [node.link_reason for node in self.nodes.values() if node.link_reason]
         if self.responding_nodes:
-            return Connection.LIVE, None, ""
+            return ConnectionState.LIVE, None, ""
         if self.is_down:
-            return Connection.DOWN, max(heard, default=None), ""
+            return ConnectionState.DOWN, max(heard, default=None), ""
         if mismatch := [reason for reason in reasons if any(words in reason for words in VERSION_WORDS)]:
-            return Connection.MISMATCH, None, mismatch[0]
+            return ConnectionState.MISMATCH, None, mismatch[0]
         if not heard:
-            return Connection.CONNECTING, None, reasons[0] if reasons else ""
-        return Connection.STALE, max(heard), reasons[0] if reasons else ""
+            return ConnectionState.CONNECTING, None, reasons[0] if reasons else ""
+        return ConnectionState.STALE, max(heard), reasons[0] if reasons else ""

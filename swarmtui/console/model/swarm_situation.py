@@ -8,10 +8,10 @@ from functools import cached_property
 from swarmtui.console.model.node_book import NodeKnowledge
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.observations import SwarmSeen
-from swarmtui.console.model.picture import Banner, Connection, Leadership
+from swarmtui.console.model.picture import Banner, ConnectionState, CurrentLeader
 from swarmtui.console.model.situation import Situation
 from swarmtui.docker_swarm.quorum import REACHABLE, UNKNOWN, SwarmQuorum
-from swarmtui.health.quorum import Quorum
+from swarmtui.health.quorum import QuorumState
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.records import Node
 from swarmtui.objects.states import NodeState
@@ -53,8 +53,8 @@ class SwarmSituation(Situation):
         return None if leader is None or self._seen.failure else self.nodes.get(leader.name)
 
     @cached_property
-    def leadership(self) -> Leadership:
-        return Leadership(self.leader.name if self.leader else "")
+    def leadership(self) -> CurrentLeader:
+        return CurrentLeader(self.leader.name if self.leader else "")
 
     @cached_property
     def responding_nodes(self) -> frozenset[str]:
@@ -70,17 +70,17 @@ class SwarmSituation(Situation):
         return {node.name: node.updated_at for node in self._records if node.status.state is NodeState.DOWN}
 
     @cached_property
-    def quorum(self) -> Quorum:
+    def quorum(self) -> QuorumState:
         managers = self._managers
         is_held = self.leader is not None and managers.is_held
-        return Quorum(managers.total, managers.reachable, held=is_held, known=not self._seen.failure)
+        return QuorumState(managers.total, managers.reachable, held=is_held, known=not self._seen.failure)
 
     @cached_property
-    def connection(self) -> tuple[Connection, float | None, str]:
+    def connection(self) -> tuple[ConnectionState, float | None, str]:
         seen = self._seen
         if seen.read_at is None:
-            return Connection.CONNECTING, None, seen.failure
-        return (Connection.STALE, seen.read_at, seen.failure) if seen.failure else (Connection.LIVE, None, "")
+            return ConnectionState.CONNECTING, None, seen.failure
+        return (ConnectionState.STALE, seen.read_at, seen.failure) if seen.failure else (ConnectionState.LIVE, None, "")
 
     @property
     def banner(self) -> Banner | None:

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Mapping, Sequence
 import attrs
 
 from swarmtui.console.model.services import TaskRow
-from swarmtui.objects.traffic import Place, TrafficRule
+from swarmtui.objects.traffic import TaskPlace, TrafficRule
 from swarmtui.wire.host_calls import FaultReport
 
 CUT = "cut"
@@ -32,8 +32,8 @@ def traffic_marks(faults: Iterable[FaultReport], tasks: Sequence[TaskRow]) -> Ma
     return marks
 
 
-def task_place(task: TaskRow) -> Place:
-    return Place(task.node, task.service, task.name.rpartition(".")[2])
+def task_place(task: TaskRow) -> TaskPlace:
+    return TaskPlace(task.node, task.service, task.name.rpartition(".")[2])
 
 
 def _rule_label(rule: TrafficRule) -> str:
@@ -49,7 +49,7 @@ def _rule_label(rule: TrafficRule) -> str:
     return f"±{rule.delay.jitter_ms:g}ms" if rule.delay.jitter_ms else ""
 
 
-def _should_label_task(place: Place, rule: TrafficRule, *, is_partition: bool) -> bool:
+def _should_label_task(place: TaskPlace, rule: TrafficRule, *, is_partition: bool) -> bool:
     """Whether the task gets the rule's label. In a partition, only the tasks that were split off get it."""
     side = rule.side_index(place)
     if side is None or not is_partition:

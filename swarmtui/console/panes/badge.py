@@ -6,9 +6,9 @@ from msgspec.structs import replace
 
 from swarmtui.console.drawing.ink import Span, shorten
 from swarmtui.console.model.faults import fault_glyph
-from swarmtui.console.model.picture import Connection, Picture
+from swarmtui.console.model.picture import ConnectionState, Picture
 from swarmtui.console.model.services import ServiceRow
-from swarmtui.health.headline import Cause
+from swarmtui.health.headline import HeadlineCause
 from swarmtui.health.quorum import QuorumHealth
 
 HEALTH_LOOKS = {
@@ -21,10 +21,10 @@ HEALTH_LOOKS = {
     QuorumHealth.NO_QUORUM: ("✗", "bad-fill"),
 }
 CAUSE_LOOKS = {
-    Cause.DISK: ("✗", "bad-fill"),
-    Cause.TROUBLE: ("✗", "bad-fill"),
-    Cause.PAUSED_TASK: ("‖", "warn-fill"),
-    Cause.MISSING_TASKS: ("◐", "warn-fill"),
+    HeadlineCause.DISK: ("✗", "bad-fill"),
+    HeadlineCause.TROUBLE: ("✗", "bad-fill"),
+    HeadlineCause.PAUSED_TASK: ("‖", "warn-fill"),
+    HeadlineCause.MISSING_TASKS: ("◐", "warn-fill"),
 }
 SERVICE_NAME_MAX = 16  # in characters
 
@@ -39,12 +39,16 @@ def updating_service(picture: Picture) -> ServiceRow | None:
         return None
     if any(service.is_below_desired and not service.update for service in picture.services):
         return None
-    return updating if picture.headline.cause in (Cause.QUORUM, Cause.MISSING_TASKS, Cause.FAULT) else None
+    return (
+        updating
+        if picture.headline.cause in (HeadlineCause.QUORUM, HeadlineCause.MISSING_TASKS, HeadlineCause.FAULT)
+        else None
+    )
 
 
 def health_badge(picture: Picture, *, any_node_responds: bool = True) -> Span:
     """Return the health badge. If no node responds now, the health is unknown, even in a view of the past."""
-    if picture.connection is Connection.DOWN:
+    if picture.connection is ConnectionState.DOWN:
         return " ■ STOPPED ", "quiet-fill"
     if picture.swarm and picture.swarm.failure:
         return " ✗ NO LEADER " if picture.swarm.is_leaderless else " ? NO CONNECTION ", "bad-fill"
@@ -53,10 +57,12 @@ def health_badge(picture: Picture, *, any_node_responds: bool = True) -> Span:
     if (service := updating_service(picture)) is not None and service.update is not None:
         return f" ◐ {shorten(service.name, SERVICE_NAME_MAX)} {service.update.summary.upper()} ", "warn-fill"
     headline = picture.headline
-    if headline.cause is Cause.QUORUM:
+    if headline.cause is HeadlineCause.QUORUM:
         glyph, ink = HEALTH_LOOKS[picture.quorum.health]
         return f" {glyph} {headline.word} ", ink
     glyph, ink = (
-        (fault_glyph(picture.faults[0]), "warn-fill") if headline.cause is Cause.FAULT else CAUSE_LOOKS[headline.cause]
+        (fault_glyph(picture.faults[0]), "warn-fill")
+        if headline.cause is HeadlineCause.FAULT
+        else CAUSE_LOOKS[headline.cause]
     )
     return f" {glyph} {replace(headline, subject=shorten(headline.subject, SERVICE_NAME_MAX))} ", ink

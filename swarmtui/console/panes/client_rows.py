@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from swarmtui.commands.framework.request_log import Request, RequestState
+from swarmtui.commands.framework.request_log import LoggedRequest, RequestState
 from swarmtui.commands.teaching.node_values import NodeValues
 from swarmtui.console.drawing.caption import client_row, start_labelled_line
 from swarmtui.console.drawing.ink import Line, one_line, shorten
@@ -20,7 +20,7 @@ STATE_INKS = {
 
 
 def client_rows(
-    requests: Sequence[Request], values: NodeValues, managers: Sequence[str], width: int, *, is_tall: bool
+    requests: Sequence[LoggedRequest], values: NodeValues, managers: Sequence[str], width: int, *, is_tall: bool
 ) -> list[Line]:
     """Draw the client. On a tall screen each request has its own row, with the reason for a failure."""
     if not requests:
@@ -47,7 +47,7 @@ def _values_row(key: str, values: NodeValues, managers: Sequence[str], width: in
     return pen.write_right([("? = last seen ", "quiet")] if has_old_value else []).line()
 
 
-def _request_line(request: Request, earlier: Sequence[Request]) -> Line:
+def _request_line(request: LoggedRequest, earlier: Sequence[LoggedRequest]) -> Line:
     """Draw a request and its outcome. A successful read is not green, because the value may still be wrong."""
     outcome = one_line(request.outcome), "strong" if request.value_read else STATE_INKS[request.state]
     if _is_stale(request, earlier):
@@ -55,7 +55,7 @@ def _request_line(request: Request, earlier: Sequence[Request]) -> Line:
     return (f"{one_line(request.text)}: ", ""), outcome
 
 
-def _is_stale(read: Request, earlier: Sequence[Request]) -> bool:
+def _is_stale(read: LoggedRequest, earlier: Sequence[LoggedRequest]) -> bool:
     """Whether the read returned an old value, although a newer write had already been acknowledged."""
     writes = [one for one in earlier if one.key == read.key and one.value_written]
     sources = [at for at, write in enumerate(writes) if write.value_written == read.value_read]

@@ -15,7 +15,7 @@ NOT_MEASURED = {"cpu": -1.0, "memory": -1.0}  # sorts below every measured value
 
 
 @attrs.frozen
-class Column:
+class PaneColumn:
     """A table column. Columns with a lower `rank` get space first."""
 
     title: str
@@ -24,7 +24,7 @@ class Column:
     is_number: bool = True
 
 
-def fitting_columns(columns: Sequence[Column], room: int, picture: Picture) -> list[Column]:
+def fitting_columns(columns: Sequence[PaneColumn], room: int, picture: Picture) -> list[PaneColumn]:
     columns = [column for column in columns if picture.can.is_local or column.title not in LOCAL_ONLY]
     kept = []
     for column in sorted(columns, key=lambda column: column.rank):
@@ -34,7 +34,7 @@ def fitting_columns(columns: Sequence[Column], room: int, picture: Picture) -> l
     return [column for column in columns if column in kept]
 
 
-def write_columns(pen: Pen, columns: Iterable[Column], values: Mapping[str, Span] | None = None) -> Pen:
+def write_columns(pen: Pen, columns: Iterable[PaneColumn], values: Mapping[str, Span] | None = None) -> Pen:
     """Write one row from `values`, which is keyed by column title. Without `values`, write the header."""
     for column in columns:
         text, ink = (column.title, "quiet") if values is None else values.get(column.title, ("", ""))

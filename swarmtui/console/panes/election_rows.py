@@ -14,7 +14,7 @@ from collections.abc import Hashable, Iterable, Iterator, Sequence
 import attrs
 
 from swarmtui.console.model.election_steps import began_with_closed_port, notices_closed_port
-from swarmtui.console.panes.sequence_diagram import Row
+from swarmtui.console.panes.sequence_diagram import DiagramRow
 from swarmtui.explain.campaigns import without_earlier_attempts
 from swarmtui.explain.elections import describe_reason, new_role
 from swarmtui.explain.explanation import join_names, natural_order
@@ -64,7 +64,7 @@ def participants(events: Sequence[Event]) -> list[str]:
     return natural_order([*names, *(name for event in events for name in event.data.get("voters", ()))])
 
 
-def election_rows(events: Sequence[Event]) -> Iterator[tuple[float, Row]]:
+def election_rows(events: Sequence[Event]) -> Iterator[tuple[float, DiagramRow]]:
     """Yield the rows of one election, each with the time of the event that it is drawn from."""
     if not began_with_closed_port(events):
         events = [event for event in events if not notices_closed_port(event)]
@@ -82,13 +82,13 @@ def election_rows(events: Sequence[Event]) -> Iterator[tuple[float, Row]]:
         else:
             rows = _event_to_rows(event, has_arrived=position in arrived)
             if (event.node, event.seq) in in_new_term:
-                rows.insert(1, Row(event.node, "", f"{event.node} moves to term {event.term}", ink="follower"))
+                rows.insert(1, DiagramRow(event.node, "", f"{event.node} moves to term {event.term}", ink="follower"))
             yield from ((event.time, row) for row in rows)
 
 
-def fold_pre_votes(timed: Iterable[tuple[float, Row]]) -> list[tuple[float, Row]]:
+def fold_pre_votes(timed: Iterable[tuple[float, DiagramRow]]) -> list[tuple[float, DiagramRow]]:
     """Draw a node's like requests, or the like answers to them, in the row of the first. Repetitions are counted."""
-    groups: dict[Hashable, list[tuple[float, Row]]] = {}
+    groups: dict[Hashable, list[tuple[float, DiagramRow]]] = {}
     for position, (time, row) in enumerate(timed):
         groups.setdefault(row.group or position, []).append((time, row))
     folded = []
@@ -132,14 +132,14 @@ def _election_step(event: Event) -> str:
     return new_role(event) or str(event.data.get("what", ""))
 
 
-def _event_to_rows(event: Event, *, has_arrived: bool) -> list[Row]:
+def _event_to_rows(event: Event, *, has_arrived: bool) -> list[DiagramRow]:
     node, step, data = event.node, _election_step(event), event.data
     if step in ANSWERS:
         voter, candidate = data.get("by", node), data.get("to", node)
-        request = Row(candidate, voter, "PreVote" if step.startswith("pre-") else "RequestVote")
-        answer = Row(voter, candidate, step, ink="good")
+        request = DiagramRow(candidate, voter, "PreVote" if step.startswith("pre-") else "RequestVote")
+        answer = DiagramRow(voter, candidate, step, ink="good")
         if not step.endswith("granted"):
-            answer = Row(voter, candidate, f"{step}:", describe_reason(event, candidate), "bad")
+            answer = DiagramRow(voter, candidate, f"{step}:", describe_reason(event, candidate), "bad")
         is_lost = not has_arrived and bool(data.get("dropped"))
         answer = attrs.evolve(answer, lost=is_lost, in_flight=not (has_arrived or is_lost))
         if not step.startswith("pre-"):
@@ -148,14 +148,18 @@ def _event_to_rows(event: Event, *, has_arrived: bool) -> list[Row]:
         group = candidate, refusal, answer.lost, answer.in_flight
         return [attrs.evolve(request, group=(candidate, "request")), attrs.evolve(answer, group=group)]
     if step in PRE_VOTE_STARTS:
-        return [Row(node, "", f"{node} starts a pre-vote:", describe_reason(event), "candidate", glyph="△", group=node)]
+        return [
+            DiagramRow(
+                node, "", f"{node} starts a pre-vote:", describe_reason(event), "candidate", glyph="△", group=node
+            )
+        ]
     if step == "candidate":
-        return [Row(node, "", f"{node} becomes a candidate", "and votes for itself", "candidate", glyph="▲")]
+        return [DiagramRow(node, "", f"{node} becomes a candidate", "and votes for itself", "candidate", glyph="▲")]
     if step == "leader":
         votes = f"with the votes of {join_names(data['votes'])}" if data.get("votes") else ""
-        return [Row(node, "", f"{node} becomes leader", votes, "leader", glyph="◆")]
+        return [DiagramRow(node, "", f"{node} becomes leader", votes, "leader", glyph="◆")]
     if data.get("rule") == "leader-heard" and (leader := data.get("operands", {}).get("leader")):
-        return [Row(leader, node, f"{node} hears from leader {leader}", ink="follower")]
+        return [DiagramRow(leader, node, f"{node} hears from leader {leader}", ink="follower")]
     if new_role(event):
-        return [Row(node, "", f"{node} is a {step}:", describe_reason(event), "follower")]
-    return [Row(node, "", event.text, ink="quiet")]
+        return [DiagramRow(node, "", f"{node} is a {step}:", describe_reason(event), "follower")]
+    return [DiagramRow(node, "", event.text, ink="quiet")]

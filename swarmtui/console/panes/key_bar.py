@@ -8,12 +8,12 @@ from textual import events
 
 from swarmtui.console.drawing.bars import KeyHint, clicked_key, key_row
 from swarmtui.console.drawing.ink import Line, one_line, shorten
-from swarmtui.console.keys.commands import Target
+from swarmtui.console.keys.commands import KeyTarget
 from swarmtui.console.keys.remedies import COMMAND, remedies
 from swarmtui.console.keys.table import KEY_BY_ID, KEYS, ROLE_KEY, Key
 from swarmtui.console.keys.user_keys import CustomKey, shown_key
 from swarmtui.console.model.node_condition import NodeCondition
-from swarmtui.console.model.picture import Connection
+from swarmtui.console.model.picture import ConnectionState
 from swarmtui.console.model.services import ServiceState
 from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.panes.list_pane import LEFT_BUTTON
@@ -64,7 +64,7 @@ class KeyBar(LineWidget):
 
     def __init__(self, *, id: str | None = None) -> None:
         super().__init__(id=id)
-        self.target: Target | None = None
+        self.target: KeyTarget | None = None
         self.has_rows = False  # whether the current pane has rows to select
         self.is_output = False  # whether the current pane is Output
         self.is_at_all_services = False
@@ -85,7 +85,7 @@ class KeyBar(LineWidget):
         return [key_row(list(entries.values()), last, width, next(iter(remedy_hints), None))]
 
     def _remedy_hints(self, view: View) -> Iterator[KeyHint]:
-        if view.watch or view.picture.connection is Connection.DOWN:
+        if view.watch or view.picture.connection is ConnectionState.DOWN:
             return
         for remedy in remedies(view.picture, self.target):
             name = one_line(remedy.subject)
@@ -117,7 +117,7 @@ class KeyBar(LineWidget):
     def _key_hints(self, view: View) -> Iterator[KeyHint]:
         """Yield the keys for the selection, the most useful first."""
         target = self.target
-        if view.picture.connection is Connection.DOWN:  # every other command needs a running cluster
+        if view.picture.connection is ConnectionState.DOWN:  # every other command needs a running cluster
             yield self._key_hint(DEPLOY, "" if view.picture.gone else "start the cluster", view)
             return
         replay = self._key_hint(REPLAY, REPLAY.bar if self.offers_replay else "", view)
@@ -155,7 +155,7 @@ class KeyBar(LineWidget):
         ) else ""
 
 
-def key_label(key_id: str, default_label: str, target: Target | None, view: View) -> str:
+def key_label(key_id: str, default_label: str, target: KeyTarget | None, view: View) -> str:
     """Return a key's label for this target, or "" if the key does not apply to it."""
     if target is None:
         return ""

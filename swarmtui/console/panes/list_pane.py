@@ -12,7 +12,7 @@ from textual import events
 from swarmtui.console.drawing.frame import FRAME_CELLS
 from swarmtui.console.drawing.ink import LITERAL_INK, Line, Pen, Span, one_line, shorten
 from swarmtui.console.keys.table import DEFAULT_HINTS
-from swarmtui.console.model.picture import Connection
+from swarmtui.console.model.picture import ConnectionState
 from swarmtui.console.model.row_filter import row_filter
 from swarmtui.console.panes.framed_pane import FramedPane
 from swarmtui.console.panes.sorting import Sorting
@@ -168,7 +168,7 @@ class ListPane(FramedPane, can_focus=True):
 
     def is_awaiting_data(self, view: View) -> bool:
         picture = view.picture
-        return self.NEEDS_RECORDS and (picture.connection is Connection.CONNECTING or not picture.has_records)
+        return self.NEEDS_RECORDS and (picture.connection is ConnectionState.CONNECTING or not picture.has_records)
 
     def _placeholder_text(self, view: View) -> str:
         if self.is_awaiting_data(view):

@@ -15,7 +15,7 @@ import attrs
 
 from swarmtui.console.drawing.frame import padded
 from swarmtui.console.drawing.ink import Line, Pen, Span, one_line, shorten, term_ink
-from swarmtui.console.drawing.log_boxes import ELISION, Box, BoxRow, Entry, box_width, log_boxes
+from swarmtui.console.drawing.log_boxes import ELISION, Box, BoxRow, EntryState, box_width, log_boxes
 from swarmtui.console.model.log_book import Cell, LogBook, LogRow
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.console.model.picture import NodeRow, Picture
@@ -124,7 +124,7 @@ def _boxes_at_index(book: LogBook, picture: Picture, index: int) -> list[Box]:
     boxes = [_cell_to_box(cell, row, node) for cell, node in zip(row.cells, managers, strict=True)]
 
     def only_minority_has_entry() -> bool:
-        lacking = (Entry.MISSING, Entry.CONFLICTING)
+        lacking = (EntryState.MISSING, EntryState.CONFLICTING)
         without = sum(
             one.name in picture.voters and box.entry in lacking for one, box in zip(managers, boxes, strict=True)
         )
@@ -132,11 +132,11 @@ def _boxes_at_index(book: LogBook, picture: Picture, index: int) -> list[Box]:
 
     if row.committed and only_minority_has_entry():  # an unresponsive node may have the entry, so show it as unknown
         boxes = [
-            box if node.condition.is_responding or box.entry is not Entry.MISSING else Box(Entry.UNKNOWN)
+            box if node.condition.is_responding or box.entry is not EntryState.MISSING else Box(EntryState.UNKNOWN)
             for node, box in zip(managers, boxes, strict=True)
         ]
     if row.committed and only_minority_has_entry():  # the other nodes' reports have not arrived yet
-        boxes = [Box(Entry.UNCOMMITTED, box.term) if box.entry is Entry.COMMITTED else box for box in boxes]
+        boxes = [Box(EntryState.UNCOMMITTED, box.term) if box.entry is EntryState.COMMITTED else box for box in boxes]
     return boxes
 
 
@@ -144,7 +144,7 @@ def _pale_where_uneventful(columns: Sequence[list[Box]]) -> list[list[Box]]:
     """Keep the full colour for the columns at which the logs begin to differ, or to differ in another way."""
     return [
         [Box(box.entry, box.term, is_pale=True) for box in column]
-        if column == before or all(box.entry is Entry.COMMITTED for box in column)
+        if column == before or all(box.entry is EntryState.COMMITTED for box in column)
         else column
         for before, column in pairwise([[], *columns])
     ]
@@ -153,16 +153,16 @@ def _pale_where_uneventful(columns: Sequence[list[Box]]) -> list[list[Box]]:
 def _cell_to_box(cell: Cell, row: LogRow, node: NodeRow) -> Box:
     if cell.state == "absent":
         is_known = node.condition.is_responding or node.condition.is_dead or node.condition is NodeCondition.PAUSED
-        return Box(Entry.MISSING if is_known and node.term else Entry.UNKNOWN)
+        return Box(EntryState.MISSING if is_known and node.term else EntryState.UNKNOWN)
     if cell.state == "compacted":
-        return Box(Entry.COMPACTED)
+        return Box(EntryState.COMPACTED)
     if cell.term is None and cell.committed and row.term is not None:
-        return Box(Entry.COMMITTED, row.term)  # all nodes commit the same entry at an index (Raft, figure 3)
+        return Box(EntryState.COMMITTED, row.term)  # all nodes commit the same entry at an index (Raft, figure 3)
     if cell.term is None:
-        return Box(Entry.UNKNOWN)
+        return Box(EntryState.UNKNOWN)
     if cell.differs and row.committed:
-        return Box(Entry.CONFLICTING, cell.term)
-    return Box(Entry.COMMITTED if cell.committed else Entry.UNCOMMITTED, cell.term)
+        return Box(EntryState.CONFLICTING, cell.term)
+    return Box(EntryState.COMMITTED if cell.committed else EntryState.UNCOMMITTED, cell.term)
 
 
 def _node_box_row(node: NodeRow, boxes: Sequence[Box], picture: Picture, end: int) -> BoxRow:
@@ -171,10 +171,13 @@ def _node_box_row(node: NodeRow, boxes: Sequence[Box], picture: Picture, end: in
     name = shorten(one_line(node.name), NAME_WIDTH_MAX)
     label = (f"  {name}", "") if is_usual else (f"{look.glyph} {name}", look.ink)
     if not answers:  # an unresponsive node may have received more entries, so show the missing ones as unknown
-        known = next((at for at, box in enumerate(boxes) if box.entry is Entry.UNKNOWN), len(boxes))
-        boxes = [*boxes[:known], *(Box(Entry.UNKNOWN) if box.entry is Entry.MISSING else box for box in boxes[known:])]
+        known = next((at for at, box in enumerate(boxes) if box.entry is EntryState.UNKNOWN), len(boxes))
+        boxes = [
+            *boxes[:known],
+            *(Box(EntryState.UNKNOWN) if box.entry is EntryState.MISSING else box for box in boxes[known:]),
+        ]
     note: Span = ("", "")
-    if any(box.entry is Entry.CONFLICTING for box in boxes):
+    if any(box.entry is EntryState.CONFLICTING for box in boxes):
         note = "! conflicts", "bad"
     elif not answers:
         note = look.word.lower(), look.ink

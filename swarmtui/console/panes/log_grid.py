@@ -31,7 +31,7 @@ FILTER_DEPTH = 1000  # the number of newest rows that a filter searches
 
 
 @attrs.frozen
-class Fields:
+class GridWidths:
     """The column widths for a pane of this `width`. Each node's column is `cell` wide, plus `gap` spaces."""
 
     width: int
@@ -59,7 +59,7 @@ class LogGrid(StreamPane):
         self._conflicts: dict[int, LogRow] = {}  # by position, ascending
         self._found: list[LogRow] = []
         self._rows: dict[int, LogRow] = {}
-        self._fields: Fields | None = None
+        self._fields: GridWidths | None = None
         self._boxed: Sequence[int] = ()  # the indexes that the diagram shows
         self._figure: tuple[object, LogFigure] | None = None
 
@@ -182,7 +182,7 @@ class LogGrid(StreamPane):
 
     # ------------------------------------------------------------------------------------------------------- draw
 
-    def _column_widths(self, width: int) -> Fields:
+    def _column_widths(self, width: int) -> GridWidths:
         """Return the widest columns that fit. The result is cached until the next tick."""
         if self._fields is None or self._fields.width != width:
             count = max(1, len(self._managers))
@@ -195,7 +195,7 @@ class LogGrid(StreamPane):
                 entry = width - _INDEX - term - _STATE - 5 - count * (cell + gap)
                 if entry >= ENTRY_WIDTH_FAIR:
                     break
-            self._fields = Fields(width, term, min(ENTRY_WIDTH_MAX, max(ENTRY_WIDTH_MIN, entry)), cell, gap)
+            self._fields = GridWidths(width, term, min(ENTRY_WIDTH_MAX, max(ENTRY_WIDTH_MIN, entry)), cell, gap)
         return self._fields
 
     def header(self, width: int) -> Line:
@@ -237,7 +237,7 @@ def row_key(row: LogRow) -> tuple[int, int]:
     return row.index, (row.term or 0) if row.is_conflict else 0
 
 
-def log_line(row: LogRow, fields: Fields, shift: int = 0, pointer: Span = (" ", "")) -> Line:
+def log_line(row: LogRow, fields: GridWidths, shift: int = 0, pointer: Span = (" ", "")) -> Line:
     """Draw one index across all nodes. `shift` scrolls the entry's text by that many characters."""
     agreed = is_committed_everywhere(row)
     ink = "quiet" if agreed else ""

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from swarmtui.console.drawing.ink import Line, Span, one_line
-from swarmtui.console.drawing.node_card import Card, Standing
+from swarmtui.console.drawing.node_card import Card, CardStyle
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.console.model.picture import NodeRow, Picture
 from swarmtui.console.model.services import ZONE_LABEL
@@ -16,10 +16,10 @@ from swarmtui.util.durations import format_age
 VOTES_SHOWN_S = 60.0  # votes stay visible this long, because an election is too fast to watch
 
 STANDINGS = {
-    NodeCondition.LEADER: Standing.LEADER,
-    NodeCondition.DOUBTED: Standing.CANDIDATE,
-    NodeCondition.CANDIDATE: Standing.CANDIDATE,
-    NodeCondition.PRE_CANDIDATE: Standing.CANDIDATE,
+    NodeCondition.LEADER: CardStyle.LEADER,
+    NodeCondition.DOUBTED: CardStyle.CANDIDATE,
+    NodeCondition.CANDIDATE: CardStyle.CANDIDATE,
+    NodeCondition.PRE_CANDIDATE: CardStyle.CANDIDATE,
 }
 AVAILABILITIES = {Availability.DRAIN: "drained", Availability.PAUSE: "no new tasks"}
 
@@ -36,11 +36,11 @@ def build_card(
 ) -> Card:
     condition = node.condition
     if condition.is_responding:
-        standing = STANDINGS.get(condition, Standing.FOLLOWER)
+        standing = STANDINGS.get(condition, CardStyle.FOLLOWER)
     elif condition is NodeCondition.EXCLUDED:
-        standing = Standing.EXCLUDED
+        standing = CardStyle.EXCLUDED
     else:
-        standing = Standing.DEAD if condition.is_dead else Standing.UNKNOWN
+        standing = CardStyle.DEAD if condition.is_dead else CardStyle.UNKNOWN
     source = _followed_node(node, picture)
     is_recent = source is not None and (source.condition is NodeCondition.CANDIDATE or _is_leader_new(picture))
     return Card(
@@ -142,9 +142,9 @@ def side_caption(side: Sequence[NodeRow], picture: Picture, width: int) -> str:
     return next((text for text in texts if len(text) <= width and voters), texts[-1])
 
 
-def _role_text(node: NodeRow, standing: Standing) -> str:
+def _role_text(node: NodeRow, standing: CardStyle) -> str:
     look = LOOKS[node.condition]
-    return look.word if standing is Standing.FOLLOWER else f"{look.glyph} {look.word}"
+    return look.word if standing is CardStyle.FOLLOWER else f"{look.glyph} {look.word}"
 
 
 def availability_spans(node: NodeRow) -> list[Span]:

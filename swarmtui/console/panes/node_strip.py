@@ -13,7 +13,7 @@ from swarmtui.console.drawing.ink import Line, Pen, Span, line_width, one_line
 from swarmtui.console.drawing.move_arrows import arrow_row
 from swarmtui.console.drawing.node_card import CARD_ROWS, Card, text_width
 from swarmtui.console.drawing.task_boxes import Piece, Row, boxes_on_card, boxes_on_line, line_of, task_at
-from swarmtui.console.keys.commands import Target
+from swarmtui.console.keys.commands import KeyTarget
 from swarmtui.console.layouts import TALL
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.console.model.picture import NodeRow, Picture
@@ -248,13 +248,13 @@ class NodeStrip(FramedPane, can_focus=True):
         return {piece.task_id for _, _, row in self._task_rows for piece in row if piece.task_id}
 
     @property
-    def target(self) -> Target | None:
+    def target(self) -> KeyTarget | None:
         """The selected node or task. If the task is gone, there is none, or a second K would kill its node."""
         if not self.chosen_task:
-            return Target("node", self.chosen) if self.chosen else None
+            return KeyTarget("node", self.chosen) if self.chosen else None
         is_drawn = self.chosen_task in self.drawn_tasks
         task = self.view.picture.task(self.chosen_task) if self.view is not None and is_drawn else None
-        return None if task is None else Target("task", task.name, task.id)
+        return None if task is None else KeyTarget("task", task.name, task.id)
 
     def choose(self, name: str, task_id: str = "") -> None:
         """Select a node or one of its tasks, and stop selecting the leader automatically."""

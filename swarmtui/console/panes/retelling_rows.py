@@ -6,8 +6,8 @@ import textwrap
 from collections.abc import Sequence
 
 from swarmtui.console.drawing.ink import Line, Pen, one_line
-from swarmtui.console.model.election_steps import Act, Step
-from swarmtui.console.panes.sequence_diagram import Row, sequence_diagram, text_width
+from swarmtui.console.model.election_steps import Act, ElectionStep
+from swarmtui.console.panes.sequence_diagram import DiagramRow, sequence_diagram, text_width
 from swarmtui.console.view import Retelling
 
 TIME_WIDTH = len(" ▸ 12,345 ms ")
@@ -29,7 +29,7 @@ def retelling_rows(retelling: Retelling, managers: Sequence[str], width: int, he
     has_diagram = height >= DIAGRAM_ROWS_MIN and text_width(managers, room) >= DIAGRAM_TEXT_WIDTH_MIN
     names = managers if has_diagram else ()
     steps = retelling.steps[: retelling.position + 1]
-    heading, lifelines, *arrows = sequence_diagram(names, [Row("", "", ""), *map(_arrows, steps)], room)
+    heading, lifelines, *arrows = sequence_diagram(names, [DiagramRow("", "", ""), *map(_arrows, steps)], room)
     text_room = max(TEXT_WIDTH_MIN, text_width(names, room))
     lines: list[Line] = []
     for step, drawing in zip(steps, arrows, strict=True):
@@ -46,7 +46,7 @@ def retelling_rows(retelling: Retelling, managers: Sequence[str], width: int, he
     return [top, *lines[1 - height :], *[empty] * (height - 1 - len(lines))]
 
 
-def _arrows(step: Step) -> Row:
+def _arrows(step: ElectionStep) -> DiagramRow:
     glyph, ink = LOOKS[step.act]
     pairs = tuple((node, target) for node in step.nodes for target in step.targets or ("",))
-    return Row("", "", "", ink=ink, glyph=glyph, more=pairs)
+    return DiagramRow("", "", "", ink=ink, glyph=glyph, more=pairs)

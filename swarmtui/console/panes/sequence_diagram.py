@@ -13,7 +13,7 @@ LANE_WIDTH_MIN, LANE_WIDTH_MAX = 4, 14
 
 
 @attrs.frozen
-class Row:
+class DiagramRow:
     """A message from `source` to `target`, an event at `source` (no target), or plain text (neither)."""
 
     source: str
@@ -28,7 +28,7 @@ class Row:
     group: Hashable = None  # rows of the same group may be folded into one
 
 
-def sequence_diagram(names: Sequence[str], rows: Iterable[Row], width: int) -> list[Line]:
+def sequence_diagram(names: Sequence[str], rows: Iterable[DiagramRow], width: int) -> list[Line]:
     lane = max(LANE_WIDTH_MIN, min(LANE_WIDTH_MAX, width // 3 // max(1, len(names))))
     columns: dict[str, int] = {}
     heading = Pen(width).skip()
@@ -42,10 +42,10 @@ def sequence_diagram(names: Sequence[str], rows: Iterable[Row], width: int) -> l
 
 def text_width(names: Sequence[str], width: int) -> int:
     """Return the width that the lifelines leave for a row's text."""
-    return width - line_width(sequence_diagram(names, [Row("", "", "")], width)[1])
+    return width - line_width(sequence_diagram(names, [DiagramRow("", "", "")], width)[1])
 
 
-def _draw_row(row: Row, columns: dict[str, int], width: int) -> Line:
+def _draw_row(row: DiagramRow, columns: dict[str, int], width: int) -> Line:
     marks = _marks(row, columns)
     lifelines = dict.fromkeys(columns.values(), "│")
     pen = Pen(width)
@@ -54,7 +54,7 @@ def _draw_row(row: Row, columns: dict[str, int], width: int) -> Line:
     return pen.write(one_line(row.text), row.ink).skip().write(one_line(row.detail), "quiet").line()
 
 
-def _marks(row: Row, columns: dict[str, int]) -> dict[int, str]:
+def _marks(row: DiagramRow, columns: dict[str, int]) -> dict[int, str]:
     """Return the characters of a row's arrows and glyphs, by column."""
     shaft, right_head, left_head = tuple("┄✗✗" if row.lost else "╌▹◃" if row.in_flight else "─▸◂")
     marks: dict[int, str] = {}

@@ -6,12 +6,19 @@ from operator import attrgetter
 from typing import ClassVar
 
 from swarmtui.console.drawing.ink import Line, Pen, Span, fit_name, one_line, service_ink
-from swarmtui.console.keys.commands import Target
+from swarmtui.console.keys.commands import KeyTarget
 from swarmtui.console.model.picture import Picture
 from swarmtui.console.model.row_filter import row_filter
 from swarmtui.console.model.services import ServiceRow, ServiceState
 from swarmtui.console.output_follower import EVERYTHING
-from swarmtui.console.panes.columns import NOT_MEASURED, Column, fitting_columns, format_usage, sum_usage, write_columns
+from swarmtui.console.panes.columns import (
+    NOT_MEASURED,
+    PaneColumn,
+    fitting_columns,
+    format_usage,
+    sum_usage,
+    write_columns,
+)
 from swarmtui.console.panes.list_pane import ListPane
 from swarmtui.console.panes.program_list import USAGE_FROM_WIDTH, program_header, program_line
 from swarmtui.console.panes.sorting import SortValues
@@ -69,7 +76,7 @@ class ServiceList(ListPane):
         self._rows: list[ServiceRow | None] = []  # None is the row for all services
         self._crashed: set[str] = set()
         self._selected_for_crash = ""  # the ID of the service that was selected because it crashed
-        self._columns: list[Column] = []
+        self._columns: list[PaneColumn] = []
         self._loaded: object = None
         self._longest: dict[str, int] = {}
 
@@ -114,10 +121,10 @@ class ServiceList(ListPane):
         return self._rows[self.chosen_row] if self.chosen_row is not None else None
 
     @property
-    def output_source(self) -> Target | None:
+    def output_source(self) -> KeyTarget | None:
         """The selected row as a source of output."""
         if (service := self.chosen()) is not None:
-            return Target("service", service.name, service.id)
+            return KeyTarget("service", service.name, service.id)
         return None if self.chosen_row is None else EVERYTHING
 
     def offer_all(self, offers_all: bool) -> None:
@@ -157,18 +164,18 @@ class ServiceList(ListPane):
         picture, longest = self.view.picture, max(7, self._longest["version"])
         pen = self._write_names(Pen(width).skip(3), ("stack", "quiet"), ("service", "quiet"))
         columns = [
-            Column("tasks", 7, 0),
-            Column("cpu", 4, 1),
-            Column("memory", 7, 1),
-            Column("restarts", 8, 2),
-            Column("age", 6, 5),
-            Column("version", longest, 4, is_number=False),
-            Column("address", 15, 3, is_number=False) if width >= 100 else Column("port", 7, 3),
-            *([Column("mode", 14, 6, is_number=False)] if width >= 140 else []),
+            PaneColumn("tasks", 7, 0),
+            PaneColumn("cpu", 4, 1),
+            PaneColumn("memory", 7, 1),
+            PaneColumn("restarts", 8, 2),
+            PaneColumn("age", 6, 5),
+            PaneColumn("version", longest, 4, is_number=False),
+            PaneColumn("address", 15, 3, is_number=False) if width >= 100 else PaneColumn("port", 7, 3),
+            *([PaneColumn("mode", 14, 6, is_number=False)] if width >= 140 else []),
         ]
         if not picture.can.is_local:
-            columns.append(Column("ports", min(max(5, self._longest["ports"]), width // 8), 3, is_number=False))
-            columns += [Column("image", width // 6, 7, is_number=False)] if width >= 120 else []
+            columns.append(PaneColumn("ports", min(max(5, self._longest["ports"]), width // 8), 3, is_number=False))
+            columns += [PaneColumn("image", width // 6, 7, is_number=False)] if width >= 120 else []
         self._columns = fitting_columns(columns, pen.room - STATE_WIDTH_MIN, picture)
         write_columns(pen, self._columns)
         return pen.write("state", "quiet").line()

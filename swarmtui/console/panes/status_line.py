@@ -6,15 +6,15 @@ from collections import Counter
 
 from swarmtui.console.drawing.bars import Clause, header_row
 from swarmtui.console.drawing.ink import Line, Pen, Span, line_width, one_line, shorten, term_ink
-from swarmtui.console.model.picture import Connection, Picture
+from swarmtui.console.model.picture import ConnectionState, Picture
 from swarmtui.console.model.services import ServiceState
 from swarmtui.console.panes.badge import health_badge, updating_service
 from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.panes.time_bar import history_label
 from swarmtui.console.view import View
-from swarmtui.health.headline import Cause
+from swarmtui.health.headline import HeadlineCause
 from swarmtui.health.quorum import QuorumHealth
-from swarmtui.health.troubles import Kind
+from swarmtui.health.troubles import TroubleKind
 from swarmtui.util.durations import clock_text, format_age
 
 WRITES_WORK: Clause = [[("writes work", "")]]
@@ -33,12 +33,12 @@ class StatusLine(LineWidget):
     def draw(self, view: View, width: int, height: int) -> list[Line]:
         picture = view.picture
         pen, corner = _draw_cluster_name(view, width), _corner_spans(view, shows_live=self.shows_raft)
-        if not self.shows_health and picture.connection is Connection.LIVE:
+        if not self.shows_health and picture.connection is ConnectionState.LIVE:
             return [header_row(pen.line(), [_leader_clause(picture)] if picture.leadership.name else [], corner, width)]
         trouble = None if self.shows_raft else trouble_badge(view, width)
         pen.write(*trouble or health_badge(picture, any_node_responds=view.answers))
         clauses = _cluster_clauses(picture) if self.shows_raft else _service_clauses(picture)
-        if not trouble and picture.connection is Connection.LIVE and picture.quorum.health.takes_writes:
+        if not trouble and picture.connection is ConnectionState.LIVE and picture.quorum.health.takes_writes:
             clauses = _with_updates(clauses, picture, pen.room - line_width(corner))
         clauses = _with_faults(clauses, picture, pen.room - line_width(corner))
         return [header_row(pen.line(), clauses, corner, width)]
@@ -66,14 +66,14 @@ def _with_updates(clauses: list[Clause], picture: Picture, room: int) -> list[Cl
 def _with_faults(clauses: list[Clause], picture: Picture, room: int) -> list[Clause]:
     """Add the list of faults. It comes first if the badge is about them, and otherwise after the cluster's state."""
     faults = [fault for fault in picture.faults if fault.kind != "pace"]  # the corner shows slow motion
-    if not faults or picture.connection is not Connection.LIVE:
+    if not faults or picture.connection is not ConnectionState.LIVE:
         return clauses
     headline, texts = picture.headline, [one_line(fault.summary) for fault in faults]
     if [text.lower() for text in texts] == [str(headline).lower()] and not updating_service(picture):
         return clauses  # the badge says it all
     newest_and_rest = [f"{texts[0]}, +{len(texts) - 1} more"] if len(texts) > 1 else []
     listed = _clause(", ".join(texts), *newest_and_rest, f"{len(texts)} fault{'s' * (len(texts) > 1)}", ink="warn")
-    if headline.cause not in (Cause.FAULT, Cause.PAUSED_TASK):
+    if headline.cause not in (HeadlineCause.FAULT, HeadlineCause.PAUSED_TASK):
         return [*clauses, listed]
     if len(texts) > 1:  # leave room for the first two statements: who leads, and whether writes work
         room -= len("  ") + sum(len(" · ") + line_width(clause[0]) for clause in clauses[:2])
@@ -84,12 +84,12 @@ def _with_faults(clauses: list[Clause], picture: Picture, room: int) -> list[Cla
 def trouble_badge(view: View, width: int) -> Span | None:
     """Return a badge with the cause if exactly one service is in trouble and the text fits in the header."""
     troubled = [service for service in view.picture.services if service.is_failing]
-    if len(troubled) != 1 or not view.answers or view.picture.headline.cause is not Cause.TROUBLE:
+    if len(troubled) != 1 or not view.answers or view.picture.headline.cause is not HeadlineCause.TROUBLE:
         return None
     (service,) = troubled
     text = f"{service.name}: {service.text}"
     errors = (task.brief_error for task in view.picture.tasks_by_service[service.name] if task.past and task.error)
-    if service.trouble is not None and service.trouble.kind is Kind.FAILED and (error := next(errors, "")):
+    if service.trouble is not None and service.trouble.kind is TroubleKind.FAILED and (error := next(errors, "")):
         text = f"{service.name} failed: {error}"
     span = one_line(f" ✗ {text} "), "bad-fill"
     return (
@@ -106,7 +106,7 @@ def _draw_cluster_name(view: View, width: int) -> Pen:
 
 def _corner_spans(view: View, *, shows_live: bool) -> list[Span]:
     picture, spans = view.picture, []
-    if not picture.host_answers and picture.host_reason and picture.connection is not Connection.DOWN:
+    if not picture.host_answers and picture.host_reason and picture.connection is not ConnectionState.DOWN:
         spans.append((" ? host silent ", "warn"))
     if view.dropped:
         spans.append((f" {view.dropped:,} dropped ", "warn"))
@@ -130,23 +130,23 @@ def connection_span(view: View) -> Span | None:
         behind = behind if view.answers else " · nodes unreachable"
         today = view.now if view.time is None else view.time.live_now
         return f" ‖ HELD {clock_text(view.held_at, today, utc=view.utc)}{behind} ", "held-fill"
-    if picture.connection is Connection.LIVE:
+    if picture.connection is ConnectionState.LIVE:
         if any(fault.stops_timers for fault in picture.faults):
             return " TIMERS STOPPED ", "held-fill"
         return (f" SLOW {picture.facts.pace:g}x ", "held-fill") if picture.facts.pace > 1 else None
     since = "" if picture.connection_since is None else f"since {view.format_time(picture.connection_since)} "
-    if picture.connection is Connection.DOWN:
+    if picture.connection is ConnectionState.DOWN:
         return f" {since}", "quiet"
-    ink = "quiet" if picture.connection is Connection.CONNECTING else "bad-fill"
+    ink = "quiet" if picture.connection is ConnectionState.CONNECTING else "bad-fill"
     return f" ? {picture.connection.value} {since}", ink
 
 
 def _cluster_clauses(picture: Picture) -> list[Clause]:
     """Return the header's statements about the leader and quorum, the most important first."""
     quorum = picture.quorum
-    if picture.connection is not Connection.LIVE:
+    if picture.connection is not ConnectionState.LIVE:
         since = picture.connection_since
-        is_stale = since is not None and picture.connection is Connection.STALE
+        is_stale = since is not None and picture.connection is ConnectionState.STALE
         return [_clause(f"last update {format_age(picture.now - (since or 0))} ago")] if is_stale else []
     if quorum.health is QuorumHealth.UNKNOWN:
         return [_clause(quorum.description)]

@@ -8,14 +8,14 @@ from collections.abc import Sequence
 from swarmtui.console.drawing.frame import FRAME_CELLS
 from swarmtui.console.drawing.ink import Line, Pen, Span, line_width, one_line, shorten
 from swarmtui.console.model.faults import fault_glyph
-from swarmtui.console.model.picture import Banner, Connection, Picture
+from swarmtui.console.model.picture import Banner, ConnectionState, Picture
 from swarmtui.console.model.services import ServiceRow
 from swarmtui.console.model.task_places import first_few
 from swarmtui.console.panes.framed_pane import FramedPane
 from swarmtui.console.panes.retelling_rows import retelling_rows
 from swarmtui.console.view import View
 from swarmtui.health.faults import ActiveFault
-from swarmtui.health.troubles import Kind
+from swarmtui.health.troubles import TroubleKind
 from swarmtui.objects.states import TaskState
 from swarmtui.util.durations import format_age
 
@@ -71,7 +71,7 @@ class Story(FramedPane):
         picture = view.picture
         # If faults have stopped every node, the host still tells their story.
         is_told_by_host = picture.host_answers and picture.can_heal and picture.quorum.health.stops_writes
-        if picture.connection is not Connection.LIVE and not is_told_by_host:
+        if picture.connection is not ConnectionState.LIVE and not is_told_by_host:
             glyph, ink, parts = _connection_notice(view)
             return _draw_paragraph(glyph, list(map(one_line, parts)), ink, width, room)
         banner = picture.banner if picture.banner is not None and self._is_shown(picture.banner, view) else None
@@ -114,7 +114,7 @@ class Story(FramedPane):
 
     def _is_told_by_strip(self, service: ServiceRow, picture: Picture) -> bool:
         """Whether the service's trouble is a waiting task, whose reason stands beside the nodes."""
-        if service.trouble is None or service.trouble.kind is not Kind.STUCK:
+        if service.trouble is None or service.trouble.kind is not TroubleKind.STUCK:
             return False
         return any(task.is_waiting and task.id in self.drawn_tasks for task in picture.tasks_by_service[service.name])
 
@@ -144,13 +144,13 @@ def _connection_notice(view: View) -> tuple[str, str, list[str]]:
             return "?", "quiet", ["reading the swarm"]
         return "?", "bad", [picture.swarm.failure, *["showing the last known state"] * picture.has_records, "retrying"]
     match picture.connection:
-        case Connection.STALE:
+        case ConnectionState.STALE:
             then = [picture.gone] if picture.gone else ["retrying", "`swarmtui up` starts the nodes"]
             return "?", "bad", [f"all nodes unreachable since {since}", "showing the last known state", *then]
-        case Connection.DOWN:
+        case ConnectionState.DOWN:
             stopped = f"stopped at {since} with swarmtui down" if since else "stopped with swarmtui down"
             return "■", "strong", [stopped, picture.gone or "`swarmtui up` starts it again"]
-        case Connection.MISMATCH:
+        case ConnectionState.MISMATCH:
             reason = picture.connection_reason or "the nodes use a different protocol version"
             return "✗", "bad", [reason, "upgrade the older swarmtui"]
     return "?", "quiet", ["connecting", picture.connection_reason or "no node has responded yet"]

@@ -7,12 +7,19 @@ from operator import attrgetter
 from typing import ClassVar
 
 from swarmtui.console.drawing.ink import Line, Pen, Span, fit_name, one_line, service_ink
-from swarmtui.console.keys.commands import Target
+from swarmtui.console.keys.commands import KeyTarget
 from swarmtui.console.model.picture import Picture
 from swarmtui.console.model.row_filter import row_filter
 from swarmtui.console.model.services import TaskRow
 from swarmtui.console.model.update_progress import Generation
-from swarmtui.console.panes.columns import NOT_MEASURED, Column, fitting_columns, format_usage, sum_usage, write_columns
+from swarmtui.console.panes.columns import (
+    NOT_MEASURED,
+    PaneColumn,
+    fitting_columns,
+    format_usage,
+    sum_usage,
+    write_columns,
+)
 from swarmtui.console.panes.list_pane import ListPane
 from swarmtui.console.panes.node_tasks import ENDED, FAILED, STARTING, task_look, why_moved
 from swarmtui.console.panes.sorting import SortValues
@@ -44,7 +51,7 @@ class TaskList(ListPane):
         self._left_out = 0
         self._in_place = ""  # the ID of the selected task, unless it had already ended when it was selected
         self._now = 0.0
-        self._columns: list[Column] = []
+        self._columns: list[PaneColumn] = []
         self._loaded: object = None
         self._longest: dict[str, int] = {}
         self._is_swarm = False
@@ -119,13 +126,13 @@ class TaskList(ListPane):
         pen.write_padded("state", 12, "quiet").write_number("age", 6, "quiet").skip()
         longest = max(7, self._longest["version"])
         columns = [
-            Column("version", longest, 2, is_number=False),
-            Column("cpu", 4, 1),
-            Column("memory", 7, 1),
-            Column("restarts", 8, 3),
-            Column("pid", 7, 5),
-            Column("port", 5, 4),
-            Column("path", 9, 6, is_number=False),
+            PaneColumn("version", longest, 2, is_number=False),
+            PaneColumn("cpu", 4, 1),
+            PaneColumn("memory", 7, 1),
+            PaneColumn("restarts", 8, 3),
+            PaneColumn("pid", 7, 5),
+            PaneColumn("port", 5, 4),
+            PaneColumn("path", 9, 6, is_number=False),
         ]
         assert self.view is not None
         self._columns = fitting_columns(columns, pen.room - max(WHY_WIDTH_MIN, width // 4), self.view.picture)
@@ -180,7 +187,7 @@ class TaskList(ListPane):
             self.top = first
             self._choose(first)
 
-    def open_at(self, selected: Target | None, picture: Picture) -> None:
+    def open_at(self, selected: KeyTarget | None, picture: Picture) -> None:
         """Go to the service or task that is selected in another pane, or else to the latest change."""
         if selected is not None and selected.kind == "service":
             self.scroll_to_service(selected.name)

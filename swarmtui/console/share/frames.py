@@ -17,7 +17,7 @@ ATTRIBUTES = ("bold", "dim", "italic", "underline", "strike")  # each is a CSS c
 
 
 @attrs.frozen
-class Frame:
+class ScreenFrame:
     """A screen, or a notice in its place. Each row is a JSON list of [text, cells, colour, background, attributes]."""
 
     columns: int = 0
@@ -25,15 +25,15 @@ class Frame:
     notice: str = ""
 
 
-WAITING = Frame(notice="Waiting for the presenter.")
-HIDDEN = Frame(notice="The presenter has hidden the screen.")
+WAITING = ScreenFrame(notice="Waiting for the presenter.")
+HIDDEN = ScreenFrame(notice="The presenter has hidden the screen.")
 
 
-def encode_screen(columns: int, lines: Iterable[Iterable[Segment]]) -> Frame:
-    return Frame(columns, tuple(_encode_row(tuple(line)) for line in lines))
+def encode_screen(columns: int, lines: Iterable[Iterable[Segment]]) -> ScreenFrame:
+    return ScreenFrame(columns, tuple(_encode_row(tuple(line)) for line in lines))
 
 
-def change_event(old: Frame, new: Frame) -> bytes:
+def change_event(old: ScreenFrame, new: ScreenFrame) -> bytes:
     rows = ",".join(f"[{y},{row}]" for y, row in enumerate(new.rows) if y >= len(old.rows) or row != old.rows[y])
     size = f'"columns":{new.columns},"height":{len(new.rows)}'
     return f'data: {{{size},"notice":{json.dumps(new.notice)},"rows":[{rows}]}}\n\n'.encode()

@@ -6,7 +6,7 @@ import attrs
 import trio
 from textual.widgets import Static
 
-from swarmtui.console.share.frames import HIDDEN, WAITING, Frame, encode_screen
+from swarmtui.console.share.frames import HIDDEN, WAITING, ScreenFrame, encode_screen
 from swarmtui.console.share.server import ShareServer
 from swarmtui.console.terminal.textual_internals import laid_out_size, render_screen_strips
 
@@ -24,7 +24,7 @@ class Share:
     def viewer_count(self) -> int:
         return self._server.viewers
 
-    def publish(self, frame: Frame) -> None:
+    def publish(self, frame: ScreenFrame) -> None:
         self._token.run_sync_soon(self._server.publish, frame)
 
 

@@ -12,7 +12,7 @@ from importlib.resources import files
 import h11
 import trio
 
-from swarmtui.console.share.frames import WAITING, Frame, change_event
+from swarmtui.console.share.frames import WAITING, ScreenFrame, change_event
 
 VIEWERS_MAX = 100
 CONNECTIONS_MAX = 200  # viewers plus pending requests; macOS allows a process 256 open files by default
@@ -54,7 +54,7 @@ class ShareServer:
         self._frame = WAITING
         self._changed = trio.Event()
 
-    def publish(self, frame: Frame) -> None:
+    def publish(self, frame: ScreenFrame) -> None:
         if frame != self._frame:
             self._frame = frame
             self._changed.set()
@@ -66,13 +66,13 @@ class ShareServer:
             return
         self._connections += 1
         try:
-            await self._handle_request(_Connection(stream))
+            await self._handle_request(_ViewerConnection(stream))
         except* (trio.BrokenResourceError, trio.TooSlowError, h11.RemoteProtocolError, OSError):
             pass  # the viewer left, stalled or does not speak HTTP
         finally:
             self._connections -= 1
 
-    async def _handle_request(self, connection: _Connection) -> None:
+    async def _handle_request(self, connection: _ViewerConnection) -> None:
         request = await connection.receive_request()
         if request is None:
             return
@@ -95,7 +95,7 @@ class ShareServer:
         header = dict(request.headers).get(b"host", b"").decode("latin-1").lower()
         return re.sub(r":[0-9]+$", "", header).strip("[]") in (self._host, "localhost", stream.socket.getsockname()[0])
 
-    async def _serve_viewer(self, connection: _Connection) -> None:
+    async def _serve_viewer(self, connection: _ViewerConnection) -> None:
         connection.stream.setsockopt(trio.socket.SOL_SOCKET, trio.socket.SO_SNDBUF, SEND_BUFFER_BYTES)
         self.viewers += 1
         try:
@@ -106,9 +106,9 @@ class ShareServer:
         finally:
             self.viewers -= 1
 
-    async def _send_frames(self, connection: _Connection) -> None:
+    async def _send_frames(self, connection: _ViewerConnection) -> None:
         await connection.send(_response(HTTPStatus.OK, "text/event-stream"))
-        sent = Frame()
+        sent = ScreenFrame()
         while True:
             frame, changed = self._frame, self._changed
             await connection.send(h11.Data(change_event(sent, frame)))
@@ -117,7 +117,7 @@ class ShareServer:
                 await changed.wait()
 
 
-class _Connection:
+class _ViewerConnection:
     """An HTTP connection whose operations raise `trio.TooSlowError` if the peer stalls."""
 
     def __init__(self, stream: trio.SocketStream) -> None:

@@ -20,7 +20,7 @@ from swarmtui.host.network.task_index import NoTask, TaskIndex
 from swarmtui.host.port_targets import is_forwarded
 from swarmtui.objects.fixed_ports import is_bound_directly
 from swarmtui.objects.records import Task
-from swarmtui.objects.traffic import OUTSIDE, OUTSIDE_PLACE, Place
+from swarmtui.objects.traffic import OUTSIDE, OUTSIDE_PLACE, TaskPlace
 from swarmtui.platforms.connections import Ends, sockets_by_process
 from swarmtui.platforms.processes import pids
 from swarmtui.platforms.psutil_errors import UNREADABLE
@@ -31,21 +31,21 @@ _OUTSIDER = Task(id=OUTSIDE, service_id=OUTSIDE, service_name=OUTSIDE)  # stands
 
 
 class DirectConnection(Struct, frozen=True):
-    caller: Place
-    target: Place
+    caller: TaskPlace
+    target: TaskPlace
     bypass: Bypass
 
 
-class Survey(Struct, frozen=True):
+class SocketScan(Struct, frozen=True):
     """The result of one socket scan: direct connections, tasks that listen, and tasks that this user cannot inspect."""
 
     direct: tuple[DirectConnection, ...] = ()
-    listening: frozenset[Place] = frozenset()
-    hidden: frozenset[Place] = frozenset()
+    listening: frozenset[TaskPlace] = frozenset()
+    hidden: frozenset[TaskPlace] = frozenset()
     from_outside: Mapping[Ends, DirectConnection] = {}
 
 
-def scan_task_sockets(index: TaskIndex, containers: Sequence[Container], *, with_outside: bool) -> Survey:
+def scan_task_sockets(index: TaskIndex, containers: Sequence[Container], *, with_outside: bool) -> SocketScan:
     """Scan the sockets of every task's processes, and of other programs if asked. Blocks, and may raise OSError."""
     found = {pid: index.find_task(pid) for pid in pids()}
     tasks = {pid: task for pid, task in found.items() if isinstance(task, Task)}
@@ -64,7 +64,7 @@ def scan_task_sockets(index: TaskIndex, containers: Sequence[Container], *, with
                 from_outside[ends] = one
             else:
                 direct.add(one)
-    return Survey(
+    return SocketScan(
         tuple(sorted(direct, key=lambda one: attrs.astuple(one.bypass))),
         frozenset(index.places[task.id] for ends, task in owners.items() if ends.remote is None),
         frozenset(index.places[tasks[pid].id] for pid, own in sockets.items() if own is None),

@@ -11,23 +11,23 @@ from swarmtui.host.network.containers import Container, ContainersUnknown
 from swarmtui.host.network.task_index import NoTask, TaskIndex
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import TaskSpec
-from swarmtui.objects.traffic import OUTSIDE, OUTSIDE_PLACE, Place, TrafficRule
+from swarmtui.objects.traffic import OUTSIDE, OUTSIDE_PLACE, TaskPlace, TrafficRule
 from swarmtui.platforms.connections import HIDDEN, Ends, find_socket_owners
 from swarmtui.util.threads import run_in_thread
 
 RECENT_MAX = 32  # the number of recent callers to remember; they are searched before other processes
 
-Caller = Place | None  # None if it cannot be identified
+Caller = TaskPlace | None  # None if it cannot be identified
 
 
 class Candidates(Struct, frozen=True):
     """Who an unidentified caller may be. `services` also covers tasks that have just ended or are not known yet."""
 
-    running: tuple[Place, ...] = ()
+    running: tuple[TaskPlace, ...] = ()
     services: frozenset[str] = frozenset()
     ruled_out: frozenset[str] = frozenset()  # services whose connections arrive in another way
 
-    def may_be_across(self, rule: TrafficRule, target: Place) -> bool:
+    def may_be_across(self, rule: TrafficRule, target: TaskPlace) -> bool:
         named = {end.name for side in rule.sides for end in side if not rule.is_between_nodes}
         return rule.may_separate(self.services | (named - self.ruled_out), target)
 

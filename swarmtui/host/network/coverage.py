@@ -18,7 +18,7 @@ from swarmtui.objects.networks import CONTAINER_MODE, network_owner
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.stacks import prefix_of, stack_of
-from swarmtui.objects.traffic import OUTSIDE, Place, TrafficRule
+from swarmtui.objects.traffic import OUTSIDE, TaskPlace, TrafficRule
 
 CONTAINERS_REMEDY = f"run the caller as a process, or in your test and name it as {OUTSIDE}"
 PORTS_REMEDY = 'publish the port that is called as "PORT:auto" or "PORT:OTHER", and connect to PORT'
@@ -60,13 +60,15 @@ class Coverage(Struct, frozen=True):
         remedy = PROCFILE_REMEDY if all(slot_ports(service.spec) for service, _ in pairs) else PORTS_REMEDY
         return f"swarmtui forwards no port between {names}, so this fault would have no effect; {remedy}"
 
-    def affects_containers(self, rule: TrafficRule, places: Iterable[Place] | None = None) -> bool:
+    def affects_containers(self, rule: TrafficRule, places: Iterable[TaskPlace] | None = None) -> bool:
         """Whether the rule cuts or delays containers that share a network, among the tasks in `places` if given."""
         pairs = self._separated_service_pairs(rule, self._possible_task_places(rule) if places is None else places)
         share_network = any(_service_networks(one) & _service_networks(other) for one, other in pairs)
         return share_network and (rule.is_cut or rule.has_delay)
 
-    def gap_warnings(self, rule: TrafficRule, places: Collection[Place], listening: Collection[str]) -> Iterator[str]:
+    def gap_warnings(
+        self, rule: TrafficRule, places: Collection[TaskPlace], listening: Collection[str]
+    ) -> Iterator[str]:
         """Yield a warning for each kind of traffic that the rule misses. `listening` names services with open ports."""
         pairs = self._separated_service_pairs(rule, places)
         yield from filter(None, [_container_link_warning(rule, pairs), self._unbridged_warning(pairs)])
@@ -94,11 +96,11 @@ class Coverage(Struct, frozen=True):
         problem = f"no other service is known to call {names}, and callers outside the cluster are not affected"
         return f"{problem}; {_outside_remedy(rule)}"
 
-    def _possible_task_places(self, rule: TrafficRule) -> list[Place]:
-        slots = [Place("", end.name, end.slot) for side in rule.sides for end in side if end.slot]
-        return [*slots, *(Place("", name, "") for name in (*self.services, OUTSIDE))]
+    def _possible_task_places(self, rule: TrafficRule) -> list[TaskPlace]:
+        slots = [TaskPlace("", end.name, end.slot) for side in rule.sides for end in side if end.slot]
+        return [*slots, *(TaskPlace("", name, "") for name in (*self.services, OUTSIDE))]
 
-    def _separated_service_pairs(self, rule: TrafficRule, places: Iterable[Place]) -> list[tuple[Service, Service]]:
+    def _separated_service_pairs(self, rule: TrafficRule, places: Iterable[TaskPlace]) -> list[tuple[Service, Service]]:
         """Return the pairs of services that have tasks on different sides, in both orders."""
         services = {**self.services, OUTSIDE: _OUTSIDE_SERVICE}
         known = (place for place in places if place.service in services)
@@ -116,7 +118,7 @@ class Coverage(Struct, frozen=True):
         spec = service.spec.task_template.container_spec
         return bool(spec.attachments or network_owner(spec.network_mode)) and stack_of(spec.labels) in self.bridged
 
-    def _shared_network_warnings(self, rule: TrafficRule, places: Collection[Place]) -> Iterator[str]:
+    def _shared_network_warnings(self, rule: TrafficRule, places: Collection[TaskPlace]) -> Iterator[str]:
         """Yield a warning for each container service that the fault misses because it has no network of its own."""
 
         def service_sides(name: str) -> set[int | None]:

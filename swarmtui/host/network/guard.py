@@ -50,7 +50,7 @@ class Match(enum.Enum):
 
 
 @attrs.frozen
-class Process:
+class CallerProcess:
     """A caller that this user can inspect. `marks` and `labels` are those of the process and its ancestors."""
 
     marks: Collection[str] = ()
@@ -69,22 +69,22 @@ class Unseen(enum.Enum):
     HIDDEN = enum.auto()  # It runs as another user, as the processes of containers usually do.
 
 
-Origin = Process | BridgePeer | Unseen
+Origin = CallerProcess | BridgePeer | Unseen
 
 
 def may_be_container(origin: Origin) -> bool:
-    return bool(origin.container_id) if isinstance(origin, Process) else origin is not Unseen.GONE
+    return bool(origin.container_id) if isinstance(origin, CallerProcess) else origin is not Unseen.GONE
 
 
 def match_caller(origin: Origin, cluster_id: str, containers: Sequence[Json] | None) -> Match:
     """Decide whether the caller is a task of the cluster that runs `containers`, which is None if they are unknown."""
-    if isinstance(origin, Process) and _is_marked(origin, cluster_id):
+    if isinstance(origin, CallerProcess) and _is_marked(origin, cluster_id):
         return Match.YES
     if origin is Unseen.GONE or (containers is None and may_be_container(origin)):
         return Match.PERHAPS
     for container in containers or ():
         networks = (container.get("NetworkSettings") or {}).get("Networks") or {}
-        if isinstance(origin, Process) and origin.container_id == container["Id"]:
+        if isinstance(origin, CallerProcess) and origin.container_id == container["Id"]:
             return Match.YES
         if isinstance(origin, BridgePeer) and origin.address in [one.get("IPAddress") for one in networks.values()]:
             return Match.YES
@@ -93,12 +93,12 @@ def match_caller(origin: Origin, cluster_id: str, containers: Sequence[Json] | N
     return Match.NO
 
 
-def _is_marked(process: Process, cluster_id: str) -> bool:
+def _is_marked(process: CallerProcess, cluster_id: str) -> bool:
     has_mark = any(mark.startswith(f"{cluster_id}/") for mark in process.marks)
     return has_mark or any(label_belongs_to(label, cluster_id) for label in process.labels)
 
 
-class Guard:
+class PortGuard:
     """Decides which connections the cluster with this ID accepts. It runs the project in the directory `project`."""
 
     def __init__(self, cluster_id: str, project: Path, events: EventRing) -> None:
@@ -141,7 +141,7 @@ class Guard:
             return Unseen.GONE if pid is None else Unseen.HIDDEN
         self._recent = list(dict.fromkeys([pid, *self._recent]))[:RECENT_MAX]
         line = _pid_and_ancestors(pid)
-        found = Process(set(map(read_mark, line)), set(map(read_label, line)), container_of_process(pid))
+        found = CallerProcess(set(map(read_mark, line)), set(map(read_label, line)), container_of_process(pid))
         process = read_process(pid)  # after the reads above, which find nothing if the process has exited
         return Unseen.GONE if process is None or process.zombie else found
 

@@ -22,18 +22,18 @@ from msgspec.structs import replace
 
 from swarmtui.host.network.arrivals import Arrivals
 from swarmtui.host.network.callers import Caller, Callers, Candidates
-from swarmtui.host.network.relay import UNAFFECTED, Relay
-from swarmtui.host.network.tally import Effect, Tally
+from swarmtui.host.network.relay import UNAFFECTED, ByteRelay
+from swarmtui.host.network.tally import FaultEffect, FaultTally
 from swarmtui.objects.records import Task
-from swarmtui.objects.traffic import Conditions, Place, TrafficRule, conditions_between
+from swarmtui.objects.traffic import Conditions, TaskPlace, TrafficRule, conditions_between
 from swarmtui.platforms.silence import has_peer_closed
 
 
 @attrs.define(eq=False)
-class Connection:
+class ProxiedConnection:
     """An accepted connection. `targets` holds the candidate tasks at first, and then only the chosen one."""
 
-    relay: Relay
+    relay: ByteRelay
     is_from_container: bool
     scope: trio.CancelScope = attrs.field(factory=trio.CancelScope)
     is_looked_up: bool = False
@@ -43,23 +43,23 @@ class Connection:
     was_cut_off: bool = False  # whether a cut certainly came between its caller and all targets before it reached one
     targets: Sequence[Task] = ()
     due_resets: set[int] = attrs.field(factory=set)  # the IDs of the resetting faults that began while it was open
-    effects: dict[int, Effect] = attrs.field(factory=dict)  # by the ID of the fault
+    effects: dict[int, FaultEffect] = attrs.field(factory=dict)  # by the ID of the fault
 
     def reset(self) -> None:
         self.relay.reset_on_close()
         self.scope.cancel()
 
 
-class Proxy:
+class FaultProxy:
     """Applies network faults to connections. Call `accept`, dial a task from `filter_reachable`, then `forward`."""
 
-    def __init__(self, callers: Callers, get_place: Callable[[Task], Place]) -> None:
+    def __init__(self, callers: Callers, get_place: Callable[[Task], TaskPlace]) -> None:
         self._callers, self._get_place = callers, get_place
         self._rules: Mapping[int, TrafficRule] = {}  # by the ID of the fault, oldest first
-        self._connections: set[Connection] = set()
-        self._unidentified: set[Connection] = set()  # waiting for the next caller lookup
+        self._connections: set[ProxiedConnection] = set()
+        self._unidentified: set[ProxiedConnection] = set()  # waiting for the next caller lookup
         self._lookup = trio.Lock()
-        self._tally = Tally()
+        self._tally = FaultTally()
         self.arrivals = Arrivals()
         self.changed = trio.Event()  # set when waiting connections should choose a target again
 
@@ -87,7 +87,7 @@ class Proxy:
         held = (one for one in self._connections if one.relay.is_cut and rule.is_cut)
         return sum(_may_be_across(one, rule, self._get_place(one.targets[0])) for one in held)
 
-    def count_effects(self, fault_id: int) -> Counter[Effect]:
+    def count_effects(self, fault_id: int) -> Counter[FaultEffect]:
         """Return the number of connections on which an active fault has had each effect so far."""
         for connection in self._connections:
             self._count_held_data(connection)
@@ -112,12 +112,12 @@ class Proxy:
     # ---------------------------------------------------------------------------------------------------- forwarding
 
     @contextmanager
-    def accept(self, client: trio.SocketStream, *, is_from_container: bool = False) -> Iterator[Connection]:
+    def accept(self, client: trio.SocketStream, *, is_from_container: bool = False) -> Iterator[ProxiedConnection]:
         """Track a connection. The block is cancelled when the connection is reset."""
-        relay = Relay(
+        relay = ByteRelay(
             client, lambda is_outbound: self._count_delay(connection, is_outbound), watches_client=is_from_container
         )
-        connection: Connection = Connection(relay, is_from_container)
+        connection: ProxiedConnection = ProxiedConnection(relay, is_from_container)
         self._connections.add(connection)
         try:
             with connection.scope:
@@ -128,7 +128,7 @@ class Proxy:
             self._connections.remove(connection)
             self._unidentified.discard(connection)
 
-    async def filter_reachable(self, connection: Connection, tasks: Sequence[Task]) -> Sequence[Task]:
+    async def filter_reachable(self, connection: ProxiedConnection, tasks: Sequence[Task]) -> Sequence[Task]:
         """Return the tasks that the caller can reach. If it is cut off from all, `connection.relay.is_cut` is set.
 
         The flag stays set while `tasks` is empty, so that a connection also stays blocked while its target restarts.
@@ -150,24 +150,24 @@ class Proxy:
             return tasks
         return [task for task in tasks if _obstacles(self._conditions(connection, task)) == (False, False)]
 
-    async def forward(self, connection: Connection, task: Task, backend: trio.SocketStream) -> None:
+    async def forward(self, connection: ProxiedConnection, task: Task, backend: trio.SocketStream) -> None:
         """Relay between the caller and `backend`, a connection to `task`, until both sides are done."""
         await self._set_targets(connection, (task,))
         self.arrivals.mark_routed(connection.relay.client)
         await connection.relay.run(backend)
 
-    async def _set_targets(self, connection: Connection, targets: Sequence[Task]) -> None:
+    async def _set_targets(self, connection: ProxiedConnection, targets: Sequence[Task]) -> None:
         connection.targets = targets
         if self._rules:
             if not connection.is_looked_up and self._is_affected(connection):
                 await self._identify_callers([connection])
             self._apply_rules(connection)
 
-    def _is_certainly_cut_off(self, connection: Connection) -> bool:
+    def _is_certainly_cut_off(self, connection: ProxiedConnection) -> bool:
         cuts = [rule for rule in self._rules.values() if rule.is_cut]
         return _is_certainly_across(connection, cuts, self._get_place(connection.targets[0]))
 
-    async def is_abandoned(self, connection: Connection) -> bool:
+    async def is_abandoned(self, connection: ProxiedConnection) -> bool:
         """Whether the caller has closed the connection. Only a process's half-close can be told apart from that."""
         connection.was_cut_off = False
         if connection.is_from_container:
@@ -177,16 +177,16 @@ class Proxy:
 
     # ------------------------------------------------------------------------------------------------------- callers
 
-    async def identify_caller(self, connection: Connection) -> Caller:
+    async def identify_caller(self, connection: ProxiedConnection) -> Caller:
         if not connection.is_looked_up:
             await self._identify_callers([connection])
         return connection.caller
 
-    def _is_affected(self, connection: Connection) -> bool:
+    def _is_affected(self, connection: ProxiedConnection) -> bool:
         places = [self._get_place(task) for task in connection.targets]
         return any(rule.side_index(place) is not None for rule in self._rules.values() for place in places)
 
-    async def _identify_callers(self, connections: Collection[Connection]) -> None:
+    async def _identify_callers(self, connections: Collection[ProxiedConnection]) -> None:
         """Look up the callers of these connections. Concurrent requests share one lookup."""
         self._unidentified.update(connections)
         async with self._lookup:
@@ -209,7 +209,7 @@ class Proxy:
 
     # --------------------------------------------------------------------------------------------------------- rules
 
-    def _apply_rules(self, connection: Connection) -> None:
+    def _apply_rules(self, connection: ProxiedConnection) -> None:
         self._count_held_data(connection)  # before the cut may end
         each = (self._conditions(connection, task) for task in connection.targets)
         was_held = connection.relay.is_cut and not connection.relay.has_backend
@@ -219,19 +219,21 @@ class Proxy:
         for target in map(self._get_place, connection.targets):
             for id, rule in self._rules_across(connection, target).items():
                 if rule.is_cut:
-                    self._count(connection, id, Effect.IDLE if connection.relay.has_backend else Effect.APPLIED)
+                    self._count(
+                        connection, id, FaultEffect.IDLE if connection.relay.has_backend else FaultEffect.APPLIED
+                    )
                 if id in connection.due_resets and rule.covers_direction_to(target):
-                    self._count(connection, id, Effect.APPLIED)
+                    self._count(connection, id, FaultEffect.APPLIED)
                     if _is_certainly_across(connection, [rule], target):
                         self._count_held_data(connection)
                         connection.reset()
 
-    def _rules_across(self, connection: Connection, target: Place) -> dict[int, TrafficRule]:
+    def _rules_across(self, connection: ProxiedConnection, target: TaskPlace) -> dict[int, TrafficRule]:
         """Return the faults that may lie between the caller and this target, oldest first."""
         rules = self._rules if connection.is_looked_up else {}
         return {id: rule for id, rule in rules.items() if _may_be_across(connection, rule, target)}
 
-    def _conditions(self, connection: Connection, task: Task) -> Conditions:
+    def _conditions(self, connection: ProxiedConnection, task: Task) -> Conditions:
         target = self._get_place(task)
         rules = self._rules_across(connection, target).values()
         found = conditions_between(rules, connection.caller, target)
@@ -242,38 +244,38 @@ class Proxy:
 
     # ------------------------------------------------------------------------------------------------------ counting
 
-    def _count_held_data(self, connection: Connection) -> None:
-        cuts = [id for id, effect in connection.effects.items() if effect is Effect.IDLE]
+    def _count_held_data(self, connection: ProxiedConnection) -> None:
+        cuts = [id for id, effect in connection.effects.items() if effect is FaultEffect.IDLE]
         if cuts and connection.relay.holds_data():
             for id in cuts:
-                self._count(connection, id, Effect.APPLIED)
+                self._count(connection, id, FaultEffect.APPLIED)
 
-    def _count_refusals(self, connection: Connection) -> None:
+    def _count_refusals(self, connection: ProxiedConnection) -> None:
         for target in map(self._get_place, connection.targets if self._rules else ()):
             rules = self._rules_across(connection, target)
-            effect = Effect.OVERRIDDEN if any(rule.is_cut for rule in rules.values()) else Effect.APPLIED
+            effect = FaultEffect.OVERRIDDEN if any(rule.is_cut for rule in rules.values()) else FaultEffect.APPLIED
             for id, rule in rules.items():
                 if rule.refuses_calls_to(target):
                     self._count(connection, id, effect)
 
-    def _count_delay(self, connection: Connection, is_outbound: bool) -> None:
+    def _count_delay(self, connection: ProxiedConnection, is_outbound: bool) -> None:
         for target in map(self._get_place, connection.targets):
             rules = self._rules_across(connection, target)
             ids = [id for id, rule in rules.items() if rule.delay_for(target, is_outbound=is_outbound)]
             for id in ids:
-                self._count(connection, id, Effect.APPLIED if id == ids[-1] else Effect.OVERRIDDEN)
+                self._count(connection, id, FaultEffect.APPLIED if id == ids[-1] else FaultEffect.OVERRIDDEN)
 
-    def _count(self, connection: Connection, fault_id: int, effect: Effect) -> None:
-        self._tally.record(connection.effects, fault_id, effect if connection.caller else Effect.UNIDENTIFIED)
+    def _count(self, connection: ProxiedConnection, fault_id: int, effect: FaultEffect) -> None:
+        self._tally.record(connection.effects, fault_id, effect if connection.caller else FaultEffect.UNIDENTIFIED)
 
 
-def _may_be_across(connection: Connection, rule: TrafficRule, target: Place) -> bool:
+def _may_be_across(connection: ProxiedConnection, rule: TrafficRule, target: TaskPlace) -> bool:
     if connection.caller is None:
         return connection.candidates.may_be_across(rule, target)
     return rule.separates(connection.caller, target)
 
 
-def _is_certainly_across(connection: Connection, rules: Collection[TrafficRule], target: Place) -> bool:
+def _is_certainly_across(connection: ProxiedConnection, rules: Collection[TrafficRule], target: TaskPlace) -> bool:
     """Whether one of the rules lies between the target and each possible caller other than the target itself."""
     callers = [connection.caller] if connection.caller else connection.candidates.running
     return all(one == target or any(rule.separates(one, target) for rule in rules) for one in callers)

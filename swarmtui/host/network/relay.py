@@ -46,7 +46,7 @@ class _Direction(Struct):
     queued_bytes: int = 0
 
 
-class Relay:
+class ByteRelay:
     """Copies one connection's bytes. It is created before the backend is dialled, so that a cut can delay dialling.
 
     `on_delay` is called whenever data has to wait for a delay, and is told whether the client sent it. With

@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Iterable
 
 
-class Effect(enum.IntEnum):
+class FaultEffect(enum.IntEnum):
     """What a fault has done to one connection. A greater value replaces a smaller one."""
 
     UNIDENTIFIED = enum.auto()  # The caller may or may not be across the fault.
@@ -16,16 +16,16 @@ class Effect(enum.IntEnum):
     APPLIED = enum.auto()
 
 
-class Tally:
+class FaultTally:
     """The number of connections with each effect, by the ID of the fault."""
 
     def __init__(self) -> None:
-        self._counts: dict[int, Counter[Effect]] = {}
+        self._counts: dict[int, Counter[FaultEffect]] = {}
 
     def keep_only(self, fault_ids: Iterable[int]) -> None:
         self._counts = {id: self._counts.get(id, Counter()) for id in fault_ids}
 
-    def record(self, effects: dict[int, Effect], fault_id: int, effect: Effect) -> None:
+    def record(self, effects: dict[int, FaultEffect], fault_id: int, effect: FaultEffect) -> None:
         """Count a connection once for each fault. `effects` is the connection's own record, and is updated."""
         earlier = effects.get(fault_id)
         if fault_id in self._counts and (earlier is None or earlier < effect):
@@ -34,5 +34,5 @@ class Tally:
             if earlier is not None:
                 self._counts[fault_id][earlier] -= 1
 
-    def get(self, fault_id: int) -> Counter[Effect]:
+    def get(self, fault_id: int) -> Counter[FaultEffect]:
         return Counter(self._counts.get(fault_id))

@@ -12,10 +12,10 @@ from collections.abc import Collection
 from swarmtui.agent.launcher.task_labels import label_belongs_to, label_for, read_label
 from swarmtui.agent.launcher.trees import read_mark
 from swarmtui.agent.task.sweep import mark_for
-from swarmtui.host.feed import View
+from swarmtui.host.feed import ManagerView
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
-from swarmtui.objects.traffic import Place
+from swarmtui.objects.traffic import TaskPlace
 from swarmtui.platforms.processes import read_process
 
 ANCESTORS_MAX = 64
@@ -28,15 +28,15 @@ class NoTask(enum.Enum):
     UNKNOWN = enum.auto()  # the caller has exited, or its task is not known yet
 
 
-def get_place(task: Task, view: View) -> Place:
+def get_place(task: Task, view: ManagerView) -> TaskPlace:
     node = view.nodes.get(task.node_id)
-    return Place.of(task, node.name if node else task.node_id)
+    return TaskPlace.of(task, node.name if node else task.node_id)
 
 
 class TaskIndex:
     """Finds the task of a process. `live` holds the tasks that may be running, `places` each task's node and slot."""
 
-    def __init__(self, view: View, cluster_id: str, node_pids: Collection[int]) -> None:
+    def __init__(self, view: ManagerView, cluster_id: str, node_pids: Collection[int]) -> None:
         self._cluster_id, self.node_pids = cluster_id, node_pids
         self.services = {service.name: service for service in view.services.values()}
         self.places = {id: get_place(task, view) for id, task in view.tasks.items()}

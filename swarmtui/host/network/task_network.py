@@ -14,15 +14,15 @@ import trio
 from swarmtui.engine.hosts_file import read_bridges
 from swarmtui.host.events import EventRing
 from swarmtui.host.faults import Fault, InvalidFault
-from swarmtui.host.feed import View
+from swarmtui.host.feed import ManagerView
 from swarmtui.host.network.between_containers.faults import ContainerFaults
 from swarmtui.host.network.between_containers.seen import Count
-from swarmtui.host.network.bypasses import DirectConnection, Survey, scan_task_sockets
+from swarmtui.host.network.bypasses import DirectConnection, SocketScan, scan_task_sockets
 from swarmtui.host.network.callers import Callers
 from swarmtui.host.network.containers import Container, ContainersUnknown, running_containers
 from swarmtui.host.network.coverage import Coverage
-from swarmtui.host.network.proxy import Proxy
-from swarmtui.host.network.tally import Effect
+from swarmtui.host.network.proxy import FaultProxy
+from swarmtui.host.network.tally import FaultEffect
 from swarmtui.host.network.task_index import TaskIndex, get_place
 from swarmtui.objects.stacks import stack_of
 from swarmtui.objects.traffic import OUTSIDE_PLACE, TrafficRule
@@ -66,13 +66,15 @@ class TaskNetwork:
         self,
         directory: Path,
         cluster_id: str,
-        view: Callable[[], View],
+        view: Callable[[], ManagerView],
         node_pids: Callable[[], Collection[int]],
         events: EventRing,
     ) -> None:
         self._directory, self._cluster_id, self._view, self._node_pids = directory, cluster_id, view, node_pids
         self._events = events
-        self.proxy = Proxy(Callers(self._build_task_index, self._list_containers), lambda task: get_place(task, view()))
+        self.proxy = FaultProxy(
+            Callers(self._build_task_index, self._list_containers), lambda task: get_place(task, view())
+        )
         self._containers = ContainerFaults(
             cluster_id,
             lambda: self._list_containers(self._build_task_index(), with_others=True),
@@ -151,8 +153,8 @@ class TaskNetwork:
             held=self.proxy.count_blocked_connections(fault.rule),
             connections=None if count is None else count.connections,
             idle=0 if count is None else count.idle,
-            unidentified=effects[Effect.UNIDENTIFIED],
-            overridden=effects[Effect.OVERRIDDEN],
+            unidentified=effects[FaultEffect.UNIDENTIFIED],
+            overridden=effects[FaultEffect.OVERRIDDEN],
             bypasses=bypasses,
             gaps=(*fault.gaps, *missed, *filter(None, ["" if count and count.connections else fault.doubt])),
         )
@@ -164,8 +166,8 @@ class TaskNetwork:
         is_complete = direct is not None and fault.began is not None
         direct = direct or Count()
         effects = self.proxy.count_effects(id)
-        idle = effects[Effect.IDLE]
-        count = Count(effects[Effect.APPLIED] + idle + direct.connections, idle + direct.idle)
+        idle = effects[FaultEffect.IDLE]
+        count = Count(effects[FaultEffect.APPLIED] + idle + direct.connections, idle + direct.idle)
         return count if is_complete or count.connections > count.idle else None
 
     # -------------------------------------------------------------------------------------------------- background work
@@ -202,7 +204,7 @@ class TaskNetwork:
             id for id, fault in self._faults.items() if len(set(map(fault.rule.side_index, places)) - {None}) > 1
         }
         with_outside = any(fault.rule.names_outside for fault in self._faults.values())
-        found = await self._scan_sockets(index, with_outside) if separating or with_outside else Survey()
+        found = await self._scan_sockets(index, with_outside) if separating or with_outside else SocketScan()
         seen = (*found.direct, *self._lasting(found.from_outside))
         coverage, listening = self._build_coverage(index), {place.service for place in found.listening}
         for id, fault in self._faults.items():
@@ -218,7 +220,7 @@ class TaskNetwork:
                 gaps=tuple(gaps),
                 affects_containers=coverage.affects_containers(rule, places),
                 doubt="" if (self._count_affected(id) or Count()).connections else coverage.outside_warning(rule),
-                has_unidentified=fault.has_unidentified or self.proxy.count_effects(id)[Effect.UNIDENTIFIED] > 0,
+                has_unidentified=fault.has_unidentified or self.proxy.count_effects(id)[FaultEffect.UNIDENTIFIED] > 0,
             )
             if self._faults[id].has_unidentified and not fault.has_unidentified:
                 self._events.emit("host", UNIDENTIFIED, data={"fault": id})
@@ -232,9 +234,9 @@ class TaskNetwork:
         self._outside_since = {ends: self._outside_since.get(ends, now) for ends in connections}
         return [connections[ends] for ends, since in self._outside_since.items() if now - since >= PROBE_MAX_S]
 
-    async def _scan_sockets(self, index: TaskIndex, with_outside: bool) -> Survey:
+    async def _scan_sockets(self, index: TaskIndex, with_outside: bool) -> SocketScan:
         if not with_outside and all(task.spec.is_container for task in index.live.values()):
-            return Survey()
+            return SocketScan()
         containers: list[Container] = []
         with suppress(ContainersUnknown):  # the nodes already report an unreachable engine
             containers = await self._list_containers(index)

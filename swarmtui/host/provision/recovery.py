@@ -15,7 +15,7 @@ import attrs
 from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.manifest_file import read_manifest
 from swarmtui.datadir.members import why_removed
-from swarmtui.host.provision.survey import Condition, Survey
+from swarmtui.host.provision.survey import DirectoryCondition, ManagerSurvey
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.states import NodeRole
 from swarmtui.raft.configuration import Member
@@ -42,27 +42,27 @@ class Epoch:
     out: tuple[str, ...]
 
 
-def survey_managers(directory: Path) -> tuple[Survey, ...]:
+def survey_managers(directory: Path) -> tuple[ManagerSurvey, ...]:
     """Inspect every manager in this `.swarmtui/`, briefly locking each one's directory. Raises UnreadableCluster."""
     layout, manifest = Layout(directory), read_manifest(directory)
     return tuple(_inspect_manager(layout, manifest, node) for node in manifest.managers)
 
 
-def lost_managers(directory: Path, off: Collection[str], refused: Collection[str]) -> tuple[Survey, ...]:
+def lost_managers(directory: Path, off: Collection[str], refused: Collection[str]) -> tuple[ManagerSurvey, ...]:
     """Return those of the named managers that can never run again, with the reasons. Raises UnreadableCluster.
 
     Managers in `refused` failed to start, and are inspected fully. Managers in `off` may be started at any moment, so
     their directories are only checked for existence, without locking.
     """
     layout, manifest = Layout(directory), read_manifest(directory)
-    found: list[Survey] = []
+    found: list[ManagerSurvey] = []
     for node in manifest.managers:
         if node.name in refused:
             one = _inspect_manager(layout, manifest, node)
-            if one.condition not in (Condition.INTACT, Condition.RUNNING):
+            if one.condition not in (DirectoryCondition.INTACT, DirectoryCondition.RUNNING):
                 found.append(one)
         elif node.name in off and (what := _describe_missing(layout, node)):
-            found.append(Survey(name=node.name, id=node.member_id, condition=Condition.LOST, text=what))
+            found.append(ManagerSurvey(name=node.name, id=node.member_id, condition=DirectoryCondition.LOST, text=what))
     return tuple(found)
 
 
@@ -73,13 +73,13 @@ def _describe_missing(layout: Layout, node: NodeEntry) -> str:
     return f"its {'log' if own.directory.is_dir() else 'directory'} is gone"
 
 
-def _inspect_manager(layout: Layout, manifest: Manifest, node: NodeEntry) -> Survey:
-    def make_survey(condition: Condition, text: str = "") -> Survey:
-        return Survey(name=node.name, id=node.member_id, condition=condition, text=text)
+def _inspect_manager(layout: Layout, manifest: Manifest, node: NodeEntry) -> ManagerSurvey:
+    def make_survey(condition: DirectoryCondition, text: str = "") -> ManagerSurvey:
+        return ManagerSurvey(name=node.name, id=node.member_id, condition=condition, text=text)
 
     out = why_removed(layout, manifest, node)
     if out:
-        return make_survey(Condition.OUT, str(out))
+        return make_survey(DirectoryCondition.OUT, str(out))
     own = layout.node(node.name)
     try:
         with open_node_directory(own.directory):
@@ -88,13 +88,13 @@ def _inspect_manager(layout: Layout, manifest: Manifest, node: NodeEntry) -> Sur
             holding = summarize_log(storage.restored)
             return _to_survey(node, holding, _outdated_data_error(own.directory, own.raft_path(node), node, holding))
     except DirectoryInUse:
-        return make_survey(Condition.RUNNING)
+        return make_survey(DirectoryCondition.RUNNING)
     except DirectoryMissing:
-        return make_survey(Condition.LOST, _describe_missing(layout, node))
+        return make_survey(DirectoryCondition.LOST, _describe_missing(layout, node))
     except StorageError as error:
-        return make_survey(Condition.DAMAGED, error.problem)
+        return make_survey(DirectoryCondition.DAMAGED, error.problem)
     except OSError as error:
-        return make_survey(Condition.DAMAGED, str(error))
+        return make_survey(DirectoryCondition.DAMAGED, str(error))
 
 
 def _outdated_data_error(directory: Path, raft: Path, node: NodeEntry, summary: LogSummary) -> str:
@@ -107,12 +107,12 @@ def _outdated_data_error(directory: Path, raft: Path, node: NodeEntry, summary: 
     return ""
 
 
-def _to_survey(node: NodeEntry, summary: LogSummary, why_older: str) -> Survey:
+def _to_survey(node: NodeEntry, summary: LogSummary, why_older: str) -> ManagerSurvey:
     configuration = summary.configuration
-    return Survey(
+    return ManagerSurvey(
         name=node.name,
         id=node.member_id,
-        condition=Condition.OLDER if why_older else Condition.INTACT,
+        condition=DirectoryCondition.OLDER if why_older else DirectoryCondition.INTACT,
         text=why_older,
         last_index=summary.last_index,
         last_term=summary.last_term,

@@ -10,7 +10,7 @@ import enum
 from msgspec import Struct
 
 
-class Condition(enum.StrEnum):
+class DirectoryCondition(enum.StrEnum):
     """The state of a manager's directory, as far as it can be determined without starting the manager."""
 
     INTACT = "intact"
@@ -21,12 +21,12 @@ class Condition(enum.StrEnum):
     OUT = "out"  # removed from the cluster
 
 
-class Survey(Struct, frozen=True, kw_only=True):
+class ManagerSurvey(Struct, frozen=True, kw_only=True):
     """A summary of one manager's data; numbers are 0 if it is unreadable. `voters` and `outgoing` are member IDs."""
 
     name: str
     id: str
-    condition: Condition
+    condition: DirectoryCondition
     text: str = ""
     last_index: int = 0
     last_term: int = 0

@@ -28,10 +28,10 @@ from swarmtui.console.theming import VARIABLE_DEFAULTS
 from swarmtui.lab.challenges import CHALLENGES
 from swarmtui.lab.moves import InvalidMove, default_next_move, message_name
 from swarmtui.lab.rules import RULES
-from swarmtui.lab.run import Run
+from swarmtui.lab.run import LabRun
 from swarmtui.lab.screen.keys import HELP, KEY_OF_SHOWN, KEYS, draw_keys
 from swarmtui.lab.screen.layout import draw_body, draw_header
-from swarmtui.lab.screen.view import Block, View
+from swarmtui.lab.screen.view import Block, LabView
 from swarmtui.lab.script import Script, find_script
 
 RUN_INTERVAL_S = 0.6
@@ -40,7 +40,7 @@ RUN_INTERVAL_S = 0.6
 class Canvas(LineWidget):
     """A part of the lab's screen. `paint` returns its lines for a view, a width and a height."""
 
-    def __init__(self, paint: Callable[[View, int, int], Block], *, id: str) -> None:
+    def __init__(self, paint: Callable[[LabView, int, int], Block], *, id: str) -> None:
         super().__init__(id=id)
         self.block = Block(0)
         self._paint = paint
@@ -108,9 +108,9 @@ class LabApp(ShareableApp):
     TITLE = "swarmtui lab"
     ENABLE_COMMAND_PALETTE = False
 
-    def __init__(self, run: Run) -> None:
+    def __init__(self, run: LabRun) -> None:
         super().__init__()
-        self.lab = View(run)
+        self.lab = LabView(run)
         self.speaks_ascii = needs_ascii()
         self.theme_switcher = ThemeSwitcher(self)
         self.saved: dict[Path, str] = {}
@@ -150,7 +150,7 @@ class LabApp(ShareableApp):
                 canvas.redraw()
 
     @contextmanager
-    def redraw_after_change(self, *, pause: bool = False, is_stepping: bool = True) -> Iterator[Run]:
+    def redraw_after_change(self, *, pause: bool = False, is_stepping: bool = True) -> Iterator[LabRun]:
         """Redraw after the block. A new violation or an invalid move pauses the run."""
         lab = self.lab
         lab.notice, lab.other_run, lab.is_stepping = "", None, is_stepping
@@ -279,7 +279,7 @@ class LabApp(ShareableApp):
 
         def open_choice(name: str | None) -> None:
             if name is not None:
-                self.lab = View(Run(empty.get(name) or find_script(name, Path())))
+                self.lab = LabView(LabRun(empty.get(name) or find_script(name, Path())))
                 self.redraw()
 
         if self._confirm_discard("m"):

@@ -5,25 +5,25 @@ from __future__ import annotations
 from swarmtui.console.drawing.cluster import cluster_rows, place_cards
 from swarmtui.console.drawing.ink import CHANGED, PLAIN, Span
 from swarmtui.console.drawing.log_boxes import CHANGE_MARK
-from swarmtui.console.drawing.node_card import Card, Standing
+from swarmtui.console.drawing.node_card import Card, CardStyle
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
-from swarmtui.lab.cluster import Cluster
-from swarmtui.lab.node import Node
-from swarmtui.lab.screen.state import Change, Changes, partition_sides
-from swarmtui.lab.screen.view import Block, View
+from swarmtui.lab.cluster import LabCluster
+from swarmtui.lab.node import LabNode
+from swarmtui.lab.screen.state import Changes, ValueChange, partition_sides
+from swarmtui.lab.screen.view import Block, LabView
 from swarmtui.raft.candidate import Candidate
 
 ONE_ROW_WIDTH_MIN = 22  # a narrower card needs two rows for the node's value and what has changed
 STANDINGS = {
-    NodeCondition.LEADER: Standing.LEADER,
-    NodeCondition.DOUBTED: Standing.CANDIDATE,
-    NodeCondition.FOLLOWER: Standing.FOLLOWER,
-    NodeCondition.CANDIDATE: Standing.CANDIDATE,
-    NodeCondition.DOWN: Standing.DEAD,
+    NodeCondition.LEADER: CardStyle.LEADER,
+    NodeCondition.DOUBTED: CardStyle.CANDIDATE,
+    NodeCondition.FOLLOWER: CardStyle.FOLLOWER,
+    NodeCondition.CANDIDATE: CardStyle.CANDIDATE,
+    NodeCondition.DOWN: CardStyle.DEAD,
 }
 
 
-def draw_cards(view: View, changes: Changes, width: int) -> Block:
+def draw_cards(view: LabView, changes: Changes, width: int) -> Block:
     cluster = view.run.cluster
     sides = partition_sides(cluster)
     card_width, columns = place_cards(list(map(len, sides)), width)
@@ -35,7 +35,7 @@ def draw_cards(view: View, changes: Changes, width: int) -> Block:
     return block
 
 
-def _node_card(view: View, node: Node, change: Change) -> Card:
+def _node_card(view: LabView, node: LabNode, change: ValueChange) -> Card:
     cluster, now = view.run.cluster, change.now
     leaders = (other.running_core.term for other in cluster.nodes.values() if other.is_leader)
     is_replaced = node.is_leader and now.term < max(leaders)  # a newer leader exists, unknown to this one
@@ -47,7 +47,7 @@ def _node_card(view: View, node: Node, change: Change) -> Card:
     return Card(
         name=node.id,
         standing=standing,
-        role=look.word if standing is Standing.FOLLOWER else f"{look.glyph} {look.word}",
+        role=look.word if standing is CardStyle.FOLLOWER else f"{look.glyph} {look.word}",
         term=now.term,
         votes=tuple(id in votes for id in cluster.nodes),
         note=("old term", "warn") if is_replaced else None if votes else vote,
@@ -57,13 +57,13 @@ def _node_card(view: View, node: Node, change: Change) -> Card:
     )
 
 
-def _granting_voters(node: Node) -> tuple[str, ...]:
+def _granting_voters(node: LabNode) -> tuple[str, ...]:
     if node.core and isinstance(role := node.core.role, Candidate):
         return tuple(id for id, is_granted in role.votes.items() if is_granted)
     return node.elected_by if node.is_leader else ()
 
 
-def _followed_node(node: Node, cluster: Cluster) -> Node | None:
+def _followed_node(node: LabNode, cluster: LabCluster) -> LabNode | None:
     """Return the leader that this node follows, or the candidate that it voted for, if they can reach each other."""
     source = cluster.nodes.get(node.core.role.leader or node.core.vote) if node.core else None
     if source is None or source is node or cluster.why_undeliverable(node.id, source.id):
@@ -71,7 +71,7 @@ def _followed_node(node: Node, cluster: Cluster) -> Node | None:
     return source if source.running_core.term == node.running_core.term and _granting_voters(source) else None
 
 
-def _status_spans(node: Node, change: Change, *, has_value: bool) -> tuple[Span, ...]:
+def _status_spans(node: LabNode, change: ValueChange, *, has_value: bool) -> tuple[Span, ...]:
     before, now = change
     words = []
     if has_value and now.value:
@@ -83,7 +83,7 @@ def _status_spans(node: Node, change: Change, *, has_value: bool) -> tuple[Span,
     return tuple(words)
 
 
-def _what_changed(change: Change) -> str:
+def _what_changed(change: ValueChange) -> str:
     """Describe the most important change in a word or two."""
     before, now = change
     if now.condition is NodeCondition.LEADER and (before.condition, before.term) != (now.condition, now.term):

@@ -6,8 +6,8 @@ from swarmtui.console.drawing.caption import caption_frame, wrap_paragraph
 from swarmtui.console.drawing.ink import PLAIN, Line, Span
 from swarmtui.lab.challenges import Challenge
 from swarmtui.lab.rules import RULES
-from swarmtui.lab.run import Played, Run
-from swarmtui.lab.screen.view import Block, View
+from swarmtui.lab.run import LabRun, Played
+from swarmtui.lab.screen.view import Block, LabView
 
 WELCOME = (
     "Nothing happens until you make a move. Press t to expire n1's election timer and Enter to deliver "
@@ -15,7 +15,7 @@ WELCOME = (
 )
 
 
-def draw_guide(view: View, width: int, rows_max: int) -> Block:
+def draw_guide(view: LabView, width: int, rows_max: int) -> Block:
     run = view.run
     if view.other_run is not None:
         title, rows = "The runs part here", _compare_runs(run, view.other_run, width)
@@ -27,7 +27,7 @@ def draw_guide(view: View, width: int, rows_max: int) -> Block:
     return Block(width, caption_frame(rows[:rows_max], width, title, _on_off_badge(run), _next_key_hint(view), move))
 
 
-def _title(run: Run) -> str:
+def _title(run: LabRun) -> str:
     if run.challenge:
         return "Challenge"
     if not run.page_start_positions or run.scripted_move_count < run.position:
@@ -36,7 +36,7 @@ def _title(run: Run) -> str:
     return f"Page {page}/{len(run.page_start_positions)}" if page else "Scene"
 
 
-def _on_off_badge(run: Run) -> list[Span]:
+def _on_off_badge(run: LabRun) -> list[Span]:
     script = run.script
     if not (name := script.without or script.rule):
         return []
@@ -46,7 +46,7 @@ def _on_off_badge(run: Run) -> list[Span]:
     return [state, (" ", PLAIN), (RULES[name].summary, ink), (" ", PLAIN)]
 
 
-def _next_key_hint(view: View) -> list[Span]:
+def _next_key_hint(view: LabView) -> list[Span]:
     """Return the hint for the next key to press, or nothing if Page Down simply turns the page."""
     run = view.run
     if not run.page_start_positions:
@@ -66,7 +66,7 @@ def _next_key_hint(view: View) -> list[Span]:
     return [(f" {key} ", "key"), (f"{text} ", PLAIN)]
 
 
-def _caption(view: View, width: int) -> list[Line]:
+def _caption(view: LabView, width: int) -> list[Line]:
     run = view.run
     if run.challenge:
         return wrap_paragraph(_challenge_text(view, run.challenge), width, "good" if run.moves_to_solve else PLAIN)
@@ -78,7 +78,7 @@ def _caption(view: View, width: int) -> list[Line]:
     return wrap_paragraph(run.caption, width)
 
 
-def _challenge_text(view: View, challenge: Challenge) -> str:
+def _challenge_text(view: LabView, challenge: Challenge) -> str:
     if solved_in := view.run.moves_to_solve:
         return f"{challenge.grade(solved_in)} Press s to save your answer."
     if view.hint:
@@ -86,7 +86,7 @@ def _challenge_text(view: View, challenge: Challenge) -> str:
     return f"{challenge.goal} in as few moves as you can (par {challenge.par})."
 
 
-def _latest_result(view: View, width: int) -> list[Line]:
+def _latest_result(view: LabView, width: int) -> list[Line]:
     """Show the first that exists of: a notice, a new violation, the last move. Paging hides the last move."""
     run = view.run
     if view.notice:
@@ -97,7 +97,7 @@ def _latest_result(view: View, width: int) -> list[Line]:
     return wrap_paragraph(run.played[-1].sentence, width, "strong") if run.played and not view.is_paging else []
 
 
-def _compare_runs(run: Run, other: Played, width: int) -> list[Line]:
+def _compare_runs(run: LabRun, other: Played, width: int) -> list[Line]:
     now, before = ("OFF", "ON") if run.script.without else ("ON", "OFF")
     return [
         *wrap_paragraph(other.sentence, width, "quiet", (f"Before, rule {before}:", "quiet")),

@@ -8,10 +8,10 @@ from typing import NamedTuple
 from swarmtui.console.drawing.bars import KeyHint, key_row
 from swarmtui.console.drawing.ink import Line
 from swarmtui.lab.screen.legend import SIGNS
-from swarmtui.lab.screen.view import View
+from swarmtui.lab.screen.view import LabView
 
 
-class Key(NamedTuple):
+class LabKey(NamedTuple):
     keys: str
     shown: str
     action: str
@@ -19,34 +19,34 @@ class Key(NamedTuple):
 
 
 KEYS = (
-    Key("up,k", "↑", "move_cursor(-1)", "Select the previous message"),
-    Key("down,j", "↓", "move_cursor(1)", "Select the next message"),
-    Key("enter", "enter", "apply_to_message('deliver')", "Deliver the selected message (or click it)"),
-    Key("d", "d", "apply_to_message('drop')", "Drop it"),
-    Key("u", "u", "apply_to_message('duplicate')", "Duplicate it"),
-    Key("a", "a", "make_move('settle')", "Deliver all messages, and those that they cause"),
-    Key("D", "D", "make_move('drop all')", "Drop all messages"),
-    Key("space", "space", "toggle_running", "Run or pause"),
-    Key("left", "←", "step(-1)", "Step back; a new move replaces the later ones"),
-    Key("right", "→", "step(1)", "Step forward"),
-    Key("tab", "tab", "next_node", "Select the next node (or press 1 to 5, or click it)"),
-    Key("t", "t", "apply_to_node('timeout')", "Expire its election timer, or a leader's heartbeat timer"),
-    Key("w", "w", "apply_to_node('write')", "Send it a write"),
-    Key("r", "r", "apply_to_node('read')", "Send it a read"),
-    Key("c", "c", "crash_or_restart", "Crash or restart it"),
-    Key("p", "p", "partition", "Move it to the other side of the partition"),
-    Key("h", "h", "make_move('heal')", "Heal the partition"),
-    Key("f", "f", "toggle_disk_stall", "Stall or sync its disk"),
-    Key("pagedown,full_stop", "PgDn", "next_page", "Play the scene's next page (also .)"),
-    Key("pageup,comma", "PgUp", "previous_page", "Go back one page (also ,)"),
-    Key("home", "Home", "go_to_start", "Go back to the start"),
-    Key("o", "o", "toggle_rule", "Switch a rule off or on, and go back to where the two runs part"),
-    Key("i", "i", "hint", "Show a challenge's next hint"),
-    Key("m", "m", "menu", "Open a scene or challenge"),
-    Key("s", "s", "save", "Save the moves so far as a script"),
-    Key("T", "T", "theme", "Switch to the next theme"),
-    Key("question_mark", "?", "help", "Show this page"),
-    Key("q,ctrl+c", "q", "leave", "Quit"),
+    LabKey("up,k", "↑", "move_cursor(-1)", "Select the previous message"),
+    LabKey("down,j", "↓", "move_cursor(1)", "Select the next message"),
+    LabKey("enter", "enter", "apply_to_message('deliver')", "Deliver the selected message (or click it)"),
+    LabKey("d", "d", "apply_to_message('drop')", "Drop it"),
+    LabKey("u", "u", "apply_to_message('duplicate')", "Duplicate it"),
+    LabKey("a", "a", "make_move('settle')", "Deliver all messages, and those that they cause"),
+    LabKey("D", "D", "make_move('drop all')", "Drop all messages"),
+    LabKey("space", "space", "toggle_running", "Run or pause"),
+    LabKey("left", "←", "step(-1)", "Step back; a new move replaces the later ones"),
+    LabKey("right", "→", "step(1)", "Step forward"),
+    LabKey("tab", "tab", "next_node", "Select the next node (or press 1 to 5, or click it)"),
+    LabKey("t", "t", "apply_to_node('timeout')", "Expire its election timer, or a leader's heartbeat timer"),
+    LabKey("w", "w", "apply_to_node('write')", "Send it a write"),
+    LabKey("r", "r", "apply_to_node('read')", "Send it a read"),
+    LabKey("c", "c", "crash_or_restart", "Crash or restart it"),
+    LabKey("p", "p", "partition", "Move it to the other side of the partition"),
+    LabKey("h", "h", "make_move('heal')", "Heal the partition"),
+    LabKey("f", "f", "toggle_disk_stall", "Stall or sync its disk"),
+    LabKey("pagedown,full_stop", "PgDn", "next_page", "Play the scene's next page (also .)"),
+    LabKey("pageup,comma", "PgUp", "previous_page", "Go back one page (also ,)"),
+    LabKey("home", "Home", "go_to_start", "Go back to the start"),
+    LabKey("o", "o", "toggle_rule", "Switch a rule off or on, and go back to where the two runs part"),
+    LabKey("i", "i", "hint", "Show a challenge's next hint"),
+    LabKey("m", "m", "menu", "Open a scene or challenge"),
+    LabKey("s", "s", "save", "Save the moves so far as a script"),
+    LabKey("T", "T", "theme", "Switch to the next theme"),
+    LabKey("question_mark", "?", "help", "Show this page"),
+    LabKey("q,ctrl+c", "q", "leave", "Quit"),
 )
 
 KEY_OF_SHOWN = {key.shown: key.keys.split(",")[0] for key in KEYS}
@@ -56,12 +56,12 @@ HINTS_MAX = 6
 ALWAYS = (("?", "help"), ("q", "quit"))
 
 
-def draw_keys(view: View, width: int) -> Line:
+def draw_keys(view: LabView, width: int) -> Line:
     hints = _page_keys(view) if view.is_paging else _move_keys(view)
     return key_row(list(hints)[:HINTS_MAX], ALWAYS, width)
 
 
-def _page_keys(view: View) -> Iterator[KeyHint]:
+def _page_keys(view: LabView) -> Iterator[KeyHint]:
     run = view.run
     if not run.is_at_end:
         yield "PgDn", "next"
@@ -73,7 +73,7 @@ def _page_keys(view: View) -> Iterator[KeyHint]:
     yield "m", "scenes"
 
 
-def _move_keys(view: View) -> Iterator[KeyHint]:
+def _move_keys(view: LabView) -> Iterator[KeyHint]:
     """Yield the keys for making moves, the most useful first."""
     run = view.run
     node = run.cluster.nodes[view.node]

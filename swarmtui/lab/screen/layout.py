@@ -9,14 +9,14 @@ from swarmtui.console.drawing.caption import client_row
 from swarmtui.console.drawing.frame import FRAME_CELLS
 from swarmtui.console.drawing.ink import Line, Pen, one_line, shorten, term_ink
 from swarmtui.console.panes.sequence_diagram import LANE_WIDTH_MIN
-from swarmtui.lab.run import Run
+from swarmtui.lab.run import LabRun
 from swarmtui.lab.screen.cards import draw_cards
 from swarmtui.lab.screen.guide import draw_guide
 from swarmtui.lab.screen.legend import LEGEND_ROWS, draw_legend
 from swarmtui.lab.screen.logs import VARIABLES_WIDTH, draw_logs, draw_variables
 from swarmtui.lab.screen.messages import draw_messages, request_line
 from swarmtui.lab.screen.state import Changes, node_changes, shown_leader
-from swarmtui.lab.screen.view import Block, View
+from swarmtui.lab.screen.view import Block, LabView
 
 WIDTH_MIN, HEIGHT_MIN = 80, 21  # the body of an 80x24 window, less one row that a shared screen needs
 NAME_LETTERS_MAX = 23
@@ -25,7 +25,7 @@ REQUESTS_SHOWN_MAX = 10
 TABLE_EDGES = 3  # rows taken by a frame and a header
 
 
-def draw_header(run: Run, width: int) -> Line:
+def draw_header(run: LabRun, width: int) -> Line:
     names = ", ".join(violation.name for violation in run.violations)
     verdict = (f" ✗ VIOLATION: {names} ", "bad-fill") if names else (" ✓ no violation ", "good-fill")
     name = shorten(one_line(run.script.name), NAME_LETTERS_MAX) or "Raft lab"
@@ -41,7 +41,7 @@ def draw_header(run: Run, width: int) -> Line:
     return header_row([(f" {name} ", "strong"), verdict], clauses, [(" SIMULATED ", "held-fill")], width)
 
 
-def draw_body(view: View, width: int, height: int) -> Block:
+def draw_body(view: LabView, width: int, height: int) -> Block:
     if width < WIDTH_MIN or height < HEIGHT_MIN:
         return Block(width).add(Pen(width).write(" The lab needs a window of 80x24.", "warn").line())
     cluster, changes = view.run.cluster, node_changes(view)
@@ -53,7 +53,7 @@ def draw_body(view: View, width: int, height: int) -> Block:
     return Block(width).append_below(guide, cards, _panes(view, changes, width, room - guide.height), client)
 
 
-def _panes(view: View, changes: Changes, width: int, height: int) -> Block:
+def _panes(view: LabView, changes: Changes, width: int, height: int) -> Block:
     """Draw the logs beside the messages. A large window also shows the variables and the legend."""
     cluster, count = view.run.cluster, len(changes)
     right = max(width // 2 - 4, LANE_WIDTH_MIN * count + MESSAGE_TEXT_WIDTH)

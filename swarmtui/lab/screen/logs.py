@@ -7,12 +7,12 @@ from heapq import nlargest
 
 from swarmtui.console.drawing.frame import FRAME_CELLS
 from swarmtui.console.drawing.ink import CHANGED, PLAIN, Line, Pen, Span, line_width, term_ink
-from swarmtui.console.drawing.log_boxes import CHANGE_MARK, Box, BoxRow, Entry, box_width, legend, log_boxes
+from swarmtui.console.drawing.log_boxes import CHANGE_MARK, Box, BoxRow, EntryState, box_width, legend, log_boxes
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
-from swarmtui.lab.cluster import Cluster
+from swarmtui.lab.cluster import LabCluster
 from swarmtui.lab.narration import entry_text
-from swarmtui.lab.node import Node
-from swarmtui.lab.screen.state import Change, Changes, NodeState, partition_sides
+from swarmtui.lab.node import LabNode
+from swarmtui.lab.screen.state import Changes, ShownNode, ValueChange, partition_sides
 from swarmtui.lab.screen.view import Block
 
 LABEL_WIDTH = len("index")
@@ -29,7 +29,7 @@ VARIABLES = {
 VARIABLES_WIDTH = 72
 
 
-def draw_logs(cluster: Cluster, changes: Changes, width: int, height: int) -> Block:
+def draw_logs(cluster: LabCluster, changes: Changes, width: int, height: int) -> Block:
     """Draw the newest entries as boxes, with a description of some of them below."""
     room, rows_max = width - FRAME_CELLS - 1, height - FRAME_CELLS
     notes = {id: _log_note(node, changes[id]) for id, node in cluster.nodes.items()}
@@ -49,7 +49,7 @@ def draw_logs(cluster: Cluster, changes: Changes, width: int, height: int) -> Bl
     return Block(width, [((" ", PLAIN), *line) for line in lines]).in_frame(height, "Replicated log", detail, footer)
 
 
-def _log_row(id: str, change: Change, indexes: range, note: Span, *, is_partitioned: bool) -> BoxRow:
+def _log_row(id: str, change: ValueChange, indexes: range, note: Span, *, is_partitioned: bool) -> BoxRow:
     now = change.now
     look = LOOKS[now.condition]
     label = (f"  {id}", PLAIN) if now.condition is NodeCondition.FOLLOWER else (f"{look.glyph} {id}", look.ink)
@@ -57,19 +57,19 @@ def _log_row(id: str, change: Change, indexes: range, note: Span, *, is_partitio
     return BoxRow((label,), boxes, (note,), now.condition is NodeCondition.DOWN, is_partitioned)
 
 
-def _entry_box(change: Change, index: int) -> Box:
+def _entry_box(change: ValueChange, index: int) -> Box:
     (old_entry, old_term), (entry, term) = _entry_state(change.before, index), _entry_state(change.now, index)
-    return Box(entry, term, is_changed=term != old_term or (entry is Entry.COMMITTED and old_entry is not entry))
+    return Box(entry, term, is_changed=term != old_term or (entry is EntryState.COMMITTED and old_entry is not entry))
 
 
-def _entry_state(state: NodeState, index: int) -> tuple[Entry, int]:
+def _entry_state(state: ShownNode, index: int) -> tuple[EntryState, int]:
     """Return the state and term of a node's entry. It counts as committed once that node knows of the commit."""
     if index > len(state.terms):
-        return Entry.MISSING, 0
-    return Entry.COMMITTED if index <= state.commit else Entry.UNCOMMITTED, state.terms[index - 1]
+        return EntryState.MISSING, 0
+    return EntryState.COMMITTED if index <= state.commit else EntryState.UNCOMMITTED, state.terms[index - 1]
 
 
-def _log_note(node: Node, change: Change) -> Span:
+def _log_note(node: LabNode, change: ValueChange) -> Span:
     before, now = change
     if not node.disk.has_entry(len(now.terms), now.terms[-1]):
         return "not on disk", "warn"
@@ -80,7 +80,7 @@ def _log_note(node: Node, change: Change) -> Span:
     return "", PLAIN
 
 
-def _describe_entries(cluster: Cluster, changes: Changes, first: int, width: int, count: int) -> list[Line]:
+def _describe_entries(cluster: LabCluster, changes: Changes, first: int, width: int, count: int) -> list[Line]:
     """Describe up to `count` entries: their content and how many nodes have them.
 
     The order of preference is: changed entries, entries that conflict with those, other conflicts, newest entries.
@@ -104,7 +104,7 @@ def _describe_entries(cluster: Cluster, changes: Changes, first: int, width: int
     return lines
 
 
-def draw_variables(changes: Changes, leader: Node | None, width: int) -> Block:
+def draw_variables(changes: Changes, leader: LabNode | None, width: int) -> Block:
     block = Block(width).add(((" " * (LABEL_WIDTH + 2) + "  ".join(VARIABLES), "quiet"),))
     for id, (before, now) in changes.items():
         pen = Pen(width).write_padded(f"   {id}", LABEL_WIDTH + 1)

@@ -9,25 +9,25 @@ import attrs
 
 from swarmtui.console.drawing.frame import FRAME_CELLS
 from swarmtui.console.drawing.ink import PLAIN, Line, term_ink
-from swarmtui.console.panes.sequence_diagram import Row, sequence_diagram
-from swarmtui.lab.client import Outcome, Request
-from swarmtui.lab.narration import Event, Kind, name_and_fields, summary
-from swarmtui.lab.screen.view import Block, View
+from swarmtui.console.panes.sequence_diagram import DiagramRow, sequence_diagram
+from swarmtui.lab.client import LabRequest, RequestOutcome
+from swarmtui.lab.narration import LabEvent, LabEventKind, name_and_fields, summary
+from swarmtui.lab.screen.view import Block, LabView
 from swarmtui.raft.messages import AnyMessage
 
 EVENT_STYLES = {
-    Kind.ACTION: ("●", PLAIN),
-    Kind.FAULT: ("✗", "warn"),
-    Kind.ELECTED: ("◆", "leader"),
-    Kind.ANSWER: ("●", "strong"),
+    LabEventKind.ACTION: ("●", PLAIN),
+    LabEventKind.FAULT: ("✗", "warn"),
+    LabEventKind.ELECTED: ("◆", "leader"),
+    LabEventKind.ANSWER: ("●", "strong"),
 }
-OUTCOME_INKS = {Outcome.PENDING: "warn", Outcome.ACKNOWLEDGED: "good", Outcome.ANSWERED: "strong"}
+OUTCOME_INKS = {RequestOutcome.PENDING: "warn", RequestOutcome.ACKNOWLEDGED: "good", RequestOutcome.ANSWERED: "strong"}
 FIELDS_FROM_WIDTH = 70
 DIAGRAM_FIELDS = 3  # fields shown per message
 FIELD_ROWS_MAX = 3  # rows for the selected message's fields
 
 
-def draw_messages(view: View, width: int, height: int) -> Block:
+def draw_messages(view: LabView, width: int, height: int) -> Block:
     """Draw past events, oldest first, then as many messages in flight as fit, and the fields of the selected one."""
     run, in_flight, room = view.run, view.run.cluster.in_flight, width - FRAME_CELLS
     selected = None if view.is_paging else view.selected_message
@@ -39,7 +39,7 @@ def draw_messages(view: View, width: int, height: int) -> Block:
     rows = _past_event_rows(view, room, rows_max - len(numbers))
     actions = [""] * len(rows) + [f"click_message({number})" for number in numbers]
     rows += [_in_flight_row(in_flight[number], room, is_selected=number == selected) for number in numbers]
-    rows += [Row("", "", "")] * (rows_max - len(rows))
+    rows += [DiagramRow("", "", "")] * (rows_max - len(rows))
     heading, *lines = sequence_diagram(list(run.cluster.nodes), rows, room)
     block = Block(width).add(heading)
     for at, line in enumerate([*lines, *fields]):
@@ -48,7 +48,7 @@ def draw_messages(view: View, width: int, height: int) -> Block:
     return block.in_frame(height, "Messages", footer=footer)
 
 
-def _past_event_rows(view: View, width: int, count: int) -> list[Row]:
+def _past_event_rows(view: LabView, width: int, count: int) -> list[DiagramRow]:
     """Return rows for the newest events. Events of earlier moves are dim, or hidden when paging through a scene."""
     played, since = view.run.played, view.highlight_start
     first = since if view.is_paging and view.other_run is None else 0
@@ -60,25 +60,27 @@ def _past_event_rows(view: View, width: int, count: int) -> list[Row]:
     return list(islice(newest, count))[::-1]
 
 
-def _event_row(event: Event, width: int) -> Row:
+def _event_row(event: LabEvent, width: int) -> DiagramRow:
     message = event.message
     if message is None:
         glyph, ink = EVENT_STYLES[event.kind]
-        return Row(event.node, "", event.text, ink=ink, glyph=glyph)
+        return DiagramRow(event.node, "", event.text, ink=ink, glyph=glyph)
     row = _message_row(message, width)
-    if event.kind is Kind.LOST:
+    if event.kind is LabEventKind.LOST:
         cause = f"({event.text})" if row.detail else ""
         return attrs.evolve(row, text=f"lost: {row.text}", detail=cause, ink="quiet", lost=True)
     return row
 
 
-def _message_row(message: AnyMessage, width: int) -> Row:
+def _message_row(message: AnyMessage, width: int) -> DiagramRow:
     """Return a message's row. A wide pane shows its fields, named as in the Raft paper. A narrow one summarises it."""
     name, fields = name_and_fields(message) if width >= FIELDS_FROM_WIDTH else (summary(message), "")
-    return Row(message.source, message.target, name, " ".join(fields.split()[:DIAGRAM_FIELDS]), term_ink(message.term))
+    return DiagramRow(
+        message.source, message.target, name, " ".join(fields.split()[:DIAGRAM_FIELDS]), term_ink(message.term)
+    )
 
 
-def _in_flight_row(message: AnyMessage, width: int, *, is_selected: bool) -> Row:
+def _in_flight_row(message: AnyMessage, width: int, *, is_selected: bool) -> DiagramRow:
     row = attrs.evolve(_message_row(message, width), ink="strong", in_flight=True)
     return attrs.evolve(row, text=f"▸ {row.text}", ink="title-focus") if is_selected else row
 
@@ -89,7 +91,7 @@ def _field_lines(message: AnyMessage, width: int, rows_max: int) -> list[Line]:
     return [((f" {row}", PLAIN),) for row in rows]
 
 
-def request_line(request: Request) -> Line:
+def request_line(request: LabRequest) -> Line:
     if request.harm:
         return (f"{request.action}: ", PLAIN), (f"{request.result}, {request.harm}", "bad")
     return (f"{request.action}: ", PLAIN), (request.result, OUTCOME_INKS.get(request.outcome, "quiet"))

@@ -8,13 +8,13 @@ from typing import NamedTuple
 import attrs
 
 from swarmtui.console.model.node_condition import CONDITION_OF_RAFT_ROLE, NodeCondition
-from swarmtui.lab.cluster import Cluster
-from swarmtui.lab.node import Node
-from swarmtui.lab.screen.view import View
+from swarmtui.lab.cluster import LabCluster
+from swarmtui.lab.node import LabNode
+from swarmtui.lab.screen.view import LabView
 
 
 @attrs.frozen
-class NodeState:
+class ShownNode:
     """A node as the screen shows it. `terms` lists the term of each log entry.
 
     `next` and `match` are the leader's nextIndex and matchIndex for this node. For a node that is down, the values come
@@ -31,40 +31,40 @@ class NodeState:
     match: int | None
 
 
-class Change(NamedTuple):
-    before: NodeState
-    now: NodeState
+class ValueChange(NamedTuple):
+    before: ShownNode
+    now: ShownNode
 
 
-Changes = Mapping[str, Change]
+Changes = Mapping[str, ValueChange]
 
 
-def node_changes(view: View) -> Changes:
+def node_changes(view: LabView) -> Changes:
     before = _node_states(view.run.cluster_at(view.highlight_start), view.selected_node)
-    return {id: Change(before[id], now) for id, now in _node_states(view.run.cluster, view.selected_node).items()}
+    return {id: ValueChange(before[id], now) for id, now in _node_states(view.run.cluster, view.selected_node).items()}
 
 
-def shown_leader(cluster: Cluster, selected: str) -> Node | None:
+def shown_leader(cluster: LabCluster, selected: str) -> LabNode | None:
     """Return the leader whose nextIndex and matchIndex are shown: the selected node if it leads, else the newest."""
     leaders = [node for node in cluster.nodes.values() if node.is_leader]
     return max(leaders, key=lambda node: (node.id == selected, node.running_core.term), default=None)
 
 
-def partition_sides(cluster: Cluster) -> list[list[str]]:
+def partition_sides(cluster: LabCluster) -> list[list[str]]:
     """Return the nodes on each side of the partition, the larger side first."""
     sides = ([id for id in cluster.nodes if (id in cluster.separated) is cut] for cut in (False, True))
     return sorted(filter(None, sides), key=len, reverse=True)
 
 
-def _node_states(cluster: Cluster, selected: str) -> dict[str, NodeState]:
+def _node_states(cluster: LabCluster, selected: str) -> dict[str, ShownNode]:
     leader = shown_leader(cluster, selected)
     return {id: _node_state(node, leader) for id, node in cluster.nodes.items()}
 
 
-def _node_state(node: Node, leader: Node | None) -> NodeState:
+def _node_state(node: LabNode, leader: LabNode | None) -> ShownNode:
     core, ballot = node.core, node.core or node.disk.hard_state
     progress = leader.running_core.progress.get(node.id) if leader else None
-    return NodeState(
+    return ShownNode(
         condition=CONDITION_OF_RAFT_ROLE[core.role.kind.value] if core else NodeCondition.DOWN,
         term=ballot.term,
         vote=ballot.vote,

@@ -1,4 +1,4 @@
-"""The input of the panes (`View`) and their output (`Block`)."""
+"""The input of the panes (`LabView`) and their output (`Block`)."""
 
 from __future__ import annotations
 
@@ -8,18 +8,18 @@ import attrs
 
 from swarmtui.console.drawing.frame import framed
 from swarmtui.console.drawing.ink import Line, Pen, Span
-from swarmtui.lab.run import Played, Run
+from swarmtui.lab.run import LabRun, Played
 
 
 @attrs.define
-class View:
+class LabView:
     """A run and the user's selections. `cursor` is a position among the messages in flight.
 
     `is_stepping` is true if the user has made a move or a selection since turning a page. After a rule is switched, the
     screen shows the first move whose result differs. `other_run` holds the result that move had before the switch.
     """
 
-    run: Run
+    run: LabRun
     node: str = "n1"
     cursor: int = 0
     hint: int = 0  # the hint being shown, numbered from 1

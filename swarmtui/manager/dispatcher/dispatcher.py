@@ -18,8 +18,8 @@ from collections.abc import Iterable
 import attrs
 
 from swarmtui.manager.dispatcher.node_health import NodeHealthMonitor
-from swarmtui.manager.dispatcher.reports import Reports
-from swarmtui.manager.dispatcher.sessions import RegistrationLimit, Session, manager_address
+from swarmtui.manager.dispatcher.reports import ReportWriter
+from swarmtui.manager.dispatcher.sessions import DispatcherSession, RegistrationLimit, manager_address
 from swarmtui.manager.leadership import SessionBroken, SessionKey
 from swarmtui.manager.reconciler import Moment, Narration, get_cluster
 from swarmtui.objects.dispatch import (
@@ -44,13 +44,13 @@ ASSIGNMENT_DELAY_S = 0.05  # how long sending pauses once the token bucket is em
 
 
 @attrs.frozen
-class Send:
+class SendToAgent:
     key: SessionKey
     message: DispatchMessage
 
 
 @attrs.frozen
-class Confirm:
+class ConfirmLeadership:
     """Asks the caller to confirm the leadership with a quorum, and then call `on_leadership_confirmed`."""
 
     keys: tuple[SessionKey, ...]
@@ -64,20 +64,20 @@ class Probe:
     address: str
 
 
-Effect = Send | Confirm | Probe
+Effect = SendToAgent | ConfirmLeadership | Probe
 
 
 class Dispatcher:
-    """Exchanges messages with agents. It leaves all writes to the store to `NodeHealthMonitor` and `Reports`."""
+    """Exchanges messages with agents. It leaves all writes to the store to `NodeHealthMonitor` and `ReportWriter`."""
 
     tables = frozenset({Task.TABLE, Node.TABLE})
 
-    def __init__(self, store: Store, term: int, health: NodeHealthMonitor, reports: Reports) -> None:
+    def __init__(self, store: Store, term: int, health: NodeHealthMonitor, reports: ReportWriter) -> None:
         self._store = store
         self._term = term
         self._health = health
         self._reports = reports
-        self._sessions: dict[str, Session] = {}
+        self._sessions: dict[str, DispatcherSession] = {}
         self._limit = RegistrationLimit()
         self._effects: list[Effect] = []
         self._unconfirmed: list[SessionKey] = []
@@ -167,7 +167,7 @@ class Dispatcher:
             self._send(key, ReportReceived(key.session, serial))
         self._reports.to_acknowledge.clear()
         if self._unconfirmed:
-            self._effects.append(Confirm(tuple(self._unconfirmed)))
+            self._effects.append(ConfirmLeadership(tuple(self._unconfirmed)))
             self._unconfirmed.clear()
         self._effects += [Probe(node_id, address) for node_id, address in self._health.take_due_probes(moment.now)]
         effects, self._effects = self._effects, []
@@ -194,7 +194,7 @@ class Dispatcher:
         self._is_throttled = bool(self._dirty_nodes)
 
     def _send(self, key: SessionKey, message: DispatchMessage) -> None:
-        self._effects.append(Send(key, message))
+        self._effects.append(SendToAgent(key, message))
 
     def _register(self, key: SessionKey, message: Register, moment: Moment) -> None:
         node = self._store.get(Node, message.node_id)
@@ -214,12 +214,12 @@ class Dispatcher:
         if earlier is not None and earlier.key != key:
             self._send(earlier.key, SessionEnded(earlier.key.session, "the node opened a newer session"))
         cluster = get_cluster(self._store)
-        self._sessions[key.node_id] = Session(key, message)
+        self._sessions[key.node_id] = DispatcherSession(key, message)
         self._health.on_registered(message, moment)
         self._send(key, Registered(key.session, self._term, cluster.agent_heartbeat_s, cluster.node_timeout_s))
         self._unconfirmed.append(key)
 
-    def _on_session_ended(self, session: Session, reason: str, moment: Moment) -> None:
+    def _on_session_ended(self, session: DispatcherSession, reason: str, moment: Moment) -> None:
         del self._sessions[session.key.node_id]
         self._health.on_session_ended(session.key.node_id, reason, moment)
 
@@ -228,7 +228,7 @@ class Dispatcher:
         if session is not None:
             self._send(session.key, SessionEnded(session.key.session, reason))
 
-    def _detect_node_stopping(self, session: Session, report: StatusReport) -> None:
+    def _detect_node_stopping(self, session: DispatcherSession, report: StatusReport) -> None:
         """Detect that a node is being stopped: it reports SHUTDOWN for a task that should be running.
 
         Only tasks that were alive during this session count. Any other task was shut down before the node last started.

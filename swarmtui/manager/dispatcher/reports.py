@@ -45,7 +45,7 @@ class _PendingStatus:
     reports: list[_PendingReport]
 
 
-class Reports(ControlLoop):
+class ReportWriter(ControlLoop):
     """Batches reported statuses into transactions. Each batch in flight has a key `batch|n`."""
 
     name: ClassVar[str] = "reports"

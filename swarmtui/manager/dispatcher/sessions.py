@@ -27,7 +27,7 @@ REGISTRATIONS_WITHIN_S = 8.0
 
 
 @attrs.define(eq=False)
-class Session:
+class DispatcherSession:
     key: SessionKey
     register: Register
     live_task_ids: set[str] = attrs.field(factory=set)  # IDs of the tasks reported as alive in this session

@@ -15,7 +15,7 @@ from typing import ClassVar
 
 from swarmtui.manager.nodes import is_paused
 from swarmtui.manager.orchestrator.replicated import Orchestrator
-from swarmtui.manager.orchestrator.slots import Slot, Slots, Step
+from swarmtui.manager.orchestrator.slots import Slot, Slots, SlotStep
 from swarmtui.manager.orchestrator.update_and_rollback import UpdatePlan
 from swarmtui.manager.reconciler import IncrementalDecision, Moment, get_cluster
 from swarmtui.manager.tasks import set_all_desired
@@ -46,7 +46,7 @@ class GlobalOrchestrator(Orchestrator):
             return self.stop_all(service)
         slots = self.slots(service, moment)
         grouped = yield from slots.group(self.store.tasks(service_id=key))
-        steps: list[Step] = []
+        steps: list[SlotStep] = []
         present: list[Slot] = []
         restarting: list[Slot] = []
         nodes = {node.id: node for node in self.store.all(Node)}
@@ -67,14 +67,14 @@ class GlobalOrchestrator(Orchestrator):
         return self.to_decision(service, steps, self._updater.plan(slots, present, restarting))
 
 
-def step_for_node(slots: Slots, slot: Slot, node: Node) -> Step | None:
+def step_for_node(slots: Slots, slot: Slot, node: Node) -> SlotStep | None:
     """Return the step that a node's slot needs, or None if the node already has a task and may keep it."""
     if is_down_or_drained(node) or not meets_placement(node, slots.service.spec.task_template.placement):
         return slots.vacate(slot)
     if is_paused(node):
-        return Step(set_all_desired([task for task in slot.runnable if has_ended(task)], TaskState.SHUTDOWN))
+        return SlotStep(set_all_desired([task for task in slot.runnable if has_ended(task)], TaskState.SHUTDOWN))
     if not slot.occupied:
-        return Step((Create(slots.next_task(slot)),))
+        return SlotStep((Create(slots.next_task(slot)),))
     return None
 
 

@@ -20,7 +20,7 @@ import attrs
 from swarmtui.manager.orchestrator import timetable
 from swarmtui.manager.orchestrator.global_ import node_change_affects_tasks, step_for_node
 from swarmtui.manager.orchestrator.replicated import Orchestrator
-from swarmtui.manager.orchestrator.slots import Slot, Slots, Step
+from swarmtui.manager.orchestrator.slots import Slot, Slots, SlotStep
 from swarmtui.manager.orchestrator.update_and_rollback import UpdatePlan
 from swarmtui.manager.reconciler import Decision, IncrementalDecision, Moment, Narration, get_cluster
 from swarmtui.manager.tasks import is_stopped, set_desired
@@ -111,20 +111,20 @@ class JobOrchestrator(Orchestrator):
             return None
         narration = Narration("service", f"job {service.name}: {text}", service.id, {"name": service.name})
         plan = UpdatePlan(service=attrs.evolve(service, job_status=status), begins=is_update)
-        return self.to_decision(service, [Step(narrations=(narration,))] if text else [], plan)
+        return self.to_decision(service, [SlotStep(narrations=(narration,))] if text else [], plan)
 
     # ---- tasks
 
-    def _plan_steps(self, service: Service, moment: Moment) -> Generator[None, None, tuple[list[Step], bool]]:
+    def _plan_steps(self, service: Service, moment: Moment) -> Generator[None, None, tuple[list[SlotStep], bool]]:
         """Return the steps that the job's slots need, and whether the run has work left."""
         mode, status, slots = service.mode, job_status_of(service), self.slots(service, moment)
         tasks = list(self.store.tasks(service_id=service.id))
         takes_new_nodes = isinstance(mode, GlobalJobMode) and not mode.schedule
         current = status.iteration if status.is_running or takes_new_nodes else None
-        steps = [Step(set_desired(task, TaskState.REMOVE)) for task in tasks if _is_surplus_task(task, slots)]
+        steps = [SlotStep(set_desired(task, TaskState.REMOVE)) for task in tasks if _is_surplus_task(task, slots)]
         if not steps:
             past = (task for task in tasks if task.job_iteration != current)
-            steps = [Step(set_desired(task, TaskState.SHUTDOWN)) for task in past if _may_run(task, slots)]
+            steps = [SlotStep(set_desired(task, TaskState.SHUTDOWN)) for task in past if _may_run(task, slots)]
         if steps or current is None:
             return steps, status.is_running
         grouped = yield from slots.group(task for task in tasks if task.job_iteration == current)
@@ -134,7 +134,7 @@ class JobOrchestrator(Orchestrator):
             steps = self._global_steps(slots, grouped)
         return steps, any(step.operations for step in steps) or any(map(is_runnable, tasks))
 
-    def _global_steps(self, slots: Slots, grouped: Grouped) -> list[Step]:
+    def _global_steps(self, slots: Slots, grouped: Grouped) -> list[SlotStep]:
         steps = []
         for node in sorted(self.store.all(Node), key=lambda node: (node.name, node.id)):
             slot = grouped.get((0, node.id)) or Slot(0, node.id, (), (), (), None)
@@ -142,14 +142,14 @@ class JobOrchestrator(Orchestrator):
         return steps
 
 
-def _replicated_steps(slots: Slots, grouped: Grouped, mode: ReplicatedJobMode) -> list[Step]:
+def _replicated_steps(slots: Slots, grouped: Grouped, mode: ReplicatedJobMode) -> list[SlotStep]:
     """Restart the active slots and fill the lowest unused ones, up to the concurrency limit."""
     steps = [slots.restart(slot) for slot in grouped.values() if slot.runnable]
     begun = {slot.number for slot in grouped.values() if slot.tasks}
     waiting = (number for number in range(1, mode.replicas + 1) if number not in begun)
     for number in islice(waiting, max(0, min(mode.at_once - len(steps), OPERATIONS_MAX))):
         slot = grouped.get((number, "")) or Slot(number, "", (), (), (), None)
-        steps.append(Step((Create(slots.next_task(slot)),)))
+        steps.append(SlotStep((Create(slots.next_task(slot)),)))
     return steps
 
 

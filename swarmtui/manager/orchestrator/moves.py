@@ -13,7 +13,7 @@ from collections.abc import Iterable, Mapping
 
 import attrs
 
-from swarmtui.manager.orchestrator.slots import NO_STEP, Slot, Slots, Step
+from swarmtui.manager.orchestrator.slots import NO_STEP, Slot, Slots, SlotStep
 from swarmtui.manager.orchestrator.update_and_rollback import UpdatePlan
 from swarmtui.manager.reconciler import Narration
 from swarmtui.manager.tasks import set_all_desired, set_desired, why_ended
@@ -24,14 +24,14 @@ from swarmtui.objects.operations import Create
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Move, Task
 from swarmtui.objects.slots.lifecycle import ended_by_itself
-from swarmtui.objects.slots.restart_rule import Cause, may_restart
+from swarmtui.objects.slots.restart_rule import ReplacementCause, may_restart
 from swarmtui.objects.states import TaskState, UpdateOrder
 from swarmtui.placement.filters import is_available
 
 REBALANCED = "rebalanced"
 
 
-def drain_step(slots: Slots, slot: Slot) -> Step | None:
+def drain_step(slots: Slots, slot: Slot) -> SlotStep | None:
     """Return the next step to move a slot off a drained node with start-first, or None if that does not apply."""
     if not slot.runnable:
         return None
@@ -44,11 +44,11 @@ def drain_step(slots: Slots, slot: Slot) -> Step | None:
     if not successors:
         if _is_out_of_restarts(slots, slot, node.spec_version):
             return NO_STEP
-        return _begin_move(slots, slot, UpdateOrder.START_FIRST, node.name, Cause.DRAINED.value)
+        return _begin_move(slots, slot, UpdateOrder.START_FIRST, node.name, ReplacementCause.DRAINED.value)
     if any(map(slots.is_lost, successors)):
         return slots.restart(attrs.evolve(slot, runnable=successors))
     if outdated := [task for task in successors if not slots.matches_spec(task)]:
-        return Step(set_all_desired(outdated, TaskState.SHUTDOWN))
+        return SlotStep(set_all_desired(outdated, TaskState.SHUTDOWN))
     return _stop_old_once_new_is_healthy(slots, old, successors[-1])
 
 
@@ -59,25 +59,27 @@ def _is_out_of_restarts(slots: Slots, slot: Slot, drained_at: int) -> bool:
         last.spec_version > drained_at
         and ended_by_itself(last)
         and slots.matches_spec(last)
-        and not may_restart(last, Cause.ENDED, slot.tasks, slots.service)
+        and not may_restart(last, ReplacementCause.ENDED, slot.tasks, slots.service)
     )
 
 
-def _stop_old_once_new_is_healthy(slots: Slots, old: Task, new: Task) -> Step:
-    return _wait_until_healthy(slots, new) or Step(set_desired(old, TaskState.SHUTDOWN))
+def _stop_old_once_new_is_healthy(slots: Slots, old: Task, new: Task) -> SlotStep:
+    return _wait_until_healthy(slots, new) or SlotStep(set_desired(old, TaskState.SHUTDOWN))
 
 
-def _wait_until_healthy(slots: Slots, task: Task, delay_s: float = 0.0) -> Step | None:
+def _wait_until_healthy(slots: Slots, task: Task, delay_s: float = 0.0) -> SlotStep | None:
     """Return a step that waits for the task, or None once it is healthy and has run for `delay_s`."""
     if task.status.state is not TaskState.RUNNING or is_unhealthy(task) or awaits_trial(task):
         return NO_STEP
     age_s = slots.moment.wall - task.status.timestamp
     if abs(age_s) >= delay_s:  # a large negative age means that the clock was set back since the task started
         return None
-    return Step(deadline=slots.moment.now + delay_s - age_s)
+    return SlotStep(deadline=slots.moment.now + delay_s - age_s)
 
 
-def _begin_move(slots: Slots, slot: Slot, order: UpdateOrder, subject: str, cause: str, node_hint: str = "") -> Step:
+def _begin_move(
+    slots: Slots, slot: Slot, order: UpdateOrder, subject: str, cause: str, node_hint: str = ""
+) -> SlotStep:
     old = slot.runnable[-1]
     start_first = order is UpdateOrder.START_FIRST and not why_tasks_cannot_overlap(slots.service.spec)
     new = attrs.evolve(slots.next_task(slot, start_first=start_first), node_hint=node_hint)
@@ -86,14 +88,14 @@ def _begin_move(slots: Slots, slot: Slot, order: UpdateOrder, subject: str, caus
     )
     data = {"name": old.name, "service": old.service_id, "node": old.node_id, "cause": cause}
     stop = () if start_first else set_desired(old, TaskState.SHUTDOWN)
-    return Step((*stop, Create(new)), (Narration("task", text, object=old.id, data=data),))
+    return SlotStep((*stop, Create(new)), (Narration("task", text, object=old.id, data=data),))
 
 
 @attrs.frozen
 class Rebalance:
     """The next steps of a rebalance, keyed by slot number. Once it is over, `ends` says why."""
 
-    steps: Mapping[int, Step] = {}
+    steps: Mapping[int, SlotStep] = {}
     ends: str = ""
 
     def merge_into(self, plan: UpdatePlan, slots: Slots) -> UpdatePlan:
@@ -103,7 +105,7 @@ class Rebalance:
         service = attrs.evolve(plan.service or slots.service, moves=())
         data = {"name": service.name, "cause": REBALANCED}
         narration = Narration("service", f"rebalance of {service.name} {self.ends}", object=service.id, data=data)
-        return attrs.evolve(plan, service=service, steps=(*plan.steps, Step(narrations=(narration,))))
+        return attrs.evolve(plan, service=service, steps=(*plan.steps, SlotStep(narrations=(narration,))))
 
 
 def rebalance(slots: Slots, occupied: Iterable[Slot]) -> Rebalance:
@@ -112,7 +114,7 @@ def rebalance(slots: Slots, occupied: Iterable[Slot]) -> Rebalance:
         return Rebalance()
     config = slots.service.spec.update_config
     by_number = {slot.number: slot for slot in occupied if slot.runnable}
-    steps: dict[int, Step] = {}
+    steps: dict[int, SlotStep] = {}
     waiting: list[tuple[Slot, Move]] = []
     for move in slots.service.moves:
         if (slot := by_number.get(move.slot)) is None:

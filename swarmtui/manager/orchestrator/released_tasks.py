@@ -26,7 +26,7 @@ from swarmtui.objects.node_states import is_down
 from swarmtui.objects.operations import Advance
 from swarmtui.objects.records import Cluster, Node, Service, Task
 from swarmtui.objects.slots.lifecycle import creation_order, has_ended, is_runnable
-from swarmtui.objects.slots.restart_rule import Cause, restart_cause
+from swarmtui.objects.slots.restart_rule import ReplacementCause, restart_cause
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.stopping import time_to_stop_s
 from swarmtui.store import Change, Store
@@ -172,7 +172,7 @@ class Releaser(Reconciler):
             if cause is not None:
                 delay = delay_s(cause, older[-1], node, service, get_cluster(self.store))
                 waited_s = moment.wall - older[-1].status.timestamp
-                if cause is Cause.ENDED and waited_s > 0:
+                if cause is ReplacementCause.ENDED and waited_s > 0:
                     delay = max(0.0, delay - waited_s)
         timing = self._timings[task.id] = (moment.now, moment.now + delay)
         return timing

@@ -14,7 +14,7 @@ from itertools import chain, count
 from typing import ClassVar
 
 from swarmtui.manager.orchestrator.moves import drain_step, rebalance
-from swarmtui.manager.orchestrator.slots import Slot, Slots, Step
+from swarmtui.manager.orchestrator.slots import Slot, Slots, SlotStep
 from swarmtui.manager.orchestrator.update_and_rollback import UpdatePlan, Updater, idle_plan
 from swarmtui.manager.reconciler import (
     BATCH_SIZE,
@@ -105,10 +105,10 @@ class Orchestrator(Reconciler):
     def stop_all(self, service: Service) -> Decision | None:
         """Shut down all tasks of a stopped service. They are not removed, so its slots keep their history."""
         runnable = [task for task in self.store.tasks(service_id=service.id) if is_runnable(task)]
-        steps = [Step(set_desired(task, TaskState.SHUTDOWN)) for task in runnable]
+        steps = [SlotStep(set_desired(task, TaskState.SHUTDOWN)) for task in runnable]
         return self.to_decision(service, steps, idle_plan(service))
 
-    def to_decision(self, service: Service, steps: Iterable[Step], plan: UpdatePlan) -> Decision | None:
+    def to_decision(self, service: Service, steps: Iterable[SlotStep], plan: UpdatePlan) -> Decision | None:
         """Combine as many whole steps as fit into one transaction, which fails if the service's spec has changed."""
         if plan.fails and plan.service is not None:
             return Decision((service.id,), (Update(plan.service, version=service.version),))
@@ -195,7 +195,7 @@ class ReplicatedOrchestrator(Orchestrator):
         kept, surplus = yield from _split_surplus(occupied, service.mode.replicas, slots)
         steps = [slots.remove(slot) for slot in surplus[:OPERATIONS_MAX]]
         to_fill = _slots_to_fill(grouped, service.mode.replicas - len(kept))
-        steps += [Step((Create(slots.next_task(slot)),)) for slot in to_fill.values()]
+        steps += [SlotStep((Create(slots.next_task(slot)),)) for slot in to_fill.values()]
         vacant = (slot for slot in grouped.values() if slot.tasks and not slot.occupied)
         steps += [slots.remove(slot) for slot in vacant if slot.number not in to_fill]
         moves = rebalance(slots, kept)

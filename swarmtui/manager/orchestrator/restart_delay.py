@@ -17,7 +17,7 @@ from swarmtui.manager.tasks import consecutive_failures
 from swarmtui.objects.node_states import is_drained
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Cluster, Node, Service, Task
-from swarmtui.objects.slots.restart_rule import Cause
+from swarmtui.objects.slots.restart_rule import ReplacementCause
 
 FAILURE_DELAY_MIN_S = 0.1
 """The minimum restart delay after a failure, so that a crash loop cannot become a fork bomb."""
@@ -25,12 +25,12 @@ FAILURE_DELAY_MIN_S = 0.1
 DOUBLINGS_MAX = 10  # the delay reaches its maximum well before this many doublings
 
 
-def delay_s(cause: Cause, task: Task, node: Node | None, service: Service, cluster: Cluster) -> float:
+def delay_s(cause: ReplacementCause, task: Task, node: Node | None, service: Service, cluster: Cluster) -> float:
     """Return the seconds to wait before starting the task's replacement."""
     match cause:
-        case Cause.ENDED if not is_drained(node):
+        case ReplacementCause.ENDED if not is_drained(node):
             return _delay_after_failure_s(consecutive_failures(task), service, cluster)
-        case Cause.LOST if cluster.restart_delay_after_death_s > 0:
+        case ReplacementCause.LOST if cluster.restart_delay_after_death_s > 0:
             own_s = _service_delay_s(service)
             return cluster.restart_delay_after_death_s if own_s is None else own_s
     return 0.0

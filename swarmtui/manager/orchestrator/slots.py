@@ -24,7 +24,7 @@ from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Cluster, Node, Service, Task
 from swarmtui.objects.slots.lifecycle import creation_order, ended_by_itself, has_ended, is_runnable, is_running
 from swarmtui.objects.slots.outcomes import has_kept_running
-from swarmtui.objects.slots.restart_rule import Cause, count_restart_attempts, may_restart, restart_cause
+from swarmtui.objects.slots.restart_rule import ReplacementCause, count_restart_attempts, may_restart, restart_cause
 from swarmtui.objects.specs import GlobalMode
 from swarmtui.objects.states import DataOwner, FailureAction, TaskState, UpdateOrder
 from swarmtui.objects.updates import (
@@ -64,7 +64,7 @@ class Slot:
 
 
 @attrs.frozen
-class Step:
+class SlotStep:
     """The next actions for one slot: operations to apply atomically, events to log, and when to check again."""
 
     operations: tuple[Operation, ...] = ()
@@ -72,7 +72,7 @@ class Step:
     deadline: float | None = None
 
 
-NO_STEP = Step()
+NO_STEP = SlotStep()
 
 
 class Slots:
@@ -125,7 +125,7 @@ class Slots:
         finished = None
         if staying and not runnable:
             newest = staying[-1]
-            cause = restart_cause(newest, self.node(newest.node_id)) or Cause.STOPPED
+            cause = restart_cause(newest, self.node(newest.node_id)) or ReplacementCause.STOPPED
             if not may_restart(newest, cause, staying, self.service):
                 finished = newest
         leaving = tuple(task for task in tasks if task.desired_state >= TaskState.REMOVE)
@@ -134,7 +134,7 @@ class Slots:
     def is_lost(self, task: Task) -> bool:
         return restart_cause(task, self.node(task.node_id)) is not None
 
-    def restart(self, slot: Slot) -> Step:
+    def restart(self, slot: Slot) -> SlotStep:
         """Shut down the slot's tasks that ended or lost their node, and replace them if the policy allows."""
         needing = [(task, cause) for task in slot.runnable if (cause := restart_cause(task, self.node(task.node_id)))]
         if not needing:
@@ -162,7 +162,7 @@ class Slots:
             operations.append(Create(self.next_task(slot, delay_s=delay, overlaps=keeps_one)))
             narrations.append(self._narrate_restart(task, cause, slot, delay))
             replaced = True
-        return Step(tuple(operations), tuple(narrations), deadline)
+        return SlotStep(tuple(operations), tuple(narrations), deadline)
 
     def _is_only_up_to_date_task(self, task: Task, slot: Slot) -> bool:
         """Whether this is the slot's only up-to-date runnable task. If so, it is retried even if an old task runs."""
@@ -176,13 +176,13 @@ class Slots:
     def _was_throttled(self, task: Task) -> bool:
         return task.id in self._ended_since
 
-    def _throttled_until(self, task: Task, cause: Cause) -> float:
+    def _throttled_until(self, task: Task, cause: ReplacementCause) -> float:
         """Return when the task may be replaced.
 
         If the task ended before it was told to start (it was rejected, for example), its replacement may end the same
         way. To avoid a tight loop, the replacement is created only after the restart delay.
         """
-        if cause is not Cause.ENDED or task.desired_state is not TaskState.READY:
+        if cause is not ReplacementCause.ENDED or task.desired_state is not TaskState.READY:
             return self.moment.now
         since = self._ended_since.setdefault(task.id, self.moment.now)
         return since + delay_s(cause, task, self.node(task.node_id), self.service, self.cluster)
@@ -293,47 +293,49 @@ class Slots:
         least_s = MONITOR_MIN_S if check else HEALTHY_AFTER_S
         return max(least_s, active_update_config(self.service).monitor_ns / SECOND_NS)
 
-    def vacate(self, slot: Slot) -> Step:
+    def vacate(self, slot: Slot) -> SlotStep:
         """Shut down the slot's tasks without replacement, because its node is Down, drained or no longer suitable."""
         causes = [(task, restart_cause(task, self.node(task.node_id))) for task in slot.runnable]
         narrations = [
-            self._narrate_vacating(task, cause) for task, cause in causes if cause in (Cause.LOST, Cause.DRAINED)
+            self._narrate_vacating(task, cause)
+            for task, cause in causes
+            if cause in (ReplacementCause.LOST, ReplacementCause.DRAINED)
         ]
-        return Step(set_all_desired(slot.runnable, TaskState.SHUTDOWN), tuple(narrations))
+        return SlotStep(set_all_desired(slot.runnable, TaskState.SHUTDOWN), tuple(narrations))
 
-    def remove(self, slot: Slot) -> Step:
-        return Step(set_all_desired(slot.tasks, TaskState.REMOVE))
+    def remove(self, slot: Slot) -> SlotStep:
+        return SlotStep(set_all_desired(slot.tasks, TaskState.REMOVE))
 
-    def _narrate_restart(self, task: Task, cause: Cause, slot: Slot, delay: float) -> Narration:
+    def _narrate_restart(self, task: Task, cause: ReplacementCause, slot: Slot, delay: float) -> Narration:
         node = self.node(task.node_id)
         where = self._node_name(task)
         name = task_name(task, node)
         match cause:
-            case Cause.ENDED:
+            case ReplacementCause.ENDED:
                 limit = self.service.spec.task_template.restart_policy.max_attempts
                 count = self._attempts_before(task, slot) + 1
                 attempt = f"restart {count} of {limit}" if limit else "restart"
                 text = f"{name}: {attempt} after {why_ended(task)} on {where}, in {delay:g} s"
-            case Cause.STOPPED:
+            case ReplacementCause.STOPPED:
                 text = f"{name}: restart, {why_ended(task)}"
-            case Cause.LOST:
+            case ReplacementCause.LOST:
                 text = f"{name} is being replaced: {where} {'is down' if is_down(node) else 'was restarted'}"
-            case Cause.DRAINED:
+            case ReplacementCause.DRAINED:
                 text = f"{name} is being replaced: {where} is drained"
-            case Cause.EVICTED:
+            case ReplacementCause.EVICTED:
                 text = f"{name} is being replaced: it does not fit {where} any more"
         return self._build_narration(text, task, cause)
 
-    def _narrate_vacating(self, task: Task, cause: Cause) -> Narration:
+    def _narrate_vacating(self, task: Task, cause: ReplacementCause) -> Narration:
         node = self.node(task.node_id)
         where = self._node_name(task)
-        if cause is Cause.DRAINED:
+        if cause is ReplacementCause.DRAINED:
             how = f"is stopping: {where} is drained"
         else:
             how = f"is lost: {where} {'is down' if is_down(node) else 'was restarted'}"
         return self._build_narration(f"{task_name(task, node)} {how}", task, cause)
 
-    def _narrate_finished(self, task: Task, cause: Cause, slot: Slot) -> Narration:
+    def _narrate_finished(self, task: Task, cause: ReplacementCause, slot: Slot) -> Narration:
         policy = self.service.spec.task_template.restart_policy
         why = f"restart condition {policy.condition.value}"
         if policy.max_attempts and self._attempts_before(task, slot) >= policy.max_attempts:
@@ -348,6 +350,6 @@ class Slots:
         node = self.node(task.node_id)
         return node.name if node is not None else task.node_id or "its node"
 
-    def _build_narration(self, text: str, task: Task, cause: Cause) -> Narration:
+    def _build_narration(self, text: str, task: Task, cause: ReplacementCause) -> Narration:
         data = {"name": task.name, "service": task.service_id, "node": task.node_id, "cause": cause.value}
         return Narration("task", text, object=task.id, data=data)

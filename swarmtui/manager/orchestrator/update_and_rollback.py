@@ -20,7 +20,7 @@ from collections.abc import Iterable, Sequence
 
 import attrs
 
-from swarmtui.manager.orchestrator.slots import NO_STEP, Slot, Slots, Step
+from swarmtui.manager.orchestrator.slots import NO_STEP, Slot, Slots, SlotStep
 from swarmtui.manager.orchestrator.update_outcomes import Outcomes, collect_outcomes
 from swarmtui.manager.orchestrator.update_slots import (
     Stage,
@@ -44,7 +44,7 @@ from swarmtui.objects.health import HEALTHY_AFTER_S, awaits_trial
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Service, Task, UpdateStatus
 from swarmtui.objects.slots.lifecycle import has_ended, is_running
-from swarmtui.objects.slots.outcomes import Outcome, task_outcome
+from swarmtui.objects.slots.outcomes import AttemptOutcome, task_outcome
 from swarmtui.objects.specs import UpdateConfig
 from swarmtui.objects.states import FailureAction, TaskState, UpdateOrder
 from swarmtui.objects.updates import (
@@ -65,7 +65,7 @@ class UpdatePlan:
     restart. `fails` means that the update has failed, which must be written before anything else is done.
     """
 
-    steps: tuple[Step, ...] = ()
+    steps: tuple[SlotStep, ...] = ()
     service: Service | None = None
     deadline: float | None = None
     begins: bool = False
@@ -133,7 +133,7 @@ class _Rollout:
             (task, self._finish_time(task)) for task in self._tasks_created_by_update() if _has_started_or_ended(task)
         ]
         self._is_proven = any(self._is_healthy_new_task(task) for task, _ in self._finished)
-        self._steps: list[Step] = []
+        self._steps: list[SlotStep] = []
         self._busy: list[Slot] = []
         for slot, stage in taken:
             is_on_trial = self._keeps_old_task_for_trial(slot)
@@ -195,15 +195,15 @@ class _Rollout:
         new = find_new_task(self._slots, slot)
         return new is not None and _is_on_trial(new)
 
-    def _shut_down_old_tasks(self, slot: Slot) -> Step:
+    def _shut_down_old_tasks(self, slot: Slot) -> SlotStep:
         """Shut down the slot's old tasks. With start-first, wait until the new task is running."""
         slots = self._slots
         new = find_new_task(slots, slot)
         assert new is not None
         surplus = tasks_to_shut_down(slots, slot, new, self.config)
-        return Step(set_all_desired(surplus, TaskState.SHUTDOWN)) if surplus else NO_STEP
+        return SlotStep(set_all_desired(surplus, TaskState.SHUTDOWN)) if surplus else NO_STEP
 
-    def _start_replacements(self, busy: int) -> tuple[tuple[Step, ...], float | None]:
+    def _start_replacements(self, busy: int) -> tuple[tuple[SlotStep, ...], float | None]:
         """Start as many replacements as `parallelism` allows. Return all steps and the time to start more, if any."""
         delayed = self._update_delay_end_times()
         busy += self._count_overdue_trials()
@@ -296,7 +296,7 @@ def _has_recovered(slots: Slots, slot: Slot) -> bool:
 def _is_interrupted(slots: Slots, slot: Slot) -> bool:
     """Whether the slot's new task is being replaced before it has passed or failed."""
     return is_under_way(slots.service) and any(
-        task.by_update and task.monitor_s and slots.matches_spec(task) and task_outcome(task) is Outcome.PENDING
+        task.by_update and task.monitor_s and slots.matches_spec(task) and task_outcome(task) is AttemptOutcome.PENDING
         for task in slot.runnable
     )
 

@@ -17,8 +17,8 @@ from swarmtui.objects.node_states import is_down, is_drained
 from swarmtui.objects.records import Task
 from swarmtui.objects.slots.exits import SERVER_EXITED
 from swarmtui.objects.slots.lifecycle import has_ended, is_runnable
-from swarmtui.objects.slots.outcomes import Outcome, task_outcome
-from swarmtui.objects.slots.restart_rule import Cause, may_restart, restart_cause
+from swarmtui.objects.slots.outcomes import AttemptOutcome, task_outcome
+from swarmtui.objects.slots.restart_rule import ReplacementCause, may_restart, restart_cause
 from swarmtui.objects.states import TaskState
 
 
@@ -44,7 +44,7 @@ def monitored_tasks(oldest_first: Sequence[Task], since: int, matches_spec: Call
 
 
 def first_task_with_outcome(monitored: Sequence[Task]) -> Task | None:
-    return next((task for task in monitored if task_outcome(task) is not Outcome.PENDING), None)
+    return next((task for task in monitored if task_outcome(task) is not AttemptOutcome.PENDING), None)
 
 
 def collect_outcomes(slots: Slots, wanted: Sequence[Slot], since: int) -> Outcomes:
@@ -53,7 +53,7 @@ def collect_outcomes(slots: Slots, wanted: Sequence[Slot], since: int) -> Outcom
     for slot in wanted:
         monitored = monitored_tasks(slot.tasks, since, slots.matches_spec)
         if (decides := first_task_with_outcome(monitored)) is not None:
-            if task_outcome(decides) is Outcome.FAILED:
+            if task_outcome(decides) is AttemptOutcome.FAILED:
                 failed.append(decides)
         elif monitored and _is_lost_without_replacement(slots, slot, monitored[-1]):
             failed.append(monitored[-1])
@@ -65,14 +65,14 @@ def collect_outcomes(slots: Slots, wanted: Sequence[Slot], since: int) -> Outcom
 def _is_lost_without_replacement(slots: Slots, slot: Slot, task: Task) -> bool:
     if task is not slot.tasks[-1] or any(map(slots.matches_spec, slot.runnable)):
         return False
-    cause = restart_cause(task, slots.node(task.node_id)) or Cause.STOPPED
+    cause = restart_cause(task, slots.node(task.node_id)) or ReplacementCause.STOPPED
     return not may_restart(task, cause, slot.tasks, slots.service)
 
 
 def why_failed(slots: Slots, task: Task) -> str:
     if task.status.state is TaskState.COMPLETE:
         return SERVER_EXITED
-    if task_outcome(task) is Outcome.FAILED or was_evicted(task.status):
+    if task_outcome(task) is AttemptOutcome.FAILED or was_evicted(task.status):
         return task.status.error or why_ended(task)
     node = slots.node(task.node_id)
     how = "was drained" if is_drained(node) and not is_down(node) else "went down"

@@ -15,15 +15,21 @@ from __future__ import annotations
 import enum
 from collections.abc import Sequence
 
-from swarmtui.manager.orchestrator.slots import Slot, Slots, Step
+from swarmtui.manager.orchestrator.slots import Slot, Slots, SlotStep
 from swarmtui.manager.reconciler import Narration
 from swarmtui.manager.tasks import set_all_desired, task_name, was_assigned
 from swarmtui.objects.health import fails_health_check, is_unhealthy
 from swarmtui.objects.operations import Create, Operation
 from swarmtui.objects.records import Task
 from swarmtui.objects.slots.lifecycle import ended_by_itself, has_ended, is_runnable
-from swarmtui.objects.slots.outcomes import Outcome, has_completed, task_outcome
-from swarmtui.objects.slots.restart_rule import Cause, is_attempt, is_retried_by_update, may_restart, restart_cause
+from swarmtui.objects.slots.outcomes import AttemptOutcome, has_completed, task_outcome
+from swarmtui.objects.slots.restart_rule import (
+    ReplacementCause,
+    is_attempt,
+    is_retried_by_update,
+    may_restart,
+    restart_cause,
+)
 from swarmtui.objects.specs import UpdateConfig
 from swarmtui.objects.states import TaskState, UpdateOrder
 from swarmtui.objects.updates import awaits_update
@@ -75,9 +81,9 @@ def tasks_to_shut_down(slots: Slots, slot: Slot, new: Task, config: UpdateConfig
 def is_failing(slots: Slots, slot: Slot) -> bool:
     """Whether an up-to-date task has failed in this slot and none is running."""
     tried = _up_to_date_attempts(slots, slot)
-    if not tried or any(map(is_serving, tried)) or task_outcome(tried[-1]) is Outcome.PASSED:
+    if not tried or any(map(is_serving, tried)) or task_outcome(tried[-1]) is AttemptOutcome.PASSED:
         return False
-    return any(task_outcome(task) is Outcome.FAILED for task in tried)
+    return any(task_outcome(task) is AttemptOutcome.FAILED for task in tried)
 
 
 def has_or_had_node(slots: Slots, slot: Slot) -> bool:
@@ -109,7 +115,7 @@ def is_first_attempt(slots: Slots, slot: Slot) -> bool:
     return not any(ended_by_itself(task) or fails_health_check(task) for task in _up_to_date_attempts(slots, slot))
 
 
-def replace_outdated(slots: Slots, slot: Slot, config: UpdateConfig) -> Step:
+def replace_outdated(slots: Slots, slot: Slot, config: UpdateConfig) -> SlotStep:
     start_first = config.order is UpdateOrder.START_FIRST and not waits_for_dependency(slots, slot)
     task = slots.next_task(slot, start_first=start_first)
     old = _current_tasks(slot)
@@ -122,7 +128,7 @@ def replace_outdated(slots: Slots, slot: Slot, config: UpdateConfig) -> Step:
     what = "restarting" if slots.service.restarted else "updating to the new spec"
     text = f"{task_name(old[0], node)}: {what}, {how}"
     data = {"name": task.name, "service": slots.service.id, "replaces": old[0].id}
-    return Step(operations, (Narration("task", text, object=task.id, data=data),))
+    return SlotStep(operations, (Narration("task", text, object=task.id, data=data),))
 
 
 def _current_tasks(slot: Slot) -> tuple[Task, ...]:
@@ -157,7 +163,7 @@ def _is_out_of_restarts(slots: Slots, slot: Slot) -> bool:
     if not tried:
         return False
     cause = restart_cause(tried[-1], slots.node(tried[-1].node_id))
-    if cause is None or cause is Cause.STOPPED:  # the leader stopped it, as in a rollback
+    if cause is None or cause is ReplacementCause.STOPPED:  # the leader stopped it, as in a rollback
         return False
     return not may_restart(tried[-1], cause, slot.tasks, slots.service)
 

@@ -22,7 +22,7 @@ from swarmtui.raft.messages import AnyMessage
 from swarmtui.wire.calls import PeerRole
 from swarmtui.wire.channels import Channel
 from swarmtui.wire.connection import Connection
-from swarmtui.wire.dial import DialFailed, HungUp, Refused
+from swarmtui.wire.dial import DialFailed, DialRefused, HungUp
 
 REDIAL_FIRST_S = 0.02
 REDIAL_MAX_S = 0.5
@@ -202,7 +202,7 @@ class Peers:
                 return
             try:
                 connection = await self._dial(peer.node_id, peer.address)
-            except Refused:
+            except DialRefused:
                 pause_s = max(pause_s, REDIAL_FIRST_S)
                 if peer.connection is None:
                     self._events.refused(peer.node_id)

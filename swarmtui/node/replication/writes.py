@@ -26,7 +26,7 @@ LOST_LEADER_S = 0.1  # how long to wait for a new leader after a client reports 
 RETRY_RULES = frozenset({NOT_LEADER, WRONG_TERM, TRANSFER})
 
 
-class NotSent(Exception):
+class WriteNotSent(Exception):
     """The write did not reach the leader's log."""
 
 
@@ -99,7 +99,7 @@ class WriteRouter:
         try:
             proposal = Propose(call.bundle, timeout_s, forwarded=True)
             answer = await self._forward(leader, proposal, timeout_s * NODE_CLOCK.factor)  # in real seconds
-        except NotSent as error:
+        except WriteNotSent as error:
             return _Retry(str(error))
         except Lost as error:
             unknown = Outcome(Fate.UNKNOWN, rule=LOST, reason=f"sent to the leader, but {error}; {CHECK_BEFORE_RETRY}")

@@ -12,7 +12,7 @@ from swarmtui.node.reporting.events import Events
 from swarmtui.raft.effects import Narrate, RoleChanged
 from swarmtui.raft.reasons import Why
 from swarmtui.stretched_clock import NODE_CLOCK
-from swarmtui.wire.admission import Refusal
+from swarmtui.wire.admission import RefusedInput
 
 EVENTS_PER_SECOND_MAX = 10
 SAME_REASON_S = 10.0  # between events for the same reason, since a refused peer keeps retrying
@@ -25,7 +25,7 @@ class Refusals:
         self._reported = 0
         self._suppressed = 0
 
-    def report(self, refusal: Refusal) -> None:
+    def report(self, refusal: RefusedInput) -> None:
         second = int(trio.current_time())
         if second != self._second:
             if self._suppressed:

@@ -19,7 +19,13 @@ from swarmtui.objects.records import FailureStreak, Node, Service, Task
 from swarmtui.objects.slots.exits import SERVER_EXITED, TaskExit, failure_streak, unrequested_exit
 from swarmtui.objects.slots.lifecycle import creation_order, has_ended, is_runnable, is_running
 from swarmtui.objects.slots.outcomes import has_completed, has_exited_too_soon
-from swarmtui.objects.slots.restart_rule import Cause, is_attempt, is_retried_by_update, may_restart, restart_cause
+from swarmtui.objects.slots.restart_rule import (
+    ReplacementCause,
+    is_attempt,
+    is_retried_by_update,
+    may_restart,
+    restart_cause,
+)
 from swarmtui.objects.specs import ReplicatedMode
 from swarmtui.objects.states import NodeState, TaskState
 
@@ -137,9 +143,9 @@ def _is_replaced(last: Task, staying: Sequence[Task], service: Service, node: No
     """Whether the leader replaces a slot's last task, which has ended or is on a node that is down."""
     if predates_start(last, service) or is_retried_by_update(last, service):
         return True
-    cause = restart_cause(last, node) if has_ended(last) else Cause.LOST
+    cause = restart_cause(last, node) if has_ended(last) else ReplacementCause.LOST
     assert cause is not None
-    if cause is Cause.ENDED and last.spec.restart_policy.max_attempts and not is_runnable(last):
+    if cause is ReplacementCause.ENDED and last.spec.restart_policy.max_attempts and not is_runnable(last):
         return False  # The leader has given up. Its word counts, because Docker's counts the attempts in another way.
     return may_restart(last, cause, staying, service)
 
@@ -151,7 +157,7 @@ def _why_failed(last: Task, nodes: Mapping[str, Node]) -> str:
         return f"{node_name} is down"
     if last.status.state is TaskState.COMPLETE:
         return SERVER_EXITED if has_exited_too_soon(last) else "exited with code 0, and has no restart attempts left"
-    if restart_cause(last, node) is Cause.DRAINED:
+    if restart_cause(last, node) is ReplacementCause.DRAINED:
         return f"{node_name} is drained"
     return last.status.error or last.status.state.word
 

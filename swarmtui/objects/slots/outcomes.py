@@ -21,18 +21,18 @@ from swarmtui.objects.slots.lifecycle import ended_by_itself
 from swarmtui.objects.states import RestartCondition, TaskState
 
 
-class Outcome(enum.Enum):
+class AttemptOutcome(enum.Enum):
     PENDING = enum.auto()
     PASSED = enum.auto()
     FAILED = enum.auto()
 
 
-def task_outcome(task: Task) -> Outcome:
+def task_outcome(task: Task) -> AttemptOutcome:
     if task.status.passed_monitor or has_completed(task):
-        return Outcome.PASSED
+        return AttemptOutcome.PASSED
     if ended_by_itself(task) or fails_health_check(task):
-        return Outcome.FAILED
-    return Outcome.PENDING
+        return AttemptOutcome.FAILED
+    return AttemptOutcome.PENDING
 
 
 def has_completed(task: Task) -> bool:

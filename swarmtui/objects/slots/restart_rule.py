@@ -28,12 +28,12 @@ from swarmtui.objects.node_states import is_down, is_drained
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.slots.lifecycle import creation_order, died_with_its_node, ended_by_itself, has_ended, is_runnable
-from swarmtui.objects.slots.outcomes import Outcome, task_outcome
+from swarmtui.objects.slots.outcomes import AttemptOutcome, task_outcome
 from swarmtui.objects.states import RestartCondition, TaskState
 from swarmtui.objects.updates import awaits_update, is_under_way, update_start_version
 
 
-class Cause(enum.Enum):
+class ReplacementCause(enum.Enum):
     """Why a runnable task needs a replacement."""
 
     ENDED = "ended"
@@ -43,34 +43,34 @@ class Cause(enum.Enum):
     EVICTED = "evicted"
 
 
-def restart_cause(task: Task, node: Node | None) -> Cause | None:
+def restart_cause(task: Task, node: Node | None) -> ReplacementCause | None:
     """Return why the task must be replaced, or None. `node` is None if the task is unassigned or its node is gone."""
     if has_ended(task):
-        return Cause.ENDED if ended_by_itself(task) else _cause_of_external_stop(task, node)
+        return ReplacementCause.ENDED if ended_by_itself(task) else _cause_of_external_stop(task, node)
     if not task.node_id:
         return None
     if is_down(node):
-        return Cause.LOST
-    return Cause.DRAINED if is_drained(node) else None
+        return ReplacementCause.LOST
+    return ReplacementCause.DRAINED if is_drained(node) else None
 
 
-def _cause_of_external_stop(task: Task, node: Node | None) -> Cause:
+def _cause_of_external_stop(task: Task, node: Node | None) -> ReplacementCause:
     if task.status.state is TaskState.ORPHANED or died_with_its_node(task):
-        return Cause.LOST
+        return ReplacementCause.LOST
     if was_evicted(task.status):
-        return Cause.EVICTED
-    return Cause.DRAINED if is_drained(node) else Cause.STOPPED
+        return ReplacementCause.EVICTED
+    return ReplacementCause.DRAINED if is_drained(node) else ReplacementCause.STOPPED
 
 
-def may_restart(task: Task, cause: Cause, slot_tasks: Iterable[Task], service: Service) -> bool:
+def may_restart(task: Task, cause: ReplacementCause, slot_tasks: Iterable[Task], service: Service) -> bool:
     policy = service.spec.task_template.restart_policy
-    if cause is Cause.STOPPED and is_runnable(task):
+    if cause is ReplacementCause.STOPPED and is_runnable(task):
         return True
     if predates_start(task, service):
         return True
     if policy.condition is RestartCondition.NONE:
         return False
-    if cause is not Cause.ENDED:
+    if cause is not ReplacementCause.ENDED:
         return True
     if task.status.state is TaskState.COMPLETE and (service.is_job or policy.condition is RestartCondition.ON_FAILURE):
         return False
@@ -106,7 +106,7 @@ def is_attempt(task: Task, service: Service, node: Node | None = None) -> bool:
 
 def is_retried_by_update(task: Task, service: Service) -> bool:
     """Whether an update tries this ended task's slot again, because it was resumed or applied again after that."""
-    if is_runnable(task) or not task.monitor_s or task_outcome(task) is Outcome.PASSED:
+    if is_runnable(task) or not task.monitor_s or task_outcome(task) is AttemptOutcome.PASSED:
         return False
     if is_under_way(service):
         return task.version <= update_start_version(service)

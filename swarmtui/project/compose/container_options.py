@@ -14,7 +14,7 @@ from swarmtui.objects.notations import check_signal
 from swarmtui.objects.specs import ContainerSpec, Dependency, Hook
 from swarmtui.parsing.command_text import read_container_argv
 from swarmtui.parsing.env_file import read_env_file
-from swarmtui.parsing.tables import Table
+from swarmtui.parsing.tables import FileTable
 from swarmtui.project.compose.engine_keys import ENGINE_KEYS, keys_below, read_engine_fields, value_at
 from swarmtui.project.compose.engine_values import as_list, pattern_reader, platform, read_text, texts
 
@@ -30,7 +30,7 @@ _pull_policy = pattern_reader(
 
 
 def with_container_options(
-    spec: ContainerSpec, table: Table, read_file: Callable[[str], str] | None, environment: Mapping[str, str]
+    spec: ContainerSpec, table: FileTable, read_file: Callable[[str], str] | None, environment: Mapping[str, str]
 ) -> ContainerSpec:
     def read(name: str) -> str:
         if read_file is None:
@@ -59,7 +59,7 @@ def with_container_options(
     )
 
 
-def skip_container_options(table: Table) -> None:
+def skip_container_options(table: FileTable) -> None:
     keys = (*(row.key for row in ENGINE_KEYS), *_OTHER_KEYS)
     table.problems.skipped.update(table.at(key) for key in keys if value_at(table, key) is not None)
 
@@ -111,12 +111,12 @@ def _read_label_files(files: list[str], read: Callable[[str], str], environment:
     return labels
 
 
-def _read_hooks(service: Table, key: str) -> tuple[Hook, ...]:
+def _read_hooks(service: FileTable, key: str) -> tuple[Hook, ...]:
     hooks = []
     known = ("command", "user", "privileged", "working_dir", "environment")
     for position, item in enumerate(as_list(service.raw(key, []))):
         with service.problems.collecting():
-            table = Table(item, f"{service.at(key)}[{position}]", known, service.problems)
+            table = FileTable(item, f"{service.at(key)}[{position}]", known, service.problems)
             hook = Hook(
                 command=table.read("command", read_container_argv),
                 user=table.read("user", read_text, ""),

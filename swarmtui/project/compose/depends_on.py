@@ -15,11 +15,19 @@ from swarmtui.objects.image_label import with_image_label
 from swarmtui.objects.secret_references import CONFIG, SECRET, references_of, target_path
 from swarmtui.objects.specs import ContainerSpec, Dependency, ServiceSpec
 from swarmtui.objects.states import DependencyCondition, RestartCondition
-from swarmtui.parsing.tables import InvalidClusterFile, Problems, Table, as_choice, as_text, describe_value, typo_hint
+from swarmtui.parsing.tables import (
+    FileTable,
+    InvalidClusterFile,
+    Problems,
+    as_choice,
+    as_text,
+    describe_value,
+    typo_hint,
+)
 from swarmtui.project.compose.container_options import shared_services
 
 
-def read_dependencies(table: Table) -> tuple[Dependency, ...]:
+def read_dependencies(table: FileTable) -> tuple[Dependency, ...]:
     """Read a service's `depends_on`: a list of names, or a table keyed by name."""
     value = table.raw("depends_on", [])
     if isinstance(value, str):
@@ -35,15 +43,15 @@ def read_dependencies(table: Table) -> tuple[Dependency, ...]:
     return tuple(_read_dependency(name, item, table) for name, item in value.items())
 
 
-def _read_name(item: Any, table: Table) -> str:
+def _read_name(item: Any, table: FileTable) -> str:
     try:
         return as_text(item)
     except ValueError as error:
         raise InvalidClusterFile(table.at("depends_on"), str(error)) from None
 
 
-def _read_dependency(name: str, value: Any, table: Table) -> Dependency:
-    one = Table(value, f"{table.at('depends_on')}.{name}", ("condition", "required", "restart"), table.problems)
+def _read_dependency(name: str, value: Any, table: FileTable) -> Dependency:
+    one = FileTable(value, f"{table.at('depends_on')}.{name}", ("condition", "required", "restart"), table.problems)
     condition = one.read("condition", _parse_condition, DependencyCondition.STARTED)
     return Dependency(name, condition, one.flag("required", True), one.flag("restart", False))
 

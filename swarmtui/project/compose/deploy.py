@@ -9,7 +9,7 @@ from swarmtui.objects.constraints import is_label_key, parse_constraint, spellin
 from swarmtui.objects.quantities import parse_duration_ns
 from swarmtui.objects.specs import REPLICAS_MAX, Placement, RestartPolicy, UpdateConfig
 from swarmtui.objects.states import FailureAction, RestartCondition, UpdateOrder
-from swarmtui.parsing.tables import Table, as_choice, as_integer, as_text, describe_value, typo_hint
+from swarmtui.parsing.tables import FileTable, as_choice, as_integer, as_text, describe_value, typo_hint
 from swarmtui.project.compose.keys import UPDATE_KEYS
 
 ATTEMPTS_MAX = 2**31 - 1
@@ -23,7 +23,7 @@ _RESTARTS = {
 _CONSTRAINT_KEYS = ("node.id", "node.hostname", "node.ip", "node.role", "node.platform.os", "node.platform.arch")
 
 
-def read_restart_policy(service: Table, deploy: Table) -> RestartPolicy:
+def read_restart_policy(service: FileTable, deploy: FileTable) -> RestartPolicy:
     """Read the restart policy. `deploy.restart_policy` takes precedence over the short form `restart`."""
     plain = service.read("restart", read_restart, RestartPolicy())
     if "restart_policy" not in deploy:
@@ -50,7 +50,7 @@ def read_restart(value: Any) -> RestartPolicy:
     return RestartPolicy(_RESTARTS[word], max_attempts=as_integer(attempts or 0, 0, ATTEMPTS_MAX))
 
 
-def read_placement(deploy: Table, warn: Callable[[str], object]) -> Placement:
+def read_placement(deploy: FileTable, warn: Callable[[str], object]) -> Placement:
     table = deploy.table("placement", ("constraints", "preferences", "max_replicas_per_node"))
     written: tuple[str, ...] = table.read("constraints", _parse_constraints, ())
     for warning in spelling_warnings(written):
@@ -105,7 +105,7 @@ def parse_preference(text: str) -> str:
     return check_spread_label(descriptor.strip())
 
 
-def read_update_config(deploy: Table, key: str) -> UpdateConfig:
+def read_update_config(deploy: FileTable, key: str) -> UpdateConfig:
     table, default = deploy.table(key, UPDATE_KEYS), UpdateConfig()
     action = table.choice("failure_action", FailureAction, default.failure_action)
     if key == "rollback_config" and action is FailureAction.ROLLBACK:

@@ -9,13 +9,13 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import Any, NamedTuple
 
-from swarmtui.parsing.tables import Table, as_flag, as_pairs
+from swarmtui.parsing.tables import FileTable, as_flag, as_pairs
 from swarmtui.project.compose import engine_values as values
 from swarmtui.project.compose.engine_values import integer_reader, list_of, one_of, pattern_reader, read_text, texts
 from swarmtui.project.compose.networks import read_mac_address
 
 
-class Row(NamedTuple):
+class EngineKey(NamedTuple):
     key: str
     read: values.Reader
     field: str
@@ -33,71 +33,73 @@ _weight = integer_reader(0, 1000)
 _rates = values.device_list_reader("rate", values.read_size)
 
 ENGINE_KEYS = (
-    Row("annotations", as_pairs, "HostConfig.Annotations"),
-    Row("blkio_config.device_read_bps", _rates, "HostConfig.BlkioDeviceReadBps"),
-    Row("blkio_config.device_read_iops", _rates, "HostConfig.BlkioDeviceReadIOps"),
-    Row("blkio_config.device_write_bps", _rates, "HostConfig.BlkioDeviceWriteBps"),
-    Row("blkio_config.device_write_iops", _rates, "HostConfig.BlkioDeviceWriteIOps"),
-    Row("blkio_config.weight", _weight, "HostConfig.BlkioWeight"),
-    Row("blkio_config.weight_device", values.device_list_reader("weight", _weight), "HostConfig.BlkioWeightDevice"),
-    Row("cap_add", _capabilities, "HostConfig.CapAdd"),
-    Row("cap_drop", _capabilities, "HostConfig.CapDrop"),
-    Row("cgroup", one_of("host", "private"), "HostConfig.CgroupnsMode"),
-    Row("cgroup_parent", read_text, "HostConfig.CgroupParent"),
-    Row("cpu_count", integer_reader(), "HostConfig.CpuCount"),
-    Row("cpu_percent", integer_reader(0, 100), "HostConfig.CpuPercent"),
-    Row("cpu_period", values.read_microseconds, "HostConfig.CpuPeriod"),
-    Row("cpu_quota", values.read_microseconds, "HostConfig.CpuQuota"),
-    Row("cpu_rt_period", values.read_microseconds, "HostConfig.CpuRealtimePeriod"),
-    Row("cpu_rt_runtime", values.read_microseconds, "HostConfig.CpuRealtimeRuntime"),
-    Row("cpu_shares", integer_reader(), "HostConfig.CpuShares"),
-    Row("cpuset", _cpuset, "HostConfig.CpusetCpus"),
-    Row("deploy.resources.reservations.devices", values.read_device_requests, "HostConfig.DeviceRequests"),
-    Row("device_cgroup_rules", _device_rules, "HostConfig.DeviceCgroupRules"),
-    Row("devices", values.read_devices, "HostConfig.Devices"),
-    Row("devices", values.read_cdi_devices, "HostConfig.DeviceRequests"),
-    Row("dns", list_of(values.read_address), "HostConfig.Dns"),
-    Row("dns_opt", texts, "HostConfig.DnsOptions"),
-    Row("dns_search", texts, "HostConfig.DnsSearch"),
-    Row("domainname", read_text, "Domainname"),
-    Row("expose", values.read_exposed_ports, "ExposedPorts"),
-    Row("mac_address", read_mac_address, "MacAddress"),
-    Row("extra_hosts", values.read_hosts, "HostConfig.ExtraHosts"),
-    Row("gpus", values.read_gpus, "HostConfig.DeviceRequests"),
-    Row("group_add", texts, "HostConfig.GroupAdd"),
-    Row("hostname", read_text, "Hostname"),
-    Row("init", as_flag, "HostConfig.Init"),
-    Row("ipc", _ipc, "HostConfig.IpcMode"),
-    Row("isolation", read_text, "HostConfig.Isolation"),
-    Row("logging", values.read_log_driver, "HostConfig.LogConfig.Type"),
-    Row("logging.options", as_pairs, "HostConfig.LogConfig.Config"),
-    Row("mem_reservation", values.read_size, "HostConfig.MemoryReservation"),
-    Row("mem_swappiness", integer_reader(-1, 100), "HostConfig.MemorySwappiness"),
-    Row("memswap_limit", values.read_size_or_unlimited, "HostConfig.MemorySwap"),
-    Row("oci_runtime", read_text, "HostConfig.Runtime"),  # called `runtime` in a Compose file
-    Row("oom_kill_disable", as_flag, "HostConfig.OomKillDisable"),
-    Row("oom_score_adj", integer_reader(-1000, 1000), "HostConfig.OomScoreAdj"),
-    Row("pid", _pid, "HostConfig.PidMode"),
-    Row("privileged", as_flag, "HostConfig.Privileged"),
-    Row("read_only", as_flag, "HostConfig.ReadonlyRootfs"),
-    Row("security_opt", _security, "HostConfig.SecurityOpt"),
-    Row("shm_size", values.read_size, "HostConfig.ShmSize"),
-    Row("storage_opt", as_pairs, "HostConfig.StorageOpt"),
-    Row("sysctls", as_pairs, "HostConfig.Sysctls"),
-    Row("ulimits", values.read_ulimits, "HostConfig.Ulimits"),
-    Row("userns_mode", read_text, "HostConfig.UsernsMode"),
-    Row("uts", one_of("host", "private"), "HostConfig.UTSMode"),
-    Row("volumes_from", _volume_owners, "HostConfig.VolumesFrom"),
+    EngineKey("annotations", as_pairs, "HostConfig.Annotations"),
+    EngineKey("blkio_config.device_read_bps", _rates, "HostConfig.BlkioDeviceReadBps"),
+    EngineKey("blkio_config.device_read_iops", _rates, "HostConfig.BlkioDeviceReadIOps"),
+    EngineKey("blkio_config.device_write_bps", _rates, "HostConfig.BlkioDeviceWriteBps"),
+    EngineKey("blkio_config.device_write_iops", _rates, "HostConfig.BlkioDeviceWriteIOps"),
+    EngineKey("blkio_config.weight", _weight, "HostConfig.BlkioWeight"),
+    EngineKey(
+        "blkio_config.weight_device", values.device_list_reader("weight", _weight), "HostConfig.BlkioWeightDevice"
+    ),
+    EngineKey("cap_add", _capabilities, "HostConfig.CapAdd"),
+    EngineKey("cap_drop", _capabilities, "HostConfig.CapDrop"),
+    EngineKey("cgroup", one_of("host", "private"), "HostConfig.CgroupnsMode"),
+    EngineKey("cgroup_parent", read_text, "HostConfig.CgroupParent"),
+    EngineKey("cpu_count", integer_reader(), "HostConfig.CpuCount"),
+    EngineKey("cpu_percent", integer_reader(0, 100), "HostConfig.CpuPercent"),
+    EngineKey("cpu_period", values.read_microseconds, "HostConfig.CpuPeriod"),
+    EngineKey("cpu_quota", values.read_microseconds, "HostConfig.CpuQuota"),
+    EngineKey("cpu_rt_period", values.read_microseconds, "HostConfig.CpuRealtimePeriod"),
+    EngineKey("cpu_rt_runtime", values.read_microseconds, "HostConfig.CpuRealtimeRuntime"),
+    EngineKey("cpu_shares", integer_reader(), "HostConfig.CpuShares"),
+    EngineKey("cpuset", _cpuset, "HostConfig.CpusetCpus"),
+    EngineKey("deploy.resources.reservations.devices", values.read_device_requests, "HostConfig.DeviceRequests"),
+    EngineKey("device_cgroup_rules", _device_rules, "HostConfig.DeviceCgroupRules"),
+    EngineKey("devices", values.read_devices, "HostConfig.Devices"),
+    EngineKey("devices", values.read_cdi_devices, "HostConfig.DeviceRequests"),
+    EngineKey("dns", list_of(values.read_address), "HostConfig.Dns"),
+    EngineKey("dns_opt", texts, "HostConfig.DnsOptions"),
+    EngineKey("dns_search", texts, "HostConfig.DnsSearch"),
+    EngineKey("domainname", read_text, "Domainname"),
+    EngineKey("expose", values.read_exposed_ports, "ExposedPorts"),
+    EngineKey("mac_address", read_mac_address, "MacAddress"),
+    EngineKey("extra_hosts", values.read_hosts, "HostConfig.ExtraHosts"),
+    EngineKey("gpus", values.read_gpus, "HostConfig.DeviceRequests"),
+    EngineKey("group_add", texts, "HostConfig.GroupAdd"),
+    EngineKey("hostname", read_text, "Hostname"),
+    EngineKey("init", as_flag, "HostConfig.Init"),
+    EngineKey("ipc", _ipc, "HostConfig.IpcMode"),
+    EngineKey("isolation", read_text, "HostConfig.Isolation"),
+    EngineKey("logging", values.read_log_driver, "HostConfig.LogConfig.Type"),
+    EngineKey("logging.options", as_pairs, "HostConfig.LogConfig.Config"),
+    EngineKey("mem_reservation", values.read_size, "HostConfig.MemoryReservation"),
+    EngineKey("mem_swappiness", integer_reader(-1, 100), "HostConfig.MemorySwappiness"),
+    EngineKey("memswap_limit", values.read_size_or_unlimited, "HostConfig.MemorySwap"),
+    EngineKey("oci_runtime", read_text, "HostConfig.Runtime"),  # called `runtime` in a Compose file
+    EngineKey("oom_kill_disable", as_flag, "HostConfig.OomKillDisable"),
+    EngineKey("oom_score_adj", integer_reader(-1000, 1000), "HostConfig.OomScoreAdj"),
+    EngineKey("pid", _pid, "HostConfig.PidMode"),
+    EngineKey("privileged", as_flag, "HostConfig.Privileged"),
+    EngineKey("read_only", as_flag, "HostConfig.ReadonlyRootfs"),
+    EngineKey("security_opt", _security, "HostConfig.SecurityOpt"),
+    EngineKey("shm_size", values.read_size, "HostConfig.ShmSize"),
+    EngineKey("storage_opt", as_pairs, "HostConfig.StorageOpt"),
+    EngineKey("sysctls", as_pairs, "HostConfig.Sysctls"),
+    EngineKey("ulimits", values.read_ulimits, "HostConfig.Ulimits"),
+    EngineKey("userns_mode", read_text, "HostConfig.UsernsMode"),
+    EngineKey("uts", one_of("host", "private"), "HostConfig.UTSMode"),
+    EngineKey("volumes_from", _volume_owners, "HostConfig.VolumesFrom"),
 )
 
 
-def keys_below(rows: Iterable[Row], prefix: str = "") -> tuple[str, ...]:
+def keys_below(rows: Iterable[EngineKey], prefix: str = "") -> tuple[str, ...]:
     """Return the rows' keys directly below `prefix`, which is empty or ends with a dot."""
     below = (row.key.removeprefix(prefix) for row in rows if row.key.startswith(prefix))
     return tuple(dict.fromkeys(key.partition(".")[0] for key in below))
 
 
-def value_at(table: Table, key: str) -> Any:
+def value_at(table: FileTable, key: str) -> Any:
     """Return the value of a dotted key, or None."""
     first, *rest = key.split(".")
     value = table.raw(first)
@@ -106,7 +108,7 @@ def value_at(table: Table, key: str) -> Any:
     return value
 
 
-def read_engine_fields(table: Table, rows: Sequence[Row]) -> dict[str, Any]:
+def read_engine_fields(table: FileTable, rows: Sequence[EngineKey]) -> dict[str, Any]:
     """Return the engine fields that the table sets, and report invalid values."""
     found: dict[str, Any] = {}
     for key, read, field in rows:

@@ -13,11 +13,11 @@ from __future__ import annotations
 from typing import Any
 from urllib.parse import urlsplit
 
-from swarmtui.objects.health import Kind
+from swarmtui.objects.health import CheckKind
 from swarmtui.objects.quantities import parse_duration_ns
 from swarmtui.objects.specs import PORT_MAX, HealthConfig
 from swarmtui.objects.templates import check_template, fill_template
-from swarmtui.parsing.tables import Table, as_entries, as_integer, as_text, describe_value
+from swarmtui.parsing.tables import FileTable, as_entries, as_integer, as_text, describe_value
 
 RETRIES_MAX = 1000
 HEALTH_KEYS = (
@@ -37,13 +37,13 @@ _LOOPBACK = ("localhost", "127.0.0.1", "::1")
 _TEST_HINT = 'use a shell command, or a list such as ["CMD", "pg_isready"]'
 
 
-def read_health(table: Table, has_image: bool) -> HealthConfig | None:
+def read_health(table: FileTable, has_image: bool) -> HealthConfig | None:
     """Read a service's `healthcheck` table, or return None if it has none."""
     if "healthcheck" not in table:
         return None
     health = table.table("healthcheck", HEALTH_KEYS)
     if health.flag("disable", False):
-        return HealthConfig((Kind.NONE,))
+        return HealthConfig((CheckKind.NONE,))
     tests = [key for key in _TESTS if key in health]
     if len(tests) > 1 or not (tests or has_image):
         message = f"has {' and '.join(tests)}; keep one" if tests else f"has no test; {_TEST_HINT}"
@@ -64,13 +64,13 @@ def read_health(table: Table, has_image: bool) -> HealthConfig | None:
 def parse_test(value: Any) -> tuple[str, ...]:
     """Parse Compose's `test`: a shell command, or a list that starts with CMD, CMD-SHELL or NONE."""
     if isinstance(value, str):
-        value = [Kind.SHELL.value, value]
+        value = [CheckKind.SHELL.value, value]
     if not isinstance(value, list):
         raise ValueError(f"must be a string or a list, not {describe_value(value)}; {_TEST_HINT}")
     kind, *words = as_entries(value) or [""]
-    if kind == Kind.NONE:
+    if kind == CheckKind.NONE:
         return (kind,)
-    if kind not in (Kind.COMMAND, Kind.SHELL):
+    if kind not in (CheckKind.COMMAND, CheckKind.SHELL):
         raise ValueError(f"must begin with CMD, CMD-SHELL or NONE, not {kind!r}; {_TEST_HINT}")
     if not any(word.strip() for word in words[:1]):
         raise ValueError(f"has no command; {_TEST_HINT}")
@@ -78,7 +78,7 @@ def parse_test(value: Any) -> tuple[str, ...]:
         raise ValueError("must not contain a NUL character")
     for word in words:
         check_template(word)
-    return (kind, " ".join(words)) if kind == Kind.SHELL else (kind, *words)
+    return (kind, " ".join(words)) if kind == CheckKind.SHELL else (kind, *words)
 
 
 def parse_retries(value: str | int) -> int:
@@ -93,7 +93,7 @@ def _parse_http(value: Any) -> tuple[str, ...]:
     if not example.isprintable() or " " in example:
         raise ValueError(f"invalid URL {address!r}: {valid}")
     if address.startswith("/"):
-        return (Kind.HTTP, address)
+        return (CheckKind.HTTP, address)
     try:
         parts = urlsplit(example)
         port = parts.port
@@ -101,18 +101,18 @@ def _parse_http(value: Any) -> tuple[str, ...]:
         raise ValueError(f"invalid URL {address!r}: {valid}") from None
     if parts.scheme != "http" or parts.hostname not in _LOOPBACK or port == 0:
         raise ValueError(f"unsupported URL {address!r}: {valid}")
-    return (Kind.HTTP, address)
+    return (CheckKind.HTTP, address)
 
 
 def _parse_tcp(value: Any) -> tuple[str, ...]:
     if value is True:
-        return (Kind.TCP,)
+        return (CheckKind.TCP,)
     if value is False:
         raise ValueError("must be true (the task's own port) or a port number; omit it for no health check")
     if isinstance(value, str) and "{{" in value and (example := _fill_with_samples(value)).isdecimal():
         as_integer(example, 1, PORT_MAX)
-        return (Kind.TCP, value)
-    return (Kind.TCP, str(as_integer(value, 1, PORT_MAX)))
+        return (CheckKind.TCP, value)
+    return (CheckKind.TCP, str(as_integer(value, 1, PORT_MAX)))
 
 
 def _fill_with_samples(text: str) -> str:
@@ -125,4 +125,4 @@ def _parse_output(value: Any) -> tuple[str, ...]:
     text = as_text(value)
     if not text.strip() or "\n" in text:
         raise ValueError("must be text from a single line that the program prints once it is ready")
-    return (Kind.OUTPUT, text)
+    return (CheckKind.OUTPUT, text)

@@ -8,7 +8,7 @@ import attrs
 
 from swarmtui.objects.schedules import check_schedule, check_timezone
 from swarmtui.objects.specs import REPLICAS_MAX, ReplicatedMode, ServiceMode
-from swarmtui.parsing.tables import Table, describe_value
+from swarmtui.parsing.tables import FileTable, describe_value
 
 MODES: dict[str, type[ServiceMode]] = {mode.WORD: mode for mode in get_args(ServiceMode)}
 
@@ -39,7 +39,7 @@ def with_setting(mode: ServiceMode, name: str, value: Any) -> ServiceMode:
     return attrs.evolve(mode, **{name: value})
 
 
-def read_mode(service: Table, deploy: Table) -> ServiceMode:
+def read_mode(service: FileTable, deploy: FileTable) -> ServiceMode:
     word = deploy.read("mode", check_mode, ReplicatedMode.WORD)
     mode = new_mode(word, has_schedule="schedule" in service)
     scale = service.integer("scale", 1, high=REPLICAS_MAX)

@@ -9,8 +9,8 @@ import attrs
 
 from swarmtui.objects.specs import Mount
 from swarmtui.objects.states import MountType
-from swarmtui.parsing.tables import Table, as_flag, as_pairs
-from swarmtui.project.compose.engine_keys import Row, keys_below, read_engine_fields
+from swarmtui.parsing.tables import FileTable, as_flag, as_pairs
+from swarmtui.project.compose.engine_keys import EngineKey, keys_below, read_engine_fields
 from swarmtui.project.compose.engine_values import integer_reader, one_of, read_size, read_text
 
 _PROPAGATIONS = ("private", "rprivate", "shared", "rshared", "slave", "rslave")
@@ -29,16 +29,16 @@ def _tmpfs_mode(value: Any) -> int:
 
 
 MOUNT_KEYS = (
-    Row("bind.create_host_path", as_flag, "create_source"),
-    Row("bind.propagation", one_of(*_PROPAGATIONS), "BindOptions.Propagation"),
-    Row("bind.recursive", lambda value: _RECURSIVE[one_of(*_RECURSIVE)(value)], "BindOptions"),
-    Row("bind.selinux", lambda value: [one_of("z", "Z")(value)], "flags"),
-    Row("image.subpath", read_text, "ImageOptions.Subpath"),
-    Row("tmpfs.size", read_size, "TmpfsOptions.SizeBytes"),
-    Row("tmpfs.mode", _tmpfs_mode, "TmpfsOptions.Mode"),
-    Row("volume.labels", as_pairs, "VolumeOptions.Labels"),
-    Row("volume.nocopy", as_flag, "VolumeOptions.NoCopy"),
-    Row("volume.subpath", read_text, "VolumeOptions.Subpath"),
+    EngineKey("bind.create_host_path", as_flag, "create_source"),
+    EngineKey("bind.propagation", one_of(*_PROPAGATIONS), "BindOptions.Propagation"),
+    EngineKey("bind.recursive", lambda value: _RECURSIVE[one_of(*_RECURSIVE)(value)], "BindOptions"),
+    EngineKey("bind.selinux", lambda value: [one_of("z", "Z")(value)], "flags"),
+    EngineKey("image.subpath", read_text, "ImageOptions.Subpath"),
+    EngineKey("tmpfs.size", read_size, "TmpfsOptions.SizeBytes"),
+    EngineKey("tmpfs.mode", _tmpfs_mode, "TmpfsOptions.Mode"),
+    EngineKey("volume.labels", as_pairs, "VolumeOptions.Labels"),
+    EngineKey("volume.nocopy", as_flag, "VolumeOptions.NoCopy"),
+    EngineKey("volume.subpath", read_text, "VolumeOptions.Subpath"),
 )
 """Maps mount keys to fields. A lower-case field belongs to `Mount`, a capitalized one to `HostConfig.Mounts`."""
 OPTION_KEYS = keys_below(MOUNT_KEYS)
@@ -59,7 +59,7 @@ def to_long_options(options: str, kind: MountType) -> dict[str, Any]:
     return keys
 
 
-def with_mount_options(mount: Mount, table: Table) -> Mount:
+def with_mount_options(mount: Mount, table: FileTable) -> Mount:
     own = mount.type.value
     ignored = {key for key in OPTION_KEYS if key != own and table.raw(key)}
     table.table(own, keys_below(MOUNT_KEYS, f"{own}."))  # called only to reject unknown keys

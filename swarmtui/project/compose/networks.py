@@ -21,7 +21,7 @@ from swarmtui.objects.networks import (
     network_owner,
 )
 from swarmtui.objects.specs import ContainerSpec, Dependency, EndpointSpec, ServiceSpec
-from swarmtui.parsing.tables import Table, as_scalar_text, as_text, describe_value, typo_hint
+from swarmtui.parsing.tables import FileTable, as_scalar_text, as_text, describe_value, typo_hint
 
 NETWORK_KEYS = ("networks", "network_mode", "links", "external_links")
 
@@ -37,17 +37,19 @@ _MAC_ADDRESS = re.compile(r"[0-9a-f]{2}([:-][0-9a-f]{2}){5}", re.IGNORECASE)
 _PRIORITY_MIN = -(2**31)
 
 
-def with_networks(services: Mapping[str, ServiceSpec], top: Table, notes: dict[str, None]) -> dict[str, ServiceSpec]:
+def with_networks(
+    services: Mapping[str, ServiceSpec], top: FileTable, notes: dict[str, None]
+) -> dict[str, ServiceSpec]:
     """Return the services with their network settings. `top` is the whole file. Warnings are added to `notes`."""
     declared = {}
     for key, value in top.read("networks", _as_table_by_name, dict[str, Any]()).items():
         with top.problems.collecting():
-            declared[key] = _read_network(key, Table(value, f"networks.{key}", _DEFINITION_KEYS, top.problems))
+            declared[key] = _read_network(key, FileTable(value, f"networks.{key}", _DEFINITION_KEYS, top.problems))
     result = dict(services)
     owners: dict[tuple[str, str], str] = {}
     for name, spec in services.items():
         own = {key: value for key, value in top.raw("services")[name].items() if key.lower() in NETWORK_KEYS}
-        table, warnings = Table(own, f"services.{name}", NETWORK_KEYS, top.problems), list[str]()
+        table, warnings = FileTable(own, f"services.{name}", NETWORK_KEYS, top.problems), list[str]()
         if not spec.task_template.is_container:
             top.problems.skipped.update(map(table.at, own))
             continue
@@ -63,7 +65,7 @@ def with_networks(services: Mapping[str, ServiceSpec], top: Table, notes: dict[s
 
 def _with_network_settings(
     spec: ServiceSpec,
-    table: Table,
+    table: FileTable,
     declared: Mapping[str, NetworkSpec],
     services: Mapping[str, ServiceSpec],
     warnings: list[str],
@@ -109,7 +111,7 @@ def _why_no_ports(container: ContainerSpec) -> str:
 
 
 def _read_mode_and_networks(
-    table: Table, declared: Mapping[str, NetworkSpec]
+    table: FileTable, declared: Mapping[str, NetworkSpec]
 ) -> tuple[str, tuple[NetworkAttachment, ...]]:
     if mode := table.text("network_mode", ""):
         if mode in (SERVICE_MODE, CONTAINER_MODE):
@@ -124,18 +126,18 @@ def _read_mode_and_networks(
     return "", attachments
 
 
-def _read_attachments(table: Table, declared: Mapping[str, NetworkSpec]) -> tuple[NetworkAttachment, ...]:
+def _read_attachments(table: FileTable, declared: Mapping[str, NetworkSpec]) -> tuple[NetworkAttachment, ...]:
     """Return a service's networks by priority and then name, or () if it just uses the default network."""
     ranked = {}
     for key, value in (table.read("networks", _as_table_by_name, None) or {DEFAULT_NETWORK: {}}).items():
-        one = Table(value, table.at(f"networks.{key}"), _ATTACHMENT_KEYS, table.problems)
+        one = FileTable(value, table.at(f"networks.{key}"), _ATTACHMENT_KEYS, table.problems)
         rank = -one.integer("priority", 0, low=_PRIORITY_MIN), key
         ranked[rank] = _read_attachment(one, declared.get(key, NetworkSpec(key)))
     attachments = tuple(ranked[rank] for rank in sorted(ranked))
     return () if attachments == (NetworkAttachment(),) else attachments
 
 
-def _read_attachment(table: Table, network: NetworkSpec) -> NetworkAttachment:
+def _read_attachment(table: FileTable, network: NetworkSpec) -> NetworkAttachment:
     interface = table.text("interface_name", "")
     attachment = NetworkAttachment(
         network,
@@ -155,7 +157,7 @@ def _read_attachment(table: Table, network: NetworkSpec) -> NetworkAttachment:
     return attachment
 
 
-def _read_network(key: str, table: Table) -> NetworkSpec:
+def _read_network(key: str, table: FileTable) -> NetworkSpec:
     name = table.text("name", "")
     if isinstance(table.raw("external"), dict):  # the older `external: {name: NAME}`
         return NetworkSpec(key, table.table("external", ("name",)).text("name", name or key), external=True)
@@ -163,7 +165,7 @@ def _read_network(key: str, table: Table) -> NetworkSpec:
         return NetworkSpec(key, name or key, external=True)
     ipam = table.table("ipam", ("driver", "config", "options"))
     pools = [
-        Table(value, ipam.at(f"config[{position}]"), attrs.fields_dict(AddressPool), table.problems)
+        FileTable(value, ipam.at(f"config[{position}]"), attrs.fields_dict(AddressPool), table.problems)
         for position, value in enumerate(ipam.read("config", _as_list, list[Any]()))
     ]
     driver, options = table.text("driver", "") or "bridge", table.pairs("driver_opts")
@@ -183,7 +185,7 @@ def _read_network(key: str, table: Table) -> NetworkSpec:
     )
 
 
-def _read_pool(table: Table) -> AddressPool:
+def _read_pool(table: FileTable) -> AddressPool:
     return AddressPool(
         table.read("subnet", _subnet, ""),
         table.read("ip_range", _subnet, ""),

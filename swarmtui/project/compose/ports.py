@@ -20,7 +20,7 @@ from swarmtui.objects.fixed_ports import auto_port_hint, fixed_target_port, has_
 from swarmtui.objects.specs import ANY_PORT, EPHEMERAL_PORTS, PORT_MAX, PortConfig, ServiceSpec
 from swarmtui.objects.states import PublishMode, UpdateOrder
 from swarmtui.parsing.located import Located
-from swarmtui.parsing.tables import DIGITS_MAX, InvalidClusterFile, Problems, Table, as_scalar_text, as_text
+from swarmtui.parsing.tables import DIGITS_MAX, FileTable, InvalidClusterFile, Problems, as_scalar_text, as_text
 from swarmtui.project.loader import ProjectReader
 
 RANGE_PORTS_MAX = 1024
@@ -38,7 +38,7 @@ _PROTOCOLS = ("tcp", "udp")
 _CONFLICT_HINT = "start one of them by name, or change a port"
 
 
-def read_ports(table: Table, is_container: bool) -> tuple[PortConfig, ...]:
+def read_ports(table: FileTable, is_container: bool) -> tuple[PortConfig, ...]:
     value = table.raw("ports", [])
     if not isinstance(value, list):
         value = [value]
@@ -102,7 +102,7 @@ def _parse_process_port(text: str | int) -> PortConfig:
 
 def _read_long_port(value: object, path: str, problems: Problems) -> PortConfig:
     """Parse a process's port in the long syntax: `{ published = 8080, target = 80 }`."""
-    table = Table(
+    table = FileTable(
         value, path, ("published", "target", "protocol", "mode", "name", "app_protocol"), problems, skipped=("host_ip",)
     )
     published = table.integer("published", low=0, high=PORT_MAX)
@@ -141,7 +141,7 @@ def _parse_port_range(published: str, text: object, hint: str) -> tuple[int, tup
 
 
 def _read_long_container_port(value: object, path: str, problems: Problems) -> PortConfig:
-    table = Table(
+    table = FileTable(
         value, path, ("published", "target", "protocol", "host_ip"), problems, skipped=("mode", "name", "app_protocol")
     )
     target = table.integer("target", low=1, high=PORT_MAX)

@@ -7,7 +7,7 @@ from typing import Any
 
 from swarmtui.objects.quantities import parse_memory_bytes, parse_nano_cpus
 from swarmtui.objects.specs import ResourceRequirements, Resources
-from swarmtui.parsing.tables import Table, as_integer
+from swarmtui.parsing.tables import FileTable, as_integer
 
 PIDS_MAX = 4 * 1024 * 1024  # the maximum on Linux
 
@@ -17,7 +17,7 @@ def parse_pids(value: str | int) -> int:
     return 0 if str(value) == "-1" else as_integer(value, 0, PIDS_MAX)
 
 
-def read_resources(service: Table, deploy: Table) -> ResourceRequirements:
+def read_resources(service: FileTable, deploy: FileTable) -> ResourceRequirements:
     resources = deploy.table("resources", ("limits", "reservations"))
     limits = resources.table("limits", ("cpus", "memory", "pids"), ("devices",))
     reservations = resources.table("reservations", ("cpus", "memory", "devices"), ("pids", "generic_resources"))

@@ -20,7 +20,7 @@ from swarmtui.objects.secret_references import (
     with_references,
 )
 from swarmtui.objects.specs import FileReference, ServiceSpec
-from swarmtui.parsing.tables import Table, as_integer, as_scalar_text, typo_hint
+from swarmtui.parsing.tables import FileTable, as_integer, as_scalar_text, typo_hint
 from swarmtui.project.cluster_nodes import named_tables
 
 REFERENCE_KEYS = ("source", "target", "uid", "gid", "mode")
@@ -46,7 +46,7 @@ class ValueSource:
     labels: Mapping[str, str] = {}
 
 
-def read_sources(top: Table, environment: Mapping[str, str]) -> tuple[ValueSource, ...]:
+def read_sources(top: FileTable, environment: Mapping[str, str]) -> tuple[ValueSource, ...]:
     """Read the top-level `secrets` and `configs`. Errors are added to `top.problems`."""
     sources: list[ValueSource] = []
     for kind in KINDS:
@@ -54,7 +54,7 @@ def read_sources(top: Table, environment: Mapping[str, str]) -> tuple[ValueSourc
         for key, value in named_tables(top, f"{kind}s"):
             if not isinstance(value, dict):  # the value may be the secret itself, so no error may quote it
                 value = {}
-            table = Table(value, f"{kind}s.{key}", (*origins, "name", "labels"), top.problems, _UNSUPPORTED_KEYS)
+            table = FileTable(value, f"{kind}s.{key}", (*origins, "name", "labels"), top.problems, _UNSUPPORTED_KEYS)
             source = read_source(kind, key, table, environment)
             if sum(map(bool, (source.file, source.variable, source.external, "content" in table))) != 1:
                 top.problems.add(table.path, f"needs exactly one of {', '.join(origins)}")
@@ -64,7 +64,7 @@ def read_sources(top: Table, environment: Mapping[str, str]) -> tuple[ValueSourc
     return tuple(sources)
 
 
-def read_source(kind: str, key: str, table: Table, environment: Mapping[str, str]) -> ValueSource:
+def read_source(kind: str, key: str, table: FileTable, environment: Mapping[str, str]) -> ValueSource:
     is_old_form = isinstance(table.raw("external"), dict)  # the older `external: {name: NAME}`
     name = (table.table("external", ("name",)) if is_old_form else table).text("name", "")
     try:
@@ -85,14 +85,14 @@ def read_source(kind: str, key: str, table: Table, environment: Mapping[str, str
     )
 
 
-def read_references(service: Table, kind: str, sources: Sequence[ValueSource]) -> tuple[FileReference, ...]:
+def read_references(service: FileTable, kind: str, sources: Sequence[ValueSource]) -> tuple[FileReference, ...]:
     """Read a service's secrets or configs, each a name or `{source, target}`. Raises InvalidClusterFile."""
     names = {source.key: source.name for source in sources if source.kind == kind}
     items = service.raw(f"{kind}s") or []
     found: dict[tuple[str, str], FileReference] = {}  # a later duplicate wins, for example to change the mode
     for item in items if isinstance(items, list) else [items]:
         long = item if isinstance(item, dict) else {"source": item}
-        reference = read_reference(Table(long, service.at(f"{kind}s"), REFERENCE_KEYS, service.problems))
+        reference = read_reference(FileTable(long, service.at(f"{kind}s"), REFERENCE_KEYS, service.problems))
         if reference.name in names:
             found[reference.name, reference.target] = _rename_reference(reference, names[reference.name])
         else:
@@ -107,7 +107,7 @@ def _rename_reference(reference: FileReference, name: str) -> FileReference:
     return attrs.evolve(reference, name=name, key=reference.key or reference.name)
 
 
-def read_reference(table: Table) -> FileReference:
+def read_reference(table: FileTable) -> FileReference:
     """Read one reference in the long syntax. Raises InvalidClusterFile."""
     name = table.text("source")
     uid, gid = (table.read(key, lambda value: as_integer(value, 0, OWNER_MAX), None) for key in ("uid", "gid"))

@@ -24,9 +24,9 @@ from swarmtui.objects.templates import VOLUME_VARIABLE_PREFIX, as_template, chec
 from swarmtui.parsing.command_text import read_argv, read_container_argv, read_program
 from swarmtui.parsing.env_file import read_env_file, read_raw_env_file
 from swarmtui.parsing.tables import (
+    FileTable,
     InvalidClusterFile,
     Problems,
-    Table,
     as_entries,
     as_pairs,
     as_scalar_text,
@@ -83,7 +83,7 @@ def read_service(name: str, value: object, path: str, surroundings: ServiceInput
         check_service_name(name)
     except ValueError as error:
         raise InvalidClusterFile(path, str(error)) from None
-    table = Table(value, path, SERVICE_KEYS, problems, MISPLACED_KEYS, IGNORED_KEYS)
+    table = FileTable(value, path, SERVICE_KEYS, problems, MISPLACED_KEYS, IGNORED_KEYS)
     deploy = table.table("deploy", DEPLOY_KEYS, ("endpoint_mode",))
     runtime = table.choice("runtime", Runtime, Runtime.PROCESS)
     is_container = runtime is Runtime.CONTAINER
@@ -119,7 +119,7 @@ def read_service(name: str, value: object, path: str, surroundings: ServiceInput
     return spec
 
 
-def _read_process(table: Table, surroundings: ServiceInputs) -> ContainerSpec:
+def _read_process(table: FileTable, surroundings: ServiceInputs) -> ContainerSpec:
     none: tuple[str, ...] = ()
     args = table.read("entrypoint", read_program, none)
     args += table.read("command", read_argv if args else read_program, none)
@@ -142,7 +142,7 @@ def _read_process(table: Table, surroundings: ServiceInputs) -> ContainerSpec:
 
 def written_entrypoint(tables: Mapping[str, Any], name: str) -> tuple[str, ...]:
     """Return the `entrypoint` of a process from a valid project's `tables`, or () if it has none."""
-    table = Table(tables.get("services", {}).get(name, {}), name, SERVICE_KEYS, Problems())
+    table = FileTable(tables.get("services", {}).get(name, {}), name, SERVICE_KEYS, Problems())
     return table.read("entrypoint", read_program, tuple[str, ...]())
 
 
@@ -150,7 +150,7 @@ def _mentions_a_volume(spec: ContainerSpec) -> bool:
     return any(volumes_in(text) or VOLUME_VARIABLE_PREFIX in text for text in (*spec.args, *spec.env, spec.dir))
 
 
-def _read_container(table: Table, surroundings: ServiceInputs) -> ContainerSpec:
+def _read_container(table: FileTable, surroundings: ServiceInputs) -> ContainerSpec:
     """Read a container's spec. Unlike a process, it gets no `for_all` variables and needs no command."""
     if not table.text("image", ""):
         table.refuse("image", "is missing", 'a container needs an image, such as "redis:7"')
@@ -167,7 +167,7 @@ def _read_container(table: Table, surroundings: ServiceInputs) -> ContainerSpec:
     return with_container_options(spec, table, surroundings.read_file, surroundings.environment)
 
 
-def _with_common_keys(table: Table, spec: ContainerSpec, *, is_container: bool) -> ContainerSpec:
+def _with_common_keys(table: FileTable, spec: ContainerSpec, *, is_container: bool) -> ContainerSpec:
     directory = table.text("working_dir", "")
     texts = (
         ("command", spec.args),
@@ -197,7 +197,7 @@ def _with_common_keys(table: Table, spec: ContainerSpec, *, is_container: bool) 
     )
 
 
-def _with_secrets_and_configs(spec: ContainerSpec, table: Table, surroundings: ServiceInputs) -> ContainerSpec:
+def _with_secrets_and_configs(spec: ContainerSpec, table: FileTable, surroundings: ServiceInputs) -> ContainerSpec:
     secrets, configs = (read_references(table, kind, surroundings.sources) for kind in (SECRET, CONFIG))
     spec = attrs.evolve(spec, secrets=secrets, configs=configs)
     for fault in reference_errors(spec):
@@ -205,7 +205,7 @@ def _with_secrets_and_configs(spec: ContainerSpec, table: Table, surroundings: S
     return spec
 
 
-def _read_environment(table: Table, surroundings: ServiceInputs) -> tuple[str, ...]:
+def _read_environment(table: FileTable, surroundings: ServiceInputs) -> tuple[str, ...]:
     """Read `environment` as `KEY=value` entries. A bare `KEY` takes its value from the shell, or is dropped."""
     value = table.raw("environment", {})
     if isinstance(value, list):
@@ -223,7 +223,7 @@ def _read_environment(table: Table, surroundings: ServiceInputs) -> tuple[str, .
     return tuple(filled)
 
 
-def _unset_variable_names(table: Table, surroundings: ServiceInputs) -> list[str]:
+def _unset_variable_names(table: FileTable, surroundings: ServiceInputs) -> list[str]:
     """Return the names in `environment` that have no value, either in the file or in the shell."""
     entries = table.read("environment", as_entries, list[str]()) if isinstance(table.raw("environment"), list) else []
     return [entry for entry in entries if entry and "=" not in entry and entry not in surroundings.environment]
@@ -233,7 +233,7 @@ def _as_env_entries(variables: Mapping[str, str]) -> tuple[str, ...]:
     return tuple(f"{key}={as_template(text)}" for key, text in variables.items())
 
 
-def read_env_files(table: Table, surroundings: ServiceInputs) -> dict[str, str]:
+def read_env_files(table: FileTable, surroundings: ServiceInputs) -> dict[str, str]:
     """Read a service's env files. As in Compose, a value may refer to its `environment` and to earlier files."""
     value = table.raw("env_file", [])
     variables = dict(surroundings.for_all or {})

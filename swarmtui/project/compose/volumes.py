@@ -11,7 +11,7 @@ from swarmtui.objects.specs import Mount
 from swarmtui.objects.states import MountType
 from swarmtui.parsing.located import Located
 from swarmtui.parsing.suggestions import MISSPELT, did_you_mean
-from swarmtui.parsing.tables import InvalidClusterFile, Problems, Table, describe_value, is_false
+from swarmtui.parsing.tables import FileTable, InvalidClusterFile, Problems, describe_value, is_false
 from swarmtui.project.compose.engine_values import texts
 from swarmtui.project.compose.mount_options import OPTION_KEYS, to_long_options, with_mount_options
 
@@ -20,7 +20,7 @@ VOLUME_KEYS = ("name", "external", "driver", "driver_opts")
 _VOLUME_HINT = 'expected a form such as "./data:/data", "name:/data" or "/data"'
 
 
-def read_mounts(table: Table) -> tuple[Mount, ...]:
+def read_mounts(table: FileTable) -> tuple[Mount, ...]:
     """Read `volumes` and `tmpfs`. As in Compose, the last volume for a target wins."""
     mounts: list[Mount] = []
     for position, item in enumerate(table.read("volumes", _as_list, list[Any]())):
@@ -50,7 +50,7 @@ def check_declared_volumes(root: Located, problems: Problems) -> None:
             keys = map(str.lower, volume.table())
             harmless = [key for key in keys if not did_you_mean(key, known, cutoff=MISSPELT)]
             with problems.collecting():
-                Table(volume.plain(), f"volumes.{name}", known, problems, skipped=harmless)
+                FileTable(volume.plain(), f"volumes.{name}", known, problems, skipped=harmless)
 
 
 def protected_volumes(root: Located) -> frozenset[str]:
@@ -97,7 +97,7 @@ def _to_long_syntax(value: Any, path: str) -> dict[str, Any]:
 
 def _read_long_mount(value: object, path: str, problems: Problems) -> Mount:
     known = ("type", "source", "target", "read_only", "labels", *VOLUME_KEYS, *OPTION_KEYS)
-    table = Table(value, path, known, problems, skipped=("consistency", "options"))
+    table = FileTable(value, path, known, problems, skipped=("consistency", "options"))
     kind, source = table.choice("type", MountType, MountType.VOLUME), table.text("source", "")
     if kind in (MountType.BIND, MountType.IMAGE) and not source:
         table.refuse("source", "is missing", _VOLUME_HINT)

@@ -18,7 +18,7 @@ from typing import Any
 import attrs
 
 from swarmtui.parsing.command_text import read_container_argv
-from swarmtui.parsing.tables import InvalidClusterFile, Problems, Table, as_entries, as_scalar_text, describe_value
+from swarmtui.parsing.tables import FileTable, InvalidClusterFile, Problems, as_entries, as_scalar_text, describe_value
 
 ACTIONS = {"restart": True, "rebuild": True, "sync+restart": True, "sync+exec": False, "sync": False}
 """Maps each action to whether it restarts the service."""
@@ -54,7 +54,7 @@ def watch_rules(tables: Mapping[str, Any]) -> dict[str, tuple[WatchRule, ...]]:
             key = f"services.{name}.develop.watch"
             with problems.collecting():
                 found[name] = _read_rules(watch, key, problems)
-    if problems.found:
+    if problems.errors:
         first, *others = problems.first_per_key()
         raise InvalidClusterFile(first.key, first.message, first.valid, others=tuple(others))
     return found
@@ -67,7 +67,7 @@ def _read_rules(value: Any, key: str, problems: Problems) -> tuple[WatchRule, ..
 
 
 def _read_rule(value: Any, key: str, problems: Problems) -> WatchRule:
-    table = Table(value, key, _KEYS, problems)
+    table = FileTable(value, key, _KEYS, problems)
     action = table.read("action", _parse_action, "restart")
     hook = table.table("exec", _EXEC_KEYS)
     return WatchRule(
@@ -83,7 +83,7 @@ def _read_rule(value: Any, key: str, problems: Problems) -> WatchRule:
     )
 
 
-def _exec_flags(hook: Table) -> tuple[str, ...]:
+def _exec_flags(hook: FileTable) -> tuple[str, ...]:
     flags = [("--user", hook.read("user", as_scalar_text, "")), ("--workdir", hook.text("working_dir", ""))]
     flags += [("--privileged", "true")] if hook.flag("privileged", False) else []
     return tuple(f"{flag}={value}" for flag, value in flags if value)

@@ -10,7 +10,7 @@ import attrs
 
 from swarmtui.parsing.located import Located
 from swarmtui.parsing.tables import InvalidClusterFile, Problems
-from swarmtui.project.export.conversions import Conversion, Reason
+from swarmtui.project.export.conversions import Conversion, ConversionReason
 from swarmtui.project.export.docker_merge import changed_keys, in_dockers_order, merge_services
 from swarmtui.project.export.stack_schema import DECLARED, SERVICE
 from swarmtui.project.export.stack_service import translate_service
@@ -33,9 +33,9 @@ def interpolation_differences(
         if is_replaced or kind not in ("services", *DECLARED) or name not in tables.get(kind, ()):
             continue
         if kind != "services":
-            yield Conversion("", key, Reason.VARIABLES)
+            yield Conversion("", key, ConversionReason.VARIABLES)
         elif rest.partition(".")[0] in _SENT_KEYS:
-            yield Conversion(name, rest, Reason.VARIABLES)
+            yield Conversion(name, rest, ConversionReason.VARIABLES)
 
 
 def with_docker_merge_order(tables: dict[str, Any], root: Located, translation: Translation) -> dict[str, Any]:
@@ -55,7 +55,7 @@ def with_docker_merge_order(tables: dict[str, Any], root: Located, translation: 
                     [drop_unsupported(translate_service(name, one, scratch), SERVICE, "", scratch) for one in parts]
                 )
                 translation.conversions.extend(
-                    Conversion(name, key, Reason.MERGE) for key in changed_keys(dockers, ours)
+                    Conversion(name, key, ConversionReason.MERGE) for key in changed_keys(dockers, ours)
                 )
                 services[name] = in_dockers_order(dockers, ours)
     for kind, shape in DECLARED.items():
@@ -66,7 +66,9 @@ def with_docker_merge_order(tables: dict[str, Any], root: Located, translation: 
                 )
                 with suppress(InvalidClusterFile):
                     keys = changed_keys(*both)
-                    translation.conversions.extend(Conversion("", f"{kind}.{name}.{key}", Reason.MERGE) for key in keys)
+                    translation.conversions.extend(
+                        Conversion("", f"{kind}.{name}.{key}", ConversionReason.MERGE) for key in keys
+                    )
     return tables | {"services": services}
 
 

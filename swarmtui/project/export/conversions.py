@@ -1,6 +1,6 @@
 """Lists where a deploy differs from `docker stack deploy` of the same files. Everywhere else the specs are equal.
 
-Tests check `Reason` against the manual's table and against the real Docker.
+Tests check `ConversionReason` against the manual's table and against the real Docker.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ import enum
 import attrs
 
 
-class Reason(enum.StrEnum):
+class ConversionReason(enum.StrEnum):
     ENV_FILE = "env files follow Compose's rules for quotes, # and $"
     VARIABLES = "variables follow Compose's rules, and also come from .env"
     MERGE = "several files are merged by Compose's rules"
@@ -34,7 +34,7 @@ class Conversion:
 
     service: str
     key: str
-    reason: Reason
+    reason: ConversionReason
     docker: str = ""
     ours: str = ""
 

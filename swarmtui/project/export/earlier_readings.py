@@ -11,7 +11,7 @@ from typing import Any
 
 import attrs
 
-from swarmtui.project.export.conversions import Conversion, Reason
+from swarmtui.project.export.conversions import Conversion, ConversionReason
 from swarmtui.project.export.mounts import mount_target, with_source
 
 Path = tuple[str | int, ...]
@@ -50,9 +50,11 @@ def restore_deployed_values(
         _restore_reading(tables, reading)
         key = ".".join(map(str, rest if service else reading.path))
         if rest[0] == "ports":
-            kept.append(Conversion(service, "ports", Reason.KEPT, "free port", published_port_text(reading.value)))
+            kept.append(
+                Conversion(service, "ports", ConversionReason.KEPT, "free port", published_port_text(reading.value))
+            )
         else:
-            kept.append(Conversion(service, key, Reason.KEPT))
+            kept.append(Conversion(service, key, ConversionReason.KEPT))
     return kept
 
 

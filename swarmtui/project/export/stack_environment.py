@@ -10,16 +10,16 @@ from swarmtui.objects.templates import as_plain_text, as_template
 from swarmtui.parsing.env_file import read_raw_env_file
 from swarmtui.parsing.located import Located
 from swarmtui.parsing.merging import as_table
-from swarmtui.parsing.tables import Table
+from swarmtui.parsing.tables import FileTable
 from swarmtui.project.compose.service import read_env_files
-from swarmtui.project.export.conversions import Conversion, Reason
+from swarmtui.project.export.conversions import Conversion, ConversionReason
 from swarmtui.project.export.docker_templates import is_docker_template, mentions_template_field
 from swarmtui.project.export.translation import Translation
 
 _OWN_TEMPLATE = re.compile(r"\{\{-?\s*(\.Task\.Port|\.Volume|add)\b")
 
 
-def with_environment(name: str, service: Located, table: Table, translation: Translation) -> Located:
+def with_environment(name: str, service: Located, table: FileTable, translation: Translation) -> Located:
     """Merge the service's env files into its `environment`, because Docker would parse them by other rules."""
     own = as_table(service.get("environment") or service.with_value({}), "environment")
     if own.value is not None and not isinstance(own.value, dict):
@@ -28,7 +28,7 @@ def with_environment(name: str, service: Located, table: Table, translation: Tra
     for key, item in own.table().items():
         variables[key] = item.source.environment.get(key) if item.value is None else item.plain()
         if item.value is None and variables[key] != translation.shell.variables.get(key):
-            translation.conversions.append(Conversion(name, f"environment.{key}", Reason.VARIABLES))
+            translation.conversions.append(Conversion(name, f"environment.{key}", ConversionReason.VARIABLES))
     for key, value in list(variables.items()):
         path = ("services", name, "environment", key)
         if value is None and translation.to_deploy:  # a name without a value unsets the image's variable
@@ -49,7 +49,7 @@ def with_environment(name: str, service: Located, table: Table, translation: Tra
     return service.without("env_file").with_entries(environment=variables)
 
 
-def _env_file_variables(name: str, table: Table, own: Located, translation: Translation) -> dict[str, str]:
+def _env_file_variables(name: str, table: FileTable, own: Located, translation: Translation) -> dict[str, str]:
     variables, dockers = read_env_files(table, translation.surroundings), _read_env_files_as_docker(table, translation)
     for key, value in list(variables.items()):
         if key in translation.secret_variables:
@@ -57,12 +57,12 @@ def _env_file_variables(name: str, table: Table, own: Located, translation: Tran
             del variables[key]
         elif key not in own.table() and dockers.get(key) != value:
             for_all = translation.surroundings.for_all or {}
-            reason = Reason.VARIABLES if for_all.get(key) == value else Reason.ENV_FILE
+            reason = ConversionReason.VARIABLES if for_all.get(key) == value else ConversionReason.ENV_FILE
             translation.conversions.append(Conversion(name, f"environment.{key}", reason))
     return variables
 
 
-def _read_env_files_as_docker(table: Table, translation: Translation) -> dict[str, str]:
+def _read_env_files_as_docker(table: FileTable, translation: Translation) -> dict[str, str]:
     paths, read_file = table.raw("env_file", []), translation.surroundings.read_file
     variables: dict[str, str] = {}
     for item in paths if isinstance(paths, list) else [paths]:

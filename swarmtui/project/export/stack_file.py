@@ -15,15 +15,15 @@ from typing import Any
 import attrs
 
 from swarmtui.objects.states import Runtime
-from swarmtui.parsing.located import Located, Source
-from swarmtui.parsing.tables import InvalidClusterFile, Problems, Table, error_at, is_false
+from swarmtui.parsing.located import Located, SourceFile
+from swarmtui.parsing.tables import FileTable, InvalidClusterFile, Problems, error_at, is_false
 from swarmtui.project.cluster_file import combine_errors
 from swarmtui.project.compose.build import default_image
 from swarmtui.project.compose.secrets import ValueSource, read_source
 from swarmtui.project.compose.service import ServiceInputs
 from swarmtui.project.export.cluster_toml import escape_dollars
 from swarmtui.project.export.comparison import interpolation_differences, with_docker_merge_order
-from swarmtui.project.export.conversions import Conversion, Reason
+from swarmtui.project.export.conversions import Conversion, ConversionReason
 from swarmtui.project.export.docker_readings import Unquoted
 from swarmtui.project.export.earlier_readings import EarlierReading, Path
 from swarmtui.project.export.mounts import volume_key
@@ -82,7 +82,7 @@ def build_swarm_file(
     reader = ComparingReader(
         surroundings.environment, surroundings.read_file, problems, Unquoted, shell=shell.variables
     )
-    root, result = Located({}, Source("")), None
+    root, result = Located({}, SourceFile("")), None
     with problems.collecting():
         root = reader.read(files)
         variables = [one.value for secret in _section(root, "secrets").values() if (one := secret.get("environment"))]
@@ -94,7 +94,7 @@ def build_swarm_file(
         project, services = own_name if isinstance(own_name, str) else name, _section(root, "services")
         image_prefix = (naming.override or naming.compose_project) if naming else ""
         tables = _translate_tables(root, image_prefix or project, profiles, translation)
-        if to_deploy and not problems.found:
+        if to_deploy and not problems.errors:
             translation.conversions.extend(interpolation_differences(reader.unlike_docker, root, tables))
             translation.conversions.extend(_unused_secret_conversions(root, tables))
             tables = with_docker_merge_order(tables, root, translation)
@@ -109,7 +109,7 @@ def build_swarm_file(
             earlier_readings=tuple(translation.earlier),
             ignored_restrictions=tuple(translation.ignored_restrictions),
         )
-    if result is None or problems.found:
+    if result is None or problems.errors:
         raise combine_errors(problems.first_per_key(), root, len(reader.names) > 1)
     return result
 
@@ -139,7 +139,7 @@ def _translate_tables(
             with translation.problems.collecting():
                 translated = translate_service(name, container, translation)
                 services[name] = drop_unsupported(translated, SERVICE, f"services.{name}", translation)
-    if not services and not translation.problems.found:
+    if not services and not translation.problems.errors:
         raise InvalidClusterFile("", "none of its services is a container, and Docker needs an image for each")
     if any(_section(root, key).keys() - {"name"} for key in ("cluster", "raft", "nodes")):
         translation.notes.append("cluster and node settings are left out: see docker swarm init")
@@ -177,7 +177,7 @@ def _unused_secret_conversions(root: Located, tables: Mapping[str, Any]) -> Iter
     for kind in ("secrets", "configs"):
         for name, one in _section(root, kind).items():
             if name not in tables.get(kind, ()) and not _is_external(one):
-                yield Conversion("", f"{kind}.{name}", Reason.UNUSED, "stored copy", "left out")
+                yield Conversion("", f"{kind}.{name}", ConversionReason.UNUSED, "stored copy", "left out")
 
 
 def _note_refused_name(name: str, translation: Translation) -> None:
@@ -212,7 +212,7 @@ def _used_names(kind: str, services: Mapping[str, Any], declared: Collection[str
 def _translate_declaration(kind: str, name: str, root: Located, translation: Translation) -> Located:
     one = _section(root, kind).get(name) or root.with_value({})
     if kind == "networks" and (driver := one.get("driver")) and driver.value == "bridge":
-        translation.problems.found += network_restriction_errors(one, f"{kind}.{name}")
+        translation.problems.errors += network_restriction_errors(one, f"{kind}.{name}")
         translation.notes.append(
             f"networks.{name}: changed from bridge to overlay, because a bridge network cannot span nodes"
         )
@@ -225,7 +225,7 @@ def _translate_declaration(kind: str, name: str, root: Located, translation: Tra
     if path:
         one = one.with_entries(file=translation.absolute_path(str(path.value), path))
     if translation.to_deploy:
-        table = Table(one.plain(), f"{kind}.{name}", tuple(one.table()), translation.problems)
+        table = FileTable(one.plain(), f"{kind}.{name}", tuple(one.table()), translation.problems)
         translation.sources.append(
             read_source(kind.removesuffix("s"), name, table, (variable or one).source.environment)
         )

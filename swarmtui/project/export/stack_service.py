@@ -9,11 +9,11 @@ from typing import Any
 from swarmtui.parsing.command_text import shell_split
 from swarmtui.parsing.located import Located, locate
 from swarmtui.parsing.merging import OWN_KEY, SERVICE, as_table, merged
-from swarmtui.parsing.tables import Table, as_scalar_text
+from swarmtui.parsing.tables import FileTable, as_scalar_text
 from swarmtui.project.compose.deploy import read_condition, read_restart
 from swarmtui.project.compose.keys import IGNORED_KEYS, MISPLACED_KEYS, SERVICE_KEYS
 from swarmtui.project.compose.ports import with_published_port
-from swarmtui.project.export.conversions import Conversion, Reason
+from swarmtui.project.export.conversions import Conversion, ConversionReason
 from swarmtui.project.export.docker_readings import split_command
 from swarmtui.project.export.earlier_readings import published_port_text
 from swarmtui.project.export.mounts import is_bind, mount_source, mount_target, with_source
@@ -39,12 +39,12 @@ def translate_service(name: str, service: Located, translation: Translation) -> 
     """Translate a service. `drop_unsupported` removes unsupported keys later. Raises InvalidClusterFile."""
     key, notes = f"services.{name}", list[str]()
     service = interpolate_service(service, key, translation.reader, has_port=False)
-    table = Table(service.plain(), key, _KEYS, translation.problems, MISPLACED_KEYS, IGNORED_KEYS)
-    translation.problems.found += service_restriction_errors(service, key)
+    table = FileTable(service.plain(), key, _KEYS, translation.problems, MISPLACED_KEYS, IGNORED_KEYS)
+    translation.problems.errors += service_restriction_errors(service, key)
     translation.ignored_restrictions.extend((name, restriction) for restriction in ignored_restrictions(service))
     service = _with_commands(name, with_environment(name, service, table, translation), translation)
     if table.raw("restart", None) == "no" and not (service.get("deploy") or service).get("restart_policy"):
-        translation.conversions.append(Conversion(name, "restart", Reason.RESTART, "any", "none"))
+        translation.conversions.append(Conversion(name, "restart", ConversionReason.RESTART, "any", "none"))
     service = _move_keys_under_deploy(service, table, name in translation.awaited, notes)
     service = _with_ports(name, _with_mounts(name, service, translation), translation)
     if networks := service.get("networks"):
@@ -77,7 +77,7 @@ def _with_commands(name: str, service: Located, translation: Translation) -> Loc
     return service
 
 
-def _move_keys_under_deploy(service: Located, table: Table, is_awaited: bool, notes: list[str]) -> Located:
+def _move_keys_under_deploy(service: Located, table: FileTable, is_awaited: bool, notes: list[str]) -> Located:
     """Move short keys such as `scale` and `mem_limit` under `deploy`, whose own values take precedence."""
     deploy = service.get("deploy") or service.with_value({})
     short: dict[str, Any] = {"replicas": table.raw("scale", None)}
@@ -111,7 +111,7 @@ def _with_mounts(name: str, service: Located, translation: Translation) -> Locat
     for item in as_items(service.get("tmpfs")):
         mounts.append(_tmpfs_mount(item))
         translation.conversions.append(
-            Conversion(name, "tmpfs", Reason.TMPFS, "none", mount_target(mounts[-1].plain()))
+            Conversion(name, "tmpfs", ConversionReason.TMPFS, "none", mount_target(mounts[-1].plain()))
         )
     return service.without("tmpfs").with_entries(volumes=service.with_value(mounts))
 
@@ -144,7 +144,7 @@ def _with_ports(name: str, service: Located, translation: Translation) -> Locate
             shown = published_port_text(numbered)
             why = f"it is bound to {address}, but Docker would publish it on every address"
             translation.notes.append(f"{name}: port {shown} is left out: {why}")
-            translation.conversions.append(Conversion(name, "ports", Reason.BOUND_PORT, shown, "left out"))
+            translation.conversions.append(Conversion(name, "ports", ConversionReason.BOUND_PORT, shown, "left out"))
         else:
             translation.record_earlier_reading(("services", name, "ports", len(ports)), port.plain(), numbered)
             ports.append(port)

@@ -8,13 +8,13 @@ from typing import Any
 
 from swarmtui.parsing.located import Located
 from swarmtui.parsing.tables import InvalidClusterFile, error_at, is_false
-from swarmtui.project.export.conversions import Reason
+from swarmtui.project.export.conversions import ConversionReason
 from swarmtui.project.normalize.containers import as_items
 
 Rules = Mapping[str, Callable[[Any], bool]]
 """Maps a key to a test of whether its value restricts anything."""
 
-UNSUPPORTED = f"is not supported by Docker Swarm, and {Reason.WIDER_ACCESS}"
+UNSUPPORTED = f"is not supported by Docker Swarm, and {ConversionReason.WIDER_ACCESS}"
 
 _OPEN_MODES = (0o1777, 0o777)
 _LOOSER_OPTIONS = ("unconfined", "disable", "false")

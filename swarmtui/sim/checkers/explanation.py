@@ -12,8 +12,8 @@ from collections.abc import Sequence
 
 import attrs
 
-from swarmtui.sim.checkers.history import NEVER, Ending, Operation
-from swarmtui.sim.checkers.linearizability import STEPS_MAX, Judgement, Verdict, check_key_history
+from swarmtui.sim.checkers.history import NEVER, Operation, OperationEnding
+from swarmtui.sim.checkers.linearizability import STEPS_MAX, Judgement, LinearizabilityVerdict, check_key_history
 from swarmtui.sim.checkers.register import why_impossible
 
 SHOWN_ORDER_MAX = 6  # how many of the last linearizable operations are shown
@@ -78,9 +78,9 @@ def history_until(operations: Sequence[Operation], end: float) -> list[Operation
         if one.ended <= end:
             seen.append(one)
         elif one.may_have_written:
-            seen.append(attrs.evolve(one, ended=NEVER, ending=Ending.UNKNOWN, version=None))
+            seen.append(attrs.evolve(one, ended=NEVER, ending=OperationEnding.UNKNOWN, version=None))
     return seen
 
 
 def _violates_linearizability(operations: Sequence[Operation], steps_max: int) -> bool:
-    return check_key_history(operations, steps_max).verdict is Verdict.VIOLATED
+    return check_key_history(operations, steps_max).verdict is LinearizabilityVerdict.VIOLATED

@@ -15,14 +15,14 @@ NEVER = math.inf
 TEXT_BYTES_MAX = 24  # longer values are shortened when printed
 
 
-class Kind(enum.StrEnum):
+class OperationKind(enum.StrEnum):
     GET = "get"
     PUT = "put"
     CAS = "cas"
     DELETE = "delete"
 
 
-class Ending(enum.StrEnum):
+class OperationEnding(enum.StrEnum):
     DONE = "done"
     CONFLICT = "conflict"  # the key was not at the expected version
     ABSENT = "absent"  # there was no key to delete
@@ -40,10 +40,10 @@ class Operation:
 
     client: str
     key: str
-    kind: Kind
+    kind: OperationKind
     began: float
     ended: float = NEVER
-    ending: Ending = Ending.UNKNOWN
+    ending: OperationEnding = OperationEnding.UNKNOWN
     value: bytes | None = None
     expected: int | None = None
     version: int | None = None
@@ -51,17 +51,17 @@ class Operation:
     @property
     def may_have_written(self) -> bool:
         """Whether the operation changed the key, or may have."""
-        return self.kind is not Kind.GET and self.ending in (Ending.DONE, Ending.UNKNOWN)
+        return self.kind is not OperationKind.GET and self.ending in (OperationEnding.DONE, OperationEnding.UNKNOWN)
 
     @property
     def has_unknown_outcome(self) -> bool:
-        return self.ending is Ending.UNKNOWN
+        return self.ending is OperationEnding.UNKNOWN
 
     def __str__(self) -> str:
         words = [f"{self.client} {self.kind} {self.key}"]
         if self.expected is not None:
             words.append(f"expected {self.expected}")
-        if self.kind in (Kind.PUT, Kind.CAS):
+        if self.kind in (OperationKind.PUT, OperationKind.CAS):
             words.append(_format_value(self.value))
         words.append(f"-> {self._response_text()}")
         end = "..." if self.ended == NEVER else f"{self.ended:.6f}"
@@ -69,9 +69,9 @@ class Operation:
 
     def _response_text(self) -> str:
         version = "" if self.version is None else f" {self.version}"
-        if self.kind is Kind.GET and self.ending is Ending.DONE:
+        if self.kind is OperationKind.GET and self.ending is OperationEnding.DONE:
             return "no such key" if self.value is None else f"version{version} {_format_value(self.value)}"
-        if self.ending is Ending.CONFLICT:
+        if self.ending is OperationEnding.CONFLICT:
             return f"conflict, found{version}"
         return str(self.ending) + (f", version{version}" if version else "")
 

@@ -23,13 +23,13 @@ from collections.abc import Iterable, Iterator, Sequence
 
 import attrs
 
-from swarmtui.sim.checkers.history import Ending, Kind, Operation
-from swarmtui.sim.checkers.register import Register, apply_operation
+from swarmtui.sim.checkers.history import Operation, OperationEnding, OperationKind
+from swarmtui.sim.checkers.register import KeyRegister, apply_operation
 
 STEPS_MAX = 400_000  # placements tried per key
 
 
-class Verdict(enum.StrEnum):
+class LinearizabilityVerdict(enum.StrEnum):
     LINEARIZABLE = "linearizable"
     VIOLATED = "violated"
     UNDECIDED = "undecided"
@@ -44,10 +44,10 @@ class Judgement:
     """
 
     key: str
-    verdict: Verdict
+    verdict: LinearizabilityVerdict
     steps: int
     order: tuple[Operation, ...] = ()
-    register: Register = Register()
+    register: KeyRegister = KeyRegister()
     stuck: tuple[Operation, ...] = ()
 
 
@@ -63,7 +63,7 @@ def check_key_history(operations: Sequence[Operation], steps_max: int = STEPS_MA
     """Check the operations on one key, which may be given in any order."""
     key = operations[0].key if operations else ""
     relevant = [one for one in operations if one.may_have_written or not one.has_unknown_outcome]
-    search = _Search(_infer_write_versions(relevant), steps_max)
+    search = _OrderSearch(_infer_write_versions(relevant), steps_max)
     verdict = search.run()
     return Judgement(key, verdict, search.steps, tuple(search.best_order), search.best_register, tuple(search.stuck))
 
@@ -74,7 +74,7 @@ def find_misordered_versions(history: Iterable[Operation]) -> tuple[Operation, O
     Versions are indexes of one log, so a write has a higher version than any operation that ended before it began, even
     on another key.
     """
-    operations = [one for one in history if one.ending is Ending.DONE and one.version]
+    operations = [one for one in history if one.ending is OperationEnding.DONE and one.version]
     ended = sorted(operations, key=lambda one: one.ended)
     highest: Operation | None = None
     position = 0
@@ -94,7 +94,7 @@ def find_misordered_versions(history: Iterable[Operation]) -> tuple[Operation, O
 def _infer_write_versions(operations: Sequence[Operation]) -> list[Operation]:
     """Infer the version of each write with an unknown outcome from a read of its value, if that value is unique."""
     writers = Counter(one.value for one in operations if one.may_have_written)
-    read = {one.value: one.version for one in operations if one.kind is Kind.GET and one.value is not None}
+    read = {one.value: one.version for one in operations if one.kind is OperationKind.GET and one.value is not None}
     return [
         attrs.evolve(one, version=read[one.value])
         if one.has_unknown_outcome and one.value in read and writers[one.value] == 1
@@ -117,12 +117,12 @@ class _Frame:
     placed_known: int
     placed_unknown: int
     first_unplaced: int
-    register: Register
+    register: KeyRegister
     depth: int
-    choices: list[tuple[bool, int, Register]]
+    choices: list[tuple[bool, int, KeyRegister]]
 
 
-class _Search:
+class _OrderSearch:
     """A depth-first search for a valid order. Operations with an unknown outcome (`open`) may be left out of it."""
 
     def __init__(self, operations: Sequence[Operation], steps_max: int) -> None:
@@ -133,21 +133,21 @@ class _Search:
         self.steps_max = steps_max
         self.order: list[Operation] = []
         self.best_order: list[Operation] = []
-        self.best_register = Register()
+        self.best_register = KeyRegister()
         self.stuck: list[Operation] = []
-        self._read = {one.value for one in self.closed if one.kind is Kind.GET}
-        self._visited: set[tuple[int, int, Register]] = set()
+        self._read = {one.value for one in self.closed if one.kind is OperationKind.GET}
+        self._visited: set[tuple[int, int, KeyRegister]] = set()
 
-    def run(self) -> Verdict:
-        first = self._build_next_frame(0, 0, 0, Register(), 0)
+    def run(self) -> LinearizabilityVerdict:
+        first = self._build_next_frame(0, 0, 0, KeyRegister(), 0)
         stack = [] if first is None else [first]
         while stack:
             frame = stack[-1]
             if frame.first_unplaced == len(self.closed):
                 self.best_order, self.stuck = self.order, []
-                return Verdict.LINEARIZABLE
+                return LinearizabilityVerdict.LINEARIZABLE
             if self.steps > self.steps_max:
-                return Verdict.UNDECIDED
+                return LinearizabilityVerdict.UNDECIDED
             if not frame.choices:
                 stack.pop()
                 continue
@@ -161,10 +161,10 @@ class _Search:
             )
             if arrived is not None:
                 stack.append(arrived)
-        return Verdict.VIOLATED
+        return LinearizabilityVerdict.VIOLATED
 
     def _build_next_frame(
-        self, placed_known: int, placed_unknown: int, first_unplaced: int, register: Register, depth: int
+        self, placed_known: int, placed_unknown: int, first_unplaced: int, register: KeyRegister, depth: int
     ) -> _Frame | None:
         """Place all operations that change nothing and return the resulting frame, or None if it was visited before."""
         closed = self.closed
@@ -204,10 +204,10 @@ class _Search:
         return [at for at in found if self.closed[at].began <= earliest_end], earliest_end
 
     def _next_operations_to_try(
-        self, candidates: list[int], earliest_end: float, placed_unknown: int, register: Register
-    ) -> list[tuple[bool, int, Register]]:
+        self, candidates: list[int], earliest_end: float, placed_unknown: int, register: KeyRegister
+    ) -> list[tuple[bool, int, KeyRegister]]:
         """Return the placements to try, the most likely last. Low versions and known outcomes are more likely."""
-        choices: list[tuple[float, bool, float, int, Register]] = []
+        choices: list[tuple[float, bool, float, int, KeyRegister]] = []
         for at in candidates:
             one = self.closed[at]
             after = apply_operation(register, one)
@@ -223,7 +223,7 @@ class _Search:
         return [(is_open, at, after) for _, is_open, _, at, after in choices]
 
     def _useful_unknown_outcome_writes(
-        self, candidates: list[int], earliest_end: float, placed_unknown: int, register: Register
+        self, candidates: list[int], earliest_end: float, placed_unknown: int, register: KeyRegister
     ) -> Iterator[int]:
         """Yield the index of each write with an unknown outcome that could explain another operation's result."""
         began = [
@@ -237,7 +237,7 @@ class _Search:
         alike: set[tuple[object, ...]] = set()
         for at, one in began if blocked else ():
             observed_value = one.value if one.value in self._read else None
-            same = (one.kind is Kind.DELETE, observed_value, one.expected, one.version)
+            same = (one.kind is OperationKind.DELETE, observed_value, one.expected, one.version)
             after = None if same in alike else apply_operation(register, one)
             alike.add(same)
             if after is not None:

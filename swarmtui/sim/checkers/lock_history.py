@@ -16,14 +16,14 @@ from swarmtui.raft.errors import InvariantViolation
 
 
 @attrs.frozen
-class Hold:
+class LockHold:
     client: str
     began: float
     ended: float
     fence: int
 
 
-def check_holds(holds: Iterable[Hold], still_waiting: Collection[str]) -> None:
+def check_holds(holds: Iterable[LockHold], still_waiting: Collection[str]) -> None:
     """Raise InvariantViolation if the lock broke one of the rules."""
     for first, then in pairwise(sorted(holds, key=lambda hold: hold.began)):
         if then.began < first.ended:

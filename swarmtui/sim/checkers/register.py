@@ -8,11 +8,11 @@ from __future__ import annotations
 
 import attrs
 
-from swarmtui.sim.checkers.history import Ending, Kind, Operation
+from swarmtui.sim.checkers.history import Operation, OperationEnding, OperationKind
 
 
 @attrs.frozen
-class Register:
+class KeyRegister:
     """The state of one key.
 
     `version` is 0 if the key does not exist, and None if it is unknown. `floor` is a lower bound on the version of the
@@ -30,58 +30,58 @@ class Register:
         return f"{shown} = {self.value!r}"
 
 
-def apply_operation(register: Register, operation: Operation) -> Register | None:
+def apply_operation(register: KeyRegister, operation: Operation) -> KeyRegister | None:
     """Return the register after the operation, or None if the operation's response is impossible in this state."""
-    if operation.kind is Kind.GET:
+    if operation.kind is OperationKind.GET:
         found = _register_at_version(register, operation.version)
         return found if found is not None and found.value == operation.value else None
-    if operation.ending is Ending.ABSENT:
+    if operation.ending is OperationEnding.ABSENT:
         return register if register.version == 0 else None
-    if operation.ending is Ending.CONFLICT:
+    if operation.ending is OperationEnding.CONFLICT:
         found = _register_at_version(register, operation.version)
         return None if found is None or found.version == operation.expected else found
     return _apply_write(register, operation)
 
 
-def _apply_write(register: Register, operation: Operation) -> Register | None:
+def _apply_write(register: KeyRegister, operation: Operation) -> KeyRegister | None:
     """Return the register after a write that succeeded or may have, or None if it is impossible in this state."""
     if operation.expected is not None:
         found = _register_at_version(register, operation.expected)
         if found is None:
             return None
         register = found
-    if operation.kind is Kind.DELETE and register.version == 0:
+    if operation.kind is OperationKind.DELETE and register.version == 0:
         return None
     version = operation.version
     if version is not None and version <= register.floor:
         return None
     floor = register.floor + 1 if version is None else version
-    if operation.kind is Kind.DELETE:
-        return Register(0, None, floor)
-    return Register(version, operation.value, floor)
+    if operation.kind is OperationKind.DELETE:
+        return KeyRegister(0, None, floor)
+    return KeyRegister(version, operation.value, floor)
 
 
-def _register_at_version(register: Register, version: int | None) -> Register | None:
+def _register_at_version(register: KeyRegister, version: int | None) -> KeyRegister | None:
     """Return the register at `version`, or None if it cannot have that version. A `version` of None always fits."""
     if version is None or version == register.version:
         return register
     if register.version is None and version >= register.floor > 0 and version != 0:
-        return Register(version, register.value, version)
+        return KeyRegister(version, register.value, version)
     return None
 
 
-def why_impossible(register: Register, operation: Operation) -> str:
+def why_impossible(register: KeyRegister, operation: Operation) -> str:
     """Explain why `apply_operation` rejects the operation."""
-    if operation.kind is Kind.GET:
+    if operation.kind is OperationKind.GET:
         return f"the key is at {register}"
-    if operation.ending is Ending.ABSENT:
+    if operation.ending is OperationEnding.ABSENT:
         return f"the key exists, at {register}"
-    if operation.ending is Ending.CONFLICT:
+    if operation.ending is OperationEnding.CONFLICT:
         if operation.version == operation.expected:
             return "it reported a conflict with the version that it expected"
         return f"it found version {operation.version}, the key is at {register}"
     if operation.expected is not None and _register_at_version(register, operation.expected) is None:
         return f"it expected version {operation.expected}, the key is at {register}"
-    if operation.kind is Kind.DELETE and register.version == 0:
+    if operation.kind is OperationKind.DELETE and register.version == 0:
         return "there is nothing to delete"
     return f"its version {operation.version} is not above {register.floor}"

@@ -17,7 +17,7 @@ import attrs
 
 from swarmtui.client.key_changes import KeyChange
 from swarmtui.raft.errors import InvariantViolation
-from swarmtui.sim.checkers.history import Ending, Kind, Operation
+from swarmtui.sim.checkers.history import Operation, OperationEnding, OperationKind
 
 
 @attrs.define
@@ -37,7 +37,9 @@ def check_watch(watch: Watched, history: Iterable[Operation]) -> None:
     writes = [one for one in history if one.may_have_written and one.key.startswith(watch.prefix)]
     _check_changes_are_real(watch, writes)
     reported = {(change.key, change.version) for change in watch.changes}
-    acknowledged = [(one.version, one.key) for one in writes if one.ending is Ending.DONE and one.version is not None]
+    acknowledged = [
+        (one.version, one.key) for one in writes if one.ending is OperationEnding.DONE and one.version is not None
+    ]
     unreported = deque(sorted((at, key) for at, key in acknowledged if at > watch.after and (key, at) not in reported))
     copy, is_whole, is_after_gap = dict(watch.listed), True, False
 
@@ -68,8 +70,8 @@ def check_watch(watch: Watched, history: Iterable[Operation]) -> None:
 
 def _check_changes_are_real(watch: Watched, writes: Sequence[Operation]) -> None:
     # A write whose outcome is unknown has no version, and a deletion in a gap gets the version of the gap's end.
-    written = {(one.key, None if one.kind is Kind.DELETE else one.value, one.version) for one in writes}
-    deleted = {one.key for one in writes if one.kind is Kind.DELETE}
+    written = {(one.key, None if one.kind is OperationKind.DELETE else one.value, one.version) for one in writes}
+    deleted = {one.key for one in writes if one.kind is OperationKind.DELETE}
     previous = watch.after + 1
     for change in watch.changes:
         if change.version < previous:

@@ -1,4 +1,4 @@
-"""Simulated clients that take turns at one lock, with the real `Claim` and the real store.
+"""Simulated clients that take turns at one lock, with the real `LockClaim` and the real store.
 
 A contender repeatedly reads the lock's keys and takes the step that its standing calls for. A request that gets no
 answer in time is abandoned, and may still commit. Leases outlast the run, so a contender that overlooks its own key
@@ -12,10 +12,10 @@ import random
 from collections.abc import Callable
 from typing import TypeVar
 
-from swarmtui.client.lock_claim import Claim, LockKeys, Standing
+from swarmtui.client.lock_claim import ClaimState, LockClaim, LockKeys
 from swarmtui.objects.operations import LEASE_TTL_MAX_S, Result, Transaction, Verdict
 from swarmtui.objects.records import Lease
-from swarmtui.sim.checkers.lock_history import Hold, check_holds
+from swarmtui.sim.checkers.lock_history import LockHold, check_holds
 from swarmtui.sim.nodes.machine import StoreMachine
 from swarmtui.sim.nodes.node import SimulatedNode
 from swarmtui.sim.nodes.testbed import Testbed
@@ -32,7 +32,7 @@ T = TypeVar("T")
 class Contenders:
     def __init__(self, cluster: Testbed) -> None:
         self.cluster = cluster
-        self.holds: list[Hold] = []
+        self.holds: list[LockHold] = []
         self.all = [Contender(self, f"l{n}") for n in range(1, cluster.parameters.contenders + 1)]
         self.is_active = True
 
@@ -70,25 +70,25 @@ class Contender:
         self.is_finished = not self.contenders.is_active
         if not self.is_finished:
             lease = Lease(id=f"{self.name}r{self.request}".ljust(25, "x"), holder=self.name, ttl_s=LEASE_TTL_MAX_S)
-            self._read(Claim(LOCK, lease))
+            self._read(LockClaim(LOCK, lease))
 
     # ---- steps ----
 
-    def _on_keys(self, claim: Claim, keys: LockKeys) -> None:
+    def _on_keys(self, claim: LockClaim, keys: LockKeys) -> None:
         match claim.standing(keys):
-            case Standing.HOLDING:
+            case ClaimState.HOLDING:
                 assert keys.holder is not None
                 self._hold(claim, keys.holder.version)
-            case Standing.NEXT:
+            case ClaimState.NEXT:
                 self._acquire(claim, claim.take_turn())
-            case Standing.OUTSIDE if keys.is_free:
+            case ClaimState.OUTSIDE if keys.is_free:
                 self._acquire(claim, claim.take_free_lock())
-            case Standing.OUTSIDE:
+            case ClaimState.OUTSIDE:
                 self._write(claim.join_queue(), lambda result: self._read(claim))
-            case Standing.WAITING:
+            case ClaimState.WAITING:
                 self._read(claim)
 
-    def _acquire(self, claim: Claim, transaction: Transaction) -> None:
+    def _acquire(self, claim: LockClaim, transaction: Transaction) -> None:
         def on_result(result: Result | None) -> None:
             if result is not None and result.verdict is Verdict.DONE:
                 self._hold(claim, result.index)
@@ -97,19 +97,19 @@ class Contender:
 
         self._write(transaction, on_result)
 
-    def _hold(self, claim: Claim, fence: int) -> None:
+    def _hold(self, claim: LockClaim, fence: int) -> None:
         now = self.cluster.now
-        hold = Hold(self.name, now, now + self.rng.expovariate(1 / PAUSE_S), fence)
+        hold = LockHold(self.name, now, now + self.rng.expovariate(1 / PAUSE_S), fence)
         self.cluster.note("", f"{self.name} holds the lock with {fence}", None)
         self.contenders.holds.append(hold)
         self.cluster.at(hold.ended, self._release, claim)
 
-    def _release(self, claim: Claim) -> None:
+    def _release(self, claim: LockClaim) -> None:
         self._write(claim.release(), lambda result: self._release(claim) if result is None else self.start_claim())
 
     # ---- requests ----
 
-    def _read(self, claim: Claim) -> None:
+    def _read(self, claim: LockClaim) -> None:
         """Read the lock's keys linearizably, as often as it takes."""
 
         def on_answer(keys: LockKeys | None) -> None:

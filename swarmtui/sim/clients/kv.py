@@ -19,7 +19,7 @@ from swarmtui.objects.records import KeyValue
 from swarmtui.raft.errors import InvariantViolation
 from swarmtui.sim.checkers import linearizability
 from swarmtui.sim.checkers.explanation import explain
-from swarmtui.sim.checkers.history import Ending, Kind, Operation
+from swarmtui.sim.checkers.history import Operation, OperationEnding, OperationKind
 from swarmtui.sim.clients.attested import AttestedReads
 from swarmtui.sim.nodes.node import SimulatedNode
 from swarmtui.sim.nodes.testbed import Testbed
@@ -31,8 +31,21 @@ NETWORK_DELAY_S = 0.0005  # mean delay between a client and a node
 REFUSAL_BACKOFF_S = 0.05  # extra wait after a refusal
 RETRY_S = (0.03, 0.4)  # range of the delay before a client with a session resends a write
 LEADER_SHARE = 0.4  # chance that a request goes to the leader rather than to a random node
-KINDS = (Kind.GET, Kind.GET, Kind.GET, Kind.PUT, Kind.PUT, Kind.CAS, Kind.CAS, Kind.DELETE)
-ENDINGS = {Verdict.DONE: Ending.DONE, Verdict.CONFLICT: Ending.CONFLICT, Verdict.ABSENT: Ending.ABSENT}
+KINDS = (
+    OperationKind.GET,
+    OperationKind.GET,
+    OperationKind.GET,
+    OperationKind.PUT,
+    OperationKind.PUT,
+    OperationKind.CAS,
+    OperationKind.CAS,
+    OperationKind.DELETE,
+)
+ENDINGS = {
+    Verdict.DONE: OperationEnding.DONE,
+    Verdict.CONFLICT: OperationEnding.CONFLICT,
+    Verdict.ABSENT: OperationEnding.ABSENT,
+}
 
 
 class Clients:
@@ -43,7 +56,7 @@ class Clients:
         self.history: list[Operation] = []
         parameters = cluster.parameters
         self.keys = [f"{KEY_PREFIX}{n}" for n in range(1, parameters.keys + 1)]
-        self.all = [Client(self, f"c{n}") for n in range(1, parameters.clients + 1)]
+        self.all = [KvClient(self, f"c{n}") for n in range(1, parameters.clients + 1)]
         self.is_active = True
 
     def begin(self) -> None:
@@ -63,14 +76,14 @@ class Clients:
         if pair is not None:
             raise InvariantViolation("versions follow real time", first=pair[0], then=pair[1])
         for judgement in linearizability.check_history(self.history):
-            if judgement.verdict is linearizability.Verdict.VIOLATED:
+            if judgement.verdict is linearizability.LinearizabilityVerdict.VIOLATED:
                 operations = [one for one in self.history if one.key == judgement.key]
                 raise InvariantViolation("histories are linearizable", because=explain(operations))
             self.cluster.counts[f"histories {judgement.verdict}"] += 1
 
 
 @attrs.define
-class Session:
+class KvSession:
     """A client session. `since` is the highest log index that the client had seen when it opened the session."""
 
     number: int
@@ -78,7 +91,7 @@ class Session:
     serial: int = 0
 
 
-class Client:
+class KvClient:
     """A client with at most one operation in flight.
 
     `number` identifies the current `operation`, so that late responses are ignored. `copies` counts how often it was
@@ -99,8 +112,8 @@ class Client:
         self.attested = AttestedReads(self.cluster, name)
         self.session = self._new_session() if self.rng.random() < self.cluster.parameters.sessions else None
 
-    def _new_session(self) -> Session:
-        return Session(self.rng.randrange(1, 1 << 62), self.seen_index)
+    def _new_session(self) -> KvSession:
+        return KvSession(self.rng.randrange(1, 1 << 62), self.seen_index)
 
     def schedule_next(self) -> None:
         parameters = self.cluster.parameters
@@ -110,27 +123,27 @@ class Client:
         if self.clients.is_active:
             self.start_operation(self.rng.choice(KINDS), self.rng.choice(self.clients.keys), self._choose_node())
 
-    def start_operation(self, kind: Kind, key: str, node: SimulatedNode) -> None:
+    def start_operation(self, kind: OperationKind, key: str, node: SimulatedNode) -> None:
         self.number, self.node = self.number + 1, node
         expected: int | None = None
-        if kind is Kind.CAS or (kind is Kind.DELETE and self.rng.random() < 0.5):
+        if kind is OperationKind.CAS or (kind is OperationKind.DELETE and self.rng.random() < 0.5):
             expected = self.seen.get(key, 0)
-            if kind is Kind.DELETE and not expected:
+            if kind is OperationKind.DELETE and not expected:
                 expected = None
         self.operation = Operation(
             client=self.name,
             key=key,
             kind=kind,
             began=self.cluster.now,
-            value=f"{self.name}.{self.number}".encode() if kind in (Kind.PUT, Kind.CAS) else None,
+            value=f"{self.name}.{self.number}".encode() if kind in (OperationKind.PUT, OperationKind.CAS) else None,
             expected=expected,
         )
         self.cluster.note("", f"{self.name} asks {node.id}: {self.operation}", None)
         self.copies = 0
-        if kind is Kind.GET and self.attested.should_use_quorum_read():
+        if kind is OperationKind.GET and self.attested.should_use_quorum_read():
             self._start_quorum_read(node, self.number, self.operation)
         else:
-            transaction = None if kind is Kind.GET else self._new_transaction(self.operation)
+            transaction = None if kind is OperationKind.GET else self._new_transaction(self.operation)
             self._send(node, self.number, self.operation, transaction)
         patience_s = self.cluster.parameters.client_patience_s
         self.cluster.after(patience_s * self.rng.uniform(0.5, 1.5), self._on_timeout, self.number)
@@ -229,14 +242,22 @@ class Client:
             raise InvariantViolation(
                 "a client's write is done, in conflict or absent", told=result, operation=self.operation
             )
-        version = result.index if ending is Ending.DONE else result.found if ending is Ending.CONFLICT else None
+        version = (
+            result.index
+            if ending is OperationEnding.DONE
+            else result.found
+            if ending is OperationEnding.CONFLICT
+            else None
+        )
         self._finish_operation(attrs.evolve(self.operation, ended=self.cluster.now, ending=ending, version=version))
 
     def _on_value(self, number: int, record: KeyValue | None) -> None:
         if number == self.number and self.operation is not None:
             value, version = (record.value, record.version) if record is not None else (None, 0)
             self._finish_operation(
-                attrs.evolve(self.operation, ended=self.cluster.now, ending=Ending.DONE, value=value, version=version)
+                attrs.evolve(
+                    self.operation, ended=self.cluster.now, ending=OperationEnding.DONE, value=value, version=version
+                )
             )
 
     def _on_session_expired(self, number: int) -> None:
@@ -259,7 +280,7 @@ class Client:
         if (
             number == self.number
             and self.operation is not None
-            and (self.copies == 1 or self.operation.kind is Kind.GET)
+            and (self.copies == 1 or self.operation.kind is OperationKind.GET)
         ):
             self.cluster.note("", f"{self.name} is refused: {why}", None)
             self.cluster.counts["client refusals"] += 1
@@ -274,16 +295,16 @@ class Client:
         self.operation = None
         self.cluster.note("", f"{self.name} was told: {finished}", None)
         self.cluster.counts[f"{finished.kind} {finished.ending}"] += 1
-        if finished.kind is not Kind.GET or finished.ending is Ending.DONE:
+        if finished.kind is not OperationKind.GET or finished.ending is OperationEnding.DONE:
             self.clients.history.append(finished)
         if finished.version is not None:
             self.seen_index = max(self.seen_index, finished.version)
-            self.seen[finished.key] = 0 if finished.kind is Kind.DELETE else finished.version
+            self.seen[finished.key] = 0 if finished.kind is OperationKind.DELETE else finished.version
         self.schedule_next()
 
 
 def build_transaction(operation: Operation) -> Transaction:
-    if operation.kind is Kind.DELETE:
+    if operation.kind is OperationKind.DELETE:
         return Transaction((Remove(KeyValue.TABLE, operation.key, version=operation.expected),))
     assert operation.value is not None
     return Transaction((Put(operation.key, operation.value, operation.expected),))

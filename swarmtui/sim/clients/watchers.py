@@ -53,7 +53,7 @@ class Watcher:
         self.name = name
         self.rng = random.Random(f"watcher {cluster.seed} {name}")
         self.watch: tuple[Watched, ChangeReader] | None = None
-        self.stream: Stream | None = None
+        self.stream: WatchStream | None = None
         self.is_finished = False
 
     def list_keys(self) -> None:
@@ -97,7 +97,7 @@ class Watcher:
             self.stream.changes.close()
         store, self.stream = _store(node), None
         if node is not None and store is not None:
-            self.stream = Stream(node, store, self.watch[1], self.rng.choice(QUEUE_LIMITS))
+            self.stream = WatchStream(node, store, self.watch[1], self.rng.choice(QUEUE_LIMITS))
 
     def _receive(self, share: float) -> None:
         """Read the stream's items, each with the chance `share`, so that a stream can break within an update."""
@@ -109,7 +109,7 @@ class Watcher:
                 watched.changes += reader.receive(self.stream.in_flight.popleft())
 
 
-class Stream:
+class WatchStream:
     """A node's side of one WatchRecords call."""
 
     def __init__(self, node: SimulatedNode, store: Store, reader: ChangeReader, queue_limit: int) -> None:

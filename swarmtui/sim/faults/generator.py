@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from swarmtui.raft.inputs import LeaderLost
-from swarmtui.sim.faults.link_faults import LinkFaults
+from swarmtui.sim.faults.link_faults import RandomLinkFaults
 from swarmtui.sim.faults.member_changes import MemberChanges
 from swarmtui.sim.faults.node_faults import NodeFaults
 from swarmtui.sim.nodes.node import SimulatedNode
@@ -21,7 +21,7 @@ class Faults:
 
     def __init__(self, cluster: Testbed) -> None:
         self.cluster = cluster
-        self.links = LinkFaults(cluster)
+        self.links = RandomLinkFaults(cluster)
         self.members = MemberChanges(cluster, self.links)
         self.power = NodeFaults(cluster, self.links, self.members)
         self.is_active = True

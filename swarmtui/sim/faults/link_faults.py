@@ -15,7 +15,7 @@ REDIAL_S = 0.01  # mean time to reconnect
 Paths = set[tuple[str, str]]
 
 
-class LinkFaults:
+class RandomLinkFaults:
     """Network faults: partitions, one-way cuts, congestion and broken connections."""
 
     def __init__(self, cluster: Testbed) -> None:

@@ -22,7 +22,7 @@ from swarmtui.raft.changes import (
 )
 from swarmtui.raft.configuration import Configuration, Member
 from swarmtui.raft.quorum import majority
-from swarmtui.sim.faults.link_faults import LinkFaults
+from swarmtui.sim.faults.link_faults import RandomLinkFaults
 from swarmtui.sim.nodes.node import SimulatedNode
 from swarmtui.sim.nodes.testbed import Testbed
 
@@ -33,7 +33,7 @@ START_LATE_SHARE = 0.3  # chance that a new node is added before it starts
 
 
 class MemberChanges:
-    def __init__(self, cluster: Testbed, links: LinkFaults) -> None:
+    def __init__(self, cluster: Testbed, links: RandomLinkFaults) -> None:
         self.cluster = cluster
         self.links = links
         self.rng = cluster.rng

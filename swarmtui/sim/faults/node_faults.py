@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from swarmtui.raft.effects import Role
 from swarmtui.raft.inputs import LeaderLost, Tick, Unreachable
-from swarmtui.sim.faults.link_faults import LinkFaults
+from swarmtui.sim.faults.link_faults import RandomLinkFaults
 from swarmtui.sim.faults.member_changes import MemberChanges
 from swarmtui.sim.hardware.disk import CrashKind
 from swarmtui.sim.hardware.files import StoredDisk
@@ -19,7 +19,7 @@ TICKS_OF_A_BURST_MAX = 20
 class NodeFaults:
     """Node faults: crashes, pauses, and disks that hang, fail or lose data."""
 
-    def __init__(self, cluster: Testbed, links: LinkFaults, members: MemberChanges) -> None:
+    def __init__(self, cluster: Testbed, links: RandomLinkFaults, members: MemberChanges) -> None:
         self.cluster = cluster
         self.links = links
         self.members = members

@@ -8,7 +8,7 @@ from collections.abc import Callable
 OFFSET_MAX_S = 1000.0  # largest offset between two clocks
 
 
-class NodeClock:
+class SimulatedClock:
     """A node's clock. `time` is the node's local time, and "true" time is the simulation's time."""
 
     def __init__(self, true_now: Callable[[], float]) -> None:

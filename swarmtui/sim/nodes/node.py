@@ -34,7 +34,7 @@ from swarmtui.raft.entries import Entry
 from swarmtui.raft.errors import InvariantViolation
 from swarmtui.raft.inputs import Applied, Gap, Input, SnapshotInstalled, SnapshotTaken, Tick
 from swarmtui.raft.messages import AnyMessage, SnapshotMark
-from swarmtui.sim.hardware.clock import NodeClock
+from swarmtui.sim.hardware.clock import SimulatedClock
 from swarmtui.sim.hardware.disk import CrashKind, DropLog, SaveSnapshot, SimulatedDisk, checksum
 from swarmtui.sim.hardware.files import StoredDisk
 from swarmtui.sim.nodes.machine import StateMachine, StoreMachine
@@ -45,7 +45,7 @@ from swarmtui.store import Store
 
 
 @attrs.define
-class Hooks:
+class NodeHooks:
     """Callbacks from the nodes to the layers built on top of them."""
 
     transmit: Callable[[SimulatedNode, AnyMessage], None]
@@ -59,7 +59,7 @@ class SimulatedNode:
     """A Raft node. `core` is None while it is down. While it is paused, `paused_since` is when the pause began."""
 
     def __init__(
-        self, sim: Simulation, hooks: Hooks, id: str, configuration: Configuration, genesis: Entry | None
+        self, sim: Simulation, hooks: NodeHooks, id: str, configuration: Configuration, genesis: Entry | None
     ) -> None:
         self.sim = sim
         self.hooks = hooks
@@ -83,7 +83,7 @@ class SimulatedNode:
         self.to_apply: deque[Entry] = deque()
         self.held_back: list[Callable[[], None]] = []
         self.tick_at: float | None = None
-        self.clock = NodeClock(lambda: sim.now)
+        self.clock = SimulatedClock(lambda: sim.now)
         self.commit_seen = 0
         self.snapshot_due_after = 0
         self.saving = False

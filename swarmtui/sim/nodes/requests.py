@@ -20,7 +20,7 @@ from swarmtui.raft.changes import Change
 from swarmtui.raft.effects import Accepted, ReadReady, ReadRefused, Refused
 from swarmtui.raft.entries import Entry, EntryKind
 from swarmtui.raft.inputs import Input, Proposed
-from swarmtui.sim.hardware.clock import NodeClock
+from swarmtui.sim.hardware.clock import SimulatedClock
 from swarmtui.sim.nodes.invariants import ObservedNode
 from swarmtui.sim.nodes.simulation import Simulation
 from swarmtui.wire.node_calls import Outcome
@@ -35,7 +35,7 @@ NOT_WAITED_FOR = 0  # a ticket that neither `Proposals` nor `LeaderRequests` iss
 class RequestTarget(ObservedNode, Protocol):
     """The parts of a node that `Requests` uses."""
 
-    clock: NodeClock
+    clock: SimulatedClock
     incarnation: int
 
     def feed(self, event: Input) -> None: ...

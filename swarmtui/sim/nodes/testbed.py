@@ -10,7 +10,7 @@ from swarmtui.raft.entries import Entry, EntryKind
 from swarmtui.raft.inputs import Received
 from swarmtui.raft.messages import AnyMessage
 from swarmtui.sim.hardware.network import Packet
-from swarmtui.sim.nodes.node import Hooks, SimulatedNode
+from swarmtui.sim.nodes.node import NodeHooks, SimulatedNode
 from swarmtui.sim.nodes.simulation import Simulation
 from swarmtui.sim.parameters import Parameters
 
@@ -19,7 +19,7 @@ class Testbed(Simulation):
     def __init__(self, seed: int, parameters: Parameters, trace: Callable[[str], None] | None) -> None:
         self.nodes: dict[str, SimulatedNode] = {}
         super().__init__(seed, parameters, trace, self.nodes)
-        self.hooks = Hooks(self.transmit)
+        self.hooks = NodeHooks(self.transmit)
         self.messages = 0  # Raft messages sent, except between removed nodes
         self.last_replay_at = 0.0  # when the last replayed message arrives
         members = Configuration(

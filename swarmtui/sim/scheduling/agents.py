@@ -30,7 +30,7 @@ from swarmtui.objects.states import TaskCause, TaskState
 from swarmtui.raft.errors import require
 from swarmtui.sim.nodes.node import SimulatedNode
 from swarmtui.sim.nodes.testbed import Testbed
-from swarmtui.sim.scheduling.programs import Execution, Program, task_program
+from swarmtui.sim.scheduling.programs import Execution, SimulatedProgram, task_program
 from swarmtui.sim.scheduling.state import SchedulingState
 
 POLL_INTERVAL_S = 0.1
@@ -42,7 +42,7 @@ RESOURCES = Resources(4_000_000_000, 8 << 30)
 
 
 @attrs.define
-class Process:
+class SimulatedProcess:
     task: Task
     status: TaskStatus
     execution: Execution | None = None
@@ -50,7 +50,7 @@ class Process:
 
 
 @attrs.define(eq=False)
-class Session:
+class SimulatedSession:
     """An agent's session with a leader. `is_broken` is set once a frame is lost; nothing arrives after that."""
 
     name: str
@@ -68,7 +68,7 @@ class SimulatedAgent:
     def __init__(
         self,
         scheduling: SchedulingState,
-        send_to_leader: Callable[[SimulatedAgent, Session, DispatchMessage], None],
+        send_to_leader: Callable[[SimulatedAgent, SimulatedSession, DispatchMessage], None],
         node: SimulatedNode,
     ) -> None:
         self.scheduling = scheduling
@@ -79,8 +79,8 @@ class SimulatedAgent:
         self.rng = random.Random(f"agent {self.cluster.seed} {node.id}")
         self.incarnation = 0
         self.last_assignment = (0, 0)
-        self.processes: dict[str, Process] = {}
-        self.session: Session | None = None
+        self.processes: dict[str, SimulatedProcess] = {}
+        self.session: SimulatedSession | None = None
         self.sessions = 0
         self.serial = 0
         self.unreported: dict[str, None] = {}
@@ -162,7 +162,7 @@ class SimulatedAgent:
             return
         self.sessions += 1
         name = f"{self.id}-{self.sessions}"
-        self.session = Session(name, leader, self.cluster.now, self.cluster.now)
+        self.session = SimulatedSession(name, leader, self.cluster.now, self.cluster.now)
         self.unacknowledged.clear()
         description = NodeDescription(hostname=self.id, os="sim", architecture="sim", resources=RESOURCES)
         self._send(Register(self.id, name, description, f"sim:{self.id}"))
@@ -172,7 +172,7 @@ class SimulatedAgent:
         assert session is not None
         self.send_to_leader(self, session, message)
 
-    def receive(self, session: Session, message: DispatchMessage) -> None:
+    def receive(self, session: SimulatedSession, message: DispatchMessage) -> None:
         """Handle a message from the leader, unless it belongs to an earlier session."""
         if session is not self.session or self.node.incarnation != self.incarnation:
             return
@@ -200,7 +200,7 @@ class SimulatedAgent:
                 known.task = attrs.evolve(task, desired_state=max(task.desired_state, known.task.desired_state))
             elif not task.status.state.is_terminal:
                 require(task.node_id == self.id, "a node is given its own tasks", node=self.id, task=task)
-                self.processes[task.id] = Process(task, task.status)
+                self.processes[task.id] = SimulatedProcess(task, task.status)
         gone = set(assignment.removed)
         if assignment.complete:
             gone |= set(self.processes) - {task.id for task in assignment.tasks}
@@ -208,13 +208,13 @@ class SimulatedAgent:
             self.processes.pop(id, None)
             self.unreported.pop(id, None)
 
-    def _set_state(self, process: Process, state: TaskState, error: str = "", cause: str = "") -> None:
+    def _set_state(self, process: SimulatedProcess, state: TaskState, error: str = "", cause: str = "") -> None:
         wall = max(self.scheduling.wall_time, process.status.timestamp + 1e-6)
         process.status = attrs.evolve(process.status, state=state, timestamp=wall, error=error, cause=cause)
         process.state_since = self.cluster.now
         self.unreported[process.task.id] = None
 
-    def _draw_optional_next_state(self, process: Process) -> TaskState | None:
+    def _draw_optional_next_state(self, process: SimulatedProcess) -> TaskState | None:
         """Draw a state that only runs with `Parameters.varied` use, such as an early failure, or return None."""
         state = process.status.state
         if self.scheduling.in_fault_phase and self.rng.random() < EARLY_END_SHARE:
@@ -224,7 +224,7 @@ class SimulatedAgent:
             return TaskState.COMPLETE
         return {TaskState.ASSIGNED: TaskState.ACCEPTED, TaskState.ACCEPTED: TaskState.PREPARING}.get(state)
 
-    def _advance_task(self, process: Process) -> None:
+    def _advance_task(self, process: SimulatedProcess) -> None:
         state, desired = process.status.state, process.task.desired_state
         program = task_program(process.task.spec)
         if state.is_terminal:
@@ -233,7 +233,7 @@ class SimulatedAgent:
             self._set_state(process, TaskState.SHUTDOWN)
         elif process.execution is not None and process.execution.run_until(self.cluster.now):
             self._handle_failure(process, program)
-        elif program is Program.MISSING:
+        elif program is SimulatedProgram.MISSING:
             self._set_state(process, TaskState.REJECTED, error="no such program")
         elif self.cluster.parameters.varied and (other := self._draw_optional_next_state(process)) is not None:
             self._set_state(process, other)
@@ -245,12 +245,12 @@ class SimulatedAgent:
             self.cluster.counts["tasks started"] += 1
             process.execution = Execution(process.task, self.cluster.now)
             self.scheduling.executions.append(process.execution)
-        elif state is TaskState.STARTING and program is not Program.NEVER_HEALTHY:
+        elif state is TaskState.STARTING and program is not SimulatedProgram.NEVER_HEALTHY:
             self._set_state(process, TaskState.RUNNING)
         elif state is TaskState.RUNNING:
             self._update_running_task(process)
 
-    def _update_running_task(self, process: Process) -> None:
+    def _update_running_task(self, process: SimulatedProcess) -> None:
         status = process.status
         running_s = self.cluster.now - process.state_since
         may_fail = self.scheduling.in_fault_phase and not self.cluster.parameters.updates
@@ -263,10 +263,10 @@ class SimulatedAgent:
             process.status = attrs.evolve(status, timestamp=status.timestamp + 1e-6, passed_monitor=True)
             self.unreported[process.task.id] = None
 
-    def _handle_failure(self, process: Process, program: Program) -> None:
+    def _handle_failure(self, process: SimulatedProcess, program: SimulatedProgram) -> None:
         """Fail a task whose program crashed. An unhealthy task fails only if it would be replaced."""
         is_replaced = self.session is not None and not is_last_attempt(process.task)
-        if program is Program.CRASHES or is_replaced:
+        if program is SimulatedProgram.CRASHES or is_replaced:
             self._set_state(process, TaskState.FAILED, error=program.value)
         elif not process.status.error:
             process.status = attrs.evolve(process.status, message=CHECK_FAILED)
@@ -274,7 +274,11 @@ class SimulatedAgent:
 
 
 def send_frame(
-    cluster: Testbed, source: SimulatedNode, target: SimulatedNode, session: Session, on_arrival: Callable[[], None]
+    cluster: Testbed,
+    source: SimulatedNode,
+    target: SimulatedNode,
+    session: SimulatedSession,
+    on_arrival: Callable[[], None],
 ) -> None:
     """Deliver a frame in order over the session's connection. Nothing is delivered after a lost frame."""
     if session.is_broken:

@@ -5,18 +5,18 @@ from __future__ import annotations
 from collections.abc import Mapping
 from functools import partial
 
-from swarmtui.manager.dispatcher.dispatcher import Confirm, Effect, Probe, Send
+from swarmtui.manager.dispatcher.dispatcher import ConfirmLeadership, Effect, Probe, SendToAgent
 from swarmtui.manager.driver import Batch
 from swarmtui.manager.leadership import SessionKey
 from swarmtui.manager.manager import Manager
-from swarmtui.manager.membership import MembershipRequest, Memberships, Refusal
+from swarmtui.manager.membership import MembershipRefusal, MembershipRequest, Memberships
 from swarmtui.manager.reconciler import Moment
 from swarmtui.node.members import current_memberships, to_raft_change
 from swarmtui.objects.dispatch import DispatchMessage
 from swarmtui.objects.operations import Result
 from swarmtui.raft.effects import Refused, Role
 from swarmtui.sim.nodes.node import SimulatedNode
-from swarmtui.sim.scheduling.agents import Session, SimulatedAgent, send_frame
+from swarmtui.sim.scheduling.agents import SimulatedAgent, SimulatedSession, send_frame
 from swarmtui.sim.scheduling.jobs import Jobs
 from swarmtui.sim.scheduling.state import SchedulingState
 from swarmtui.sim.scheduling.transitions import Transitions
@@ -48,7 +48,7 @@ class LeaderManager:
         self.node = node
         self.term = node.core.term
         self.incarnation = node.incarnation
-        self.sessions: dict[SessionKey, tuple[SimulatedAgent, Session]] = {}
+        self.sessions: dict[SessionKey, tuple[SimulatedAgent, SimulatedSession]] = {}
         self.step_due_at: float | None = None
         self.memberships = LeaderMembers(self) if self.cluster.parameters.roles_rate else None
         self.manager = Manager(
@@ -127,7 +127,7 @@ class LeaderManager:
 
     # ---- agents ----
 
-    def receive(self, agent: SimulatedAgent, session: Session, message: DispatchMessage) -> None:
+    def receive(self, agent: SimulatedAgent, session: SimulatedSession, message: DispatchMessage) -> None:
         if self.is_active:
             key = SessionKey(agent.id, session.name, self.node.id)
             self.sessions[key] = (agent, session)
@@ -136,11 +136,11 @@ class LeaderManager:
 
     def _carry_out(self, effect: Effect) -> None:
         match effect:
-            case Send(key, message):
+            case SendToAgent(key, message):
                 if key in self.sessions:
                     agent, session = self.sessions[key]
                     send_frame(self.cluster, self.node, agent.node, session, partial(agent.receive, session, message))
-            case Confirm(keys):
+            case ConfirmLeadership(keys):
                 self._confirm_leadership(keys)
             case Probe(node_id, _):
                 self._probe(node_id)
@@ -198,7 +198,7 @@ class LeaderMembers:
 
     def _on_membership_result(self, refused: Refused | None) -> None:
         if self.leading.is_active:
-            refusal = None if refused is None else Refusal(refused.rule, refused.reason)
+            refusal = None if refused is None else MembershipRefusal(refused.rule, refused.reason)
             self.leading.manager.on_membership_result(refusal, self.leading.moment)
             self.leading.cluster.counts["memberships changed" if refused is None else "memberships refused"] += 1
             self.leading.step_soon()

@@ -12,7 +12,7 @@ from swarmtui.objects.specs import TaskSpec
 FAILS_AFTER_S = 1.1  # long enough to look healthy, and shorter than the monitor period
 
 
-class Program(enum.StrEnum):
+class SimulatedProgram(enum.StrEnum):
     """The command of a simulated task."""
 
     GOOD = "run"
@@ -23,11 +23,11 @@ class Program(enum.StrEnum):
 
     @property
     def needs_health_check(self) -> bool:
-        return self in (Program.NEVER_HEALTHY, Program.TURNS_UNHEALTHY)
+        return self in (SimulatedProgram.NEVER_HEALTHY, SimulatedProgram.TURNS_UNHEALTHY)
 
 
-def task_program(spec: TaskSpec) -> Program:
-    return Program(spec.container_spec.args[0])
+def task_program(spec: TaskSpec) -> SimulatedProgram:
+    return SimulatedProgram(spec.container_spec.args[0])
 
 
 @attrs.define
@@ -41,6 +41,6 @@ class Execution:
     def run_until(self, now: float) -> bool:
         """Advance the program to `now`, and return whether it has crashed or turned unhealthy."""
         program, age_s = task_program(self.task.spec), now - self.started_at
-        if program is not Program.NEVER_HEALTHY:
-            self.healthy_s = age_s if program is Program.GOOD else min(age_s, FAILS_AFTER_S)
-        return program is not Program.GOOD and age_s >= FAILS_AFTER_S
+        if program is not SimulatedProgram.NEVER_HEALTHY:
+            self.healthy_s = age_s if program is SimulatedProgram.GOOD else min(age_s, FAILS_AFTER_S)
+        return program is not SimulatedProgram.GOOD and age_s >= FAILS_AFTER_S

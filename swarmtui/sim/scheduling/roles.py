@@ -32,7 +32,7 @@ MEMBERS_MAX = 24  # most members created in one run
 DEMOTIONS_SHARE = 0.6  # chance that a request is a demotion, if another manager would remain
 
 
-class Roles:
+class SimulatedRoles:
     """Simulates the operator and the host process in role changes. Does nothing if `roles_rate` is 0."""
 
     def __init__(self, scheduling: SchedulingState, agents: Mapping[str, SimulatedAgent], power: NodeFaults) -> None:

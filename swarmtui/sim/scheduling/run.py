@@ -29,11 +29,11 @@ from swarmtui.sim.faults.node_faults import NodeFaults
 from swarmtui.sim.nodes.machine import StoreMachine
 from swarmtui.sim.nodes.node import SimulatedNode
 from swarmtui.sim.nodes.testbed import Testbed
-from swarmtui.sim.scheduling.agents import Session, SimulatedAgent, send_frame
+from swarmtui.sim.scheduling.agents import SimulatedAgent, SimulatedSession, send_frame
 from swarmtui.sim.scheduling.jobs import Jobs, why_unfinished
 from swarmtui.sim.scheduling.leader_manager import LeaderManager
 from swarmtui.sim.scheduling.operator import Operator
-from swarmtui.sim.scheduling.roles import Roles
+from swarmtui.sim.scheduling.roles import SimulatedRoles
 from swarmtui.sim.scheduling.state import SchedulingState
 from swarmtui.sim.scheduling.transitions import Transitions
 from swarmtui.sim.scheduling.update_verdicts import UpdateVerdicts
@@ -50,7 +50,7 @@ class Scheduling:
         self.state = SchedulingState(cluster)
         self.leading: dict[str, LeaderManager] = {}
         self.agents: dict[str, SimulatedAgent] = {}
-        self.roles = Roles(self.state, self.agents, power)
+        self.roles = SimulatedRoles(self.state, self.agents, power)
         self.jobs = Jobs(self.state)
         self.operator = Operator(self.state, self.agents, self.jobs, power)
         self._completed_at: dict[str, float] = {}
@@ -87,7 +87,7 @@ class Scheduling:
             )
             self.cluster.counts["leaderships"] += 1
 
-    def send_to_leader(self, agent: SimulatedAgent, session: Session, message: DispatchMessage) -> None:
+    def send_to_leader(self, agent: SimulatedAgent, session: SimulatedSession, message: DispatchMessage) -> None:
         """Send an agent's message to the leader of its session."""
         leader = self.cluster.nodes[session.leader]
         send_frame(
@@ -95,7 +95,7 @@ class Scheduling:
         )
 
     def _on_agent_message(
-        self, leader: SimulatedNode, agent: SimulatedAgent, session: Session, message: DispatchMessage
+        self, leader: SimulatedNode, agent: SimulatedAgent, session: SimulatedSession, message: DispatchMessage
     ) -> None:
         leading = self.leading.get(leader.id)
         if leading is not None:

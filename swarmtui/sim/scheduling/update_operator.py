@@ -29,7 +29,7 @@ from swarmtui.objects.states import Availability, FailureAction, RestartConditio
 from swarmtui.objects.updates import apply_force, apply_restart, apply_resume, apply_rollback, apply_start, apply_stop
 from swarmtui.sim.faults.node_faults import NodeFaults
 from swarmtui.sim.scheduling.agents import SimulatedAgent
-from swarmtui.sim.scheduling.programs import Program
+from swarmtui.sim.scheduling.programs import SimulatedProgram
 from swarmtui.sim.scheduling.state import SchedulingState
 from swarmtui.store import Store
 
@@ -56,7 +56,9 @@ class UpdateOperator:
         specs = [
             ServiceSpec(f"s{number}", mode=self.rng.choice(MODES)) for number in range(self.cluster.parameters.services)
         ]
-        return [Create(Service(id=spec.name, spec=self._spec_with_program(spec, Program.GOOD))) for spec in specs]
+        return [
+            Create(Service(id=spec.name, spec=self._spec_with_program(spec, SimulatedProgram.GOOD))) for spec in specs
+        ]
 
     def random_operations(self, store: Store) -> tuple[Operation, ...]:
         settings, chance = get_cluster(store), self.rng.random()
@@ -115,13 +117,13 @@ class UpdateOperator:
             return apply_rollback(service, self.scheduling.wall_time)
         if chance < 0.3 and isinstance(service.mode, ReplicatedMode):
             return updates.with_spec(service, attrs.evolve(service.spec, mode=self._random_replicas()))
-        program = self.rng.choice([Program.GOOD, Program.GOOD, *Program])
+        program = self.rng.choice([SimulatedProgram.GOOD, SimulatedProgram.GOOD, *SimulatedProgram])
         return updates.with_spec(service, self._spec_with_program(service.spec, program))
 
     def _random_replicas(self) -> ReplicatedMode:
         return ReplicatedMode(self.rng.randint(1, REPLICAS_MAX))
 
-    def _spec_with_program(self, spec: ServiceSpec, program: Program) -> ServiceSpec:
+    def _spec_with_program(self, spec: ServiceSpec, program: SimulatedProgram) -> ServiceSpec:
         health = HealthConfig(("TCP",)) if program.needs_health_check or self.rng.random() < 0.5 else None
         container = ContainerSpec("x:1", (program.value, self.scheduling.new_id()), healthcheck=health)
         return attrs.evolve(

@@ -18,14 +18,14 @@ from swarmtui.objects.specs import GlobalMode, TaskSpec
 from swarmtui.objects.states import Availability, NodeState, RestartCondition, TaskState, UpdateState
 from swarmtui.objects.updates import is_automatic_rollback
 from swarmtui.raft.errors import require
-from swarmtui.sim.scheduling.programs import Program, task_program
+from swarmtui.sim.scheduling.programs import SimulatedProgram, task_program
 from swarmtui.sim.scheduling.state import SchedulingState
 from swarmtui.sim.scheduling.update_operator import FORCED_LABEL, MONITOR_S
 from swarmtui.store import Store
 
 
 @attrs.frozen
-class Deployment:
+class DeployedVersion:
     """A version that was deployed at log `index`.
 
     The slots in `untouched` already had that version, as happens in a rollback. `has_completed` stays true if the
@@ -41,7 +41,7 @@ class Deployment:
 class UpdateVerdicts:
     def __init__(self, scheduling: SchedulingState) -> None:
         self.scheduling = scheduling
-        self._deployments: dict[str, Deployment] = {}
+        self._deployments: dict[str, DeployedVersion] = {}
         self._states: dict[str, UpdateState] = {}
 
     def on_applied(self, store: Store) -> None:
@@ -61,7 +61,9 @@ class UpdateVerdicts:
                 deployment = _build_deployment(store, service, has_completed=has_completed)
             self._deployments[service.id] = deployment
 
-    def _check_update(self, store: Store, service: Service, status: UpdateStatus, deployment: Deployment) -> Deployment:
+    def _check_update(
+        self, store: Store, service: Service, status: UpdateStatus, deployment: DeployedVersion
+    ) -> DeployedVersion:
         if status.completed_at:
             self._check_completed(store, service, deployment)
             return attrs.evolve(deployment, has_completed=True)
@@ -72,13 +74,13 @@ class UpdateVerdicts:
             require(is_forced or is_resumed or not was_settled, "a restart is no update", status=status)
         elif not _is_manual_rollback(status):
             may_be_lost = deployment.spec.restart_policy.condition is RestartCondition.NONE
-            is_bad = task_program(deployment.spec) is not Program.GOOD
+            is_bad = task_program(deployment.spec) is not SimulatedProgram.GOOD
             require(is_bad or may_be_lost, "an interruption fails no good update", status=status)
             stays = _has_deployed_spec(service, deployment)
             require(stays or not deployment.has_completed, "a version that has completed stays", status=status)
         return deployment
 
-    def _check_completed(self, store: Store, service: Service, deployment: Deployment) -> None:
+    def _check_completed(self, store: Store, service: Service, deployment: DeployedVersion) -> None:
         proven = deployment.untouched | {
             slot_key(one.task)
             for one in self.scheduling.executions
@@ -103,12 +105,12 @@ class UpdateVerdicts:
             if status is not None and status.state.is_under_way:
                 return f"{service.name}: a verdict"
             is_paused = status is not None and status.state.is_paused
-            if task_program(service.spec.task_template) is not Program.GOOD and not is_paused:
+            if task_program(service.spec.task_template) is not SimulatedProgram.GOOD and not is_paused:
                 return f"{service.name}: the failure action"
         return ""
 
 
-def _has_deployed_spec(service: Service, deployment: Deployment) -> bool:
+def _has_deployed_spec(service: Service, deployment: DeployedVersion) -> bool:
     return service.spec.task_template.container_spec == deployment.spec.container_spec
 
 
@@ -116,13 +118,13 @@ def _is_manual_rollback(status: UpdateStatus) -> bool:
     return status.state is UpdateState.ROLLBACK_STARTED and not is_automatic_rollback(status)
 
 
-def _build_deployment(store: Store, service: Service, *, has_completed: bool) -> Deployment:
+def _build_deployment(store: Store, service: Service, *, has_completed: bool) -> DeployedVersion:
     tasks = sorted(store.tasks(service_id=service.id), key=lambda task: task.spec_version)
     newest = {slot_key(task): task for task in tasks}
     current = [*newest.values(), *(task for task in tasks if task.desired_state <= TaskState.RUNNING)]
     spec = service.spec.task_template
     done = frozenset(slot_key(task) for task in current if task.spec == spec)
-    return Deployment(spec, store.index, done, has_completed)
+    return DeployedVersion(spec, store.index, done, has_completed)
 
 
 def _assigned_slots(store: Store, service: Service, since_index: int) -> set[SlotKey]:

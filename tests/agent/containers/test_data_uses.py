@@ -18,7 +18,7 @@ from swarmtui.client.discovery import register_cluster
 from swarmtui.datadir.manifest_file import encode_manifest
 from swarmtui.datadir.markers.shared_volumes import SharedVolumes
 from swarmtui.engine.labels import CLUSTER, COMPOSE_DIRECTORY, COMPOSE_PROJECT, TASK
-from swarmtui.engine.one_writer import Verdict, judge_use
+from swarmtui.engine.one_writer import WriterVerdict, judge_use
 from swarmtui.objects.specs import ContainerSpec, Mount
 from swarmtui.objects.states import MountType
 from tests.agent.containers.test_named_volumes import COMPOSES, DATA, NEW, FakeVolumeEngine
@@ -84,7 +84,7 @@ def bind(source: str, **fields: Any) -> Mount:
 
 async def verdict(
     shop: Path, ours: Mount, theirs: str, labels: Mapping[str, str] = COMPOSE, state: str = "running", **options: Any
-) -> Verdict:
+) -> WriterVerdict:
     """Judge our mount beside a container that mounts `theirs`, which is a volume's name or a path in the project."""
     is_bind = theirs.startswith((".", "/"))
     place = {"Type": "bind", "Source": str(shop / theirs)} if is_bind else {"Type": "volume", "Name": theirs}
@@ -93,7 +93,7 @@ async def verdict(
     engine: Any = Engine(container, str(shop / "pgdata"))
     env = TaskEnvironment(NEW, NODE, shop / ".swarmtui/nodes/n1", {})
     uses = await find_data_uses(engine, [ContainerSpec(image="ours", mounts=(ours,))], env, SharedVolumes(**options))
-    return judge_use(uses[0]) if uses else Verdict.SHARE
+    return judge_use(uses[0]) if uses else WriterVerdict.SHARE
 
 
 @pytest.mark.parametrize(
@@ -111,32 +111,36 @@ async def verdict(
     ],
 )
 async def test_a_directory_without_source_files_is_data(shop: Path, source: str) -> None:
-    assert await verdict(shop, bind(source), source) is Verdict.REFUSE
+    assert await verdict(shop, bind(source), source) is WriterVerdict.REFUSE
 
 
 @pytest.mark.parametrize(
     "source", [".", "..", "./src", "./settings", "./a.db", "./sockets", "./sockets/.s.PGSQL.5432", "/tmp", "/dev"]
 )
 async def test_source_single_files_and_sockets_are_shared(shop: Path, source: str) -> None:
-    assert await verdict(shop, bind(source), source) is Verdict.SHARE
+    assert await verdict(shop, bind(source), source) is WriterVerdict.SHARE
 
 
 @pytest.mark.parametrize(
     ("ours", "theirs", "expected"),
     [
-        (bind("./pgdata"), "./link", Verdict.REFUSE),
-        (bind("./pgdata"), "./pgdata/base", Verdict.REFUSE),
-        (bind("./pgdata/base"), "./pgdata", Verdict.REFUSE),
-        (bind("./pgdata"), "bound", Verdict.REFUSE),
-        (attrs.evolve(DATA, source="mine", driver_opts={"o": "bind", "device": "./pgdata"}), "./link", Verdict.REFUSE),
-        (bind("./pgdata"), ".", Verdict.SHARE),
-        (bind("."), "./pgdata", Verdict.SHARE),
-        (bind("./pgdata"), "./pgdata2", Verdict.SHARE),
-        (bind("./pgdata", read_only=True), "./pgdata", Verdict.SHARE),
-        (DATA, "shop_data", Verdict.REFUSE),
-        (DATA, "shop_other", Verdict.SHARE),
-        (attrs.evolve(DATA, source="fixed", external=True), "fixed", Verdict.REFUSE),
-        (attrs.evolve(DATA, source="fixed", external=True, must_exist=True), "fixed", Verdict.SHARE),
+        (bind("./pgdata"), "./link", WriterVerdict.REFUSE),
+        (bind("./pgdata"), "./pgdata/base", WriterVerdict.REFUSE),
+        (bind("./pgdata/base"), "./pgdata", WriterVerdict.REFUSE),
+        (bind("./pgdata"), "bound", WriterVerdict.REFUSE),
+        (
+            attrs.evolve(DATA, source="mine", driver_opts={"o": "bind", "device": "./pgdata"}),
+            "./link",
+            WriterVerdict.REFUSE,
+        ),
+        (bind("./pgdata"), ".", WriterVerdict.SHARE),
+        (bind("."), "./pgdata", WriterVerdict.SHARE),
+        (bind("./pgdata"), "./pgdata2", WriterVerdict.SHARE),
+        (bind("./pgdata", read_only=True), "./pgdata", WriterVerdict.SHARE),
+        (DATA, "shop_data", WriterVerdict.REFUSE),
+        (DATA, "shop_other", WriterVerdict.SHARE),
+        (attrs.evolve(DATA, source="fixed", external=True), "fixed", WriterVerdict.REFUSE),
+        (attrs.evolve(DATA, source="fixed", external=True, must_exist=True), "fixed", WriterVerdict.SHARE),
     ],
 )
 async def test_mounts_conflict_if_they_reach_the_same_data(shop: Path, ours: Mount, theirs: str, expected) -> None:
@@ -146,17 +150,17 @@ async def test_mounts_conflict_if_they_reach_the_same_data(shop: Path, ours: Mou
 @pytest.mark.parametrize(
     ("ours", "theirs", "file", "expected"),
     [
-        ("/app/logs", "/app/logs", "web.log", Verdict.WARN),
-        ("/root/.cache/pip", "/root/.cache/pip", "wheels/a.whl", Verdict.WARN),
-        ("/app/src", "/app/src", "db.py", Verdict.WARN),
-        ("/database", "/data/uploads", "MANIFEST.in", Verdict.WARN),
-        ("/declared/theirs", "/declared/ours", "a", Verdict.WARN),
-        ("/declared/ours", "/in", "a", Verdict.REFUSE),
-        ("/in", "/declared/theirs", "a", Verdict.REFUSE),
-        ("/data/", "/in", "a", Verdict.REFUSE),
-        ("/in", "/var/lib/postgresql/data", "a", Verdict.REFUSE),
-        ("/app/storage", "/app/storage", "development.sqlite3", Verdict.REFUSE),
-        ("/srv", "/srv", "pgdata/PG_VERSION", Verdict.REFUSE),
+        ("/app/logs", "/app/logs", "web.log", WriterVerdict.WARN),
+        ("/root/.cache/pip", "/root/.cache/pip", "wheels/a.whl", WriterVerdict.WARN),
+        ("/app/src", "/app/src", "db.py", WriterVerdict.WARN),
+        ("/database", "/data/uploads", "MANIFEST.in", WriterVerdict.WARN),
+        ("/declared/theirs", "/declared/ours", "a", WriterVerdict.WARN),
+        ("/declared/ours", "/in", "a", WriterVerdict.REFUSE),
+        ("/in", "/declared/theirs", "a", WriterVerdict.REFUSE),
+        ("/data/", "/in", "a", WriterVerdict.REFUSE),
+        ("/in", "/var/lib/postgresql/data", "a", WriterVerdict.REFUSE),
+        ("/app/storage", "/app/storage", "development.sqlite3", WriterVerdict.REFUSE),
+        ("/srv", "/srv", "pgdata/PG_VERSION", WriterVerdict.REFUSE),
     ],
 )
 async def test_only_evidence_of_a_database_refuses(shop: Path, tmp_path: Path, ours, theirs, file, expected) -> None:
@@ -166,27 +170,27 @@ async def test_only_evidence_of_a_database_refuses(shop: Path, tmp_path: Path, o
 
 
 async def test_the_projects_files_can_allow_sharing(shop: Path) -> None:
-    assert await verdict(shop, bind("./api"), "./api", build_contexts=("api",)) is Verdict.SHARE
-    assert await verdict(shop, bind("./pgdata"), "./pgdata", build_contexts=(".",)) is Verdict.REFUSE
-    assert await verdict(shop, bind("./pgdata"), "./pgdata", allowed=("./link",)) is Verdict.SHARE
+    assert await verdict(shop, bind("./api"), "./api", build_contexts=("api",)) is WriterVerdict.SHARE
+    assert await verdict(shop, bind("./pgdata"), "./pgdata", build_contexts=(".",)) is WriterVerdict.REFUSE
+    assert await verdict(shop, bind("./pgdata"), "./pgdata", allowed=("./link",)) is WriterVerdict.SHARE
     for name in ("data", "shop_data"):
-        assert await verdict(shop, DATA, "shop_data", allowed=(name,)) is Verdict.SHARE
+        assert await verdict(shop, DATA, "shop_data", allowed=(name,)) is WriterVerdict.SHARE
 
 
 async def test_a_container_that_only_reads_is_no_second_writer(shop: Path) -> None:
-    assert await verdict(shop, DATA, "shop_data", is_writable=False) is Verdict.SHARE
+    assert await verdict(shop, DATA, "shop_data", is_writable=False) is WriterVerdict.SHARE
 
 
 @pytest.mark.parametrize(
     ("labels", "directory", "expected"),
     [
-        ({COMPOSE_PROJECT: "shop", "io.podman.compose.config-hash": "1"}, "", Verdict.REFUSE),
-        ({COMPOSE_PROJECT: "other", HASH: "1"}, ".", Verdict.REFUSE),
-        ({COMPOSE_PROJECT: "feature", HASH: "1"}, "../feature", Verdict.REFUSE),
-        ({COMPOSE_PROJECT: "clone", HASH: "1"}, "../clone", Verdict.REFUSE),
-        ({COMPOSE_PROJECT: "src", HASH: "1"}, "src", Verdict.WARN),
-        ({COMPOSE_PROJECT: "blog", HASH: "1"}, "../blog", Verdict.WARN),
-        ({COMPOSE_PROJECT: "shop"}, "", Verdict.WARN),  # inherited from an image
+        ({COMPOSE_PROJECT: "shop", "io.podman.compose.config-hash": "1"}, "", WriterVerdict.REFUSE),
+        ({COMPOSE_PROJECT: "other", HASH: "1"}, ".", WriterVerdict.REFUSE),
+        ({COMPOSE_PROJECT: "feature", HASH: "1"}, "../feature", WriterVerdict.REFUSE),
+        ({COMPOSE_PROJECT: "clone", HASH: "1"}, "../clone", WriterVerdict.REFUSE),
+        ({COMPOSE_PROJECT: "src", HASH: "1"}, "src", WriterVerdict.WARN),
+        ({COMPOSE_PROJECT: "blog", HASH: "1"}, "../blog", WriterVerdict.WARN),
+        ({COMPOSE_PROJECT: "shop"}, "", WriterVerdict.WARN),  # inherited from an image
     ],
 )
 async def test_only_another_run_of_the_same_project_is_refused(shop: Path, labels, directory: str, expected) -> None:
@@ -197,7 +201,11 @@ async def test_only_another_run_of_the_same_project_is_refused(shop: Path, label
 async def test_a_tasks_container_counts_from_its_creation(shop: Path) -> None:
     temporary = attrs.evolve(NEW, name="shop-test", compose_project="", base_directory=str(shop))
     labels = {CLUSTER: "other", TASK: "t1", **run_labels(temporary, Path("/elsewhere/.swarmtui"))}
-    for state, expected in (("created", Verdict.REFUSE), ("paused", Verdict.REFUSE), ("exited", Verdict.SHARE)):
+    for state, expected in (
+        ("created", WriterVerdict.REFUSE),
+        ("paused", WriterVerdict.REFUSE),
+        ("exited", WriterVerdict.SHARE),
+    ):
         assert await verdict(shop, bind("./pgdata"), "./pgdata", labels, state) is expected
 
 
@@ -205,4 +213,4 @@ async def test_a_cluster_of_an_earlier_release_is_recognised_by_its_registration
     (directory := tmp_path / ".swarmtui").mkdir()
     (directory / "cluster.json").write_bytes(encode_manifest(attrs.evolve(NEW, id="earlier")))
     register_cluster(directory)
-    assert await verdict(shop, bind("./pgdata"), "./pgdata", {CLUSTER: "earlier", TASK: "t1"}) is Verdict.REFUSE
+    assert await verdict(shop, bind("./pgdata"), "./pgdata", {CLUSTER: "earlier", TASK: "t1"}) is WriterVerdict.REFUSE

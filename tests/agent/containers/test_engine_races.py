@@ -8,7 +8,7 @@ import trio
 import trio.testing
 
 from swarmtui.agent.containers.networks import _wait_for_peer
-from swarmtui.agent.containers.probe import HUNG_CHECKS_MAX, _CommandProbe
+from swarmtui.agent.containers.probe import HUNG_CHECKS_MAX, _ContainerProbe
 from swarmtui.engine.api import EngineRefused
 from swarmtui.engine.labels import NODE
 
@@ -40,7 +40,7 @@ class HangingEngine:
 
 async def test_hung_checks_are_limited_and_forgotten_with_the_engine(autojump_clock: trio.testing.MockClock) -> None:
     engine: Any = HangingEngine()
-    probe = _CommandProbe(engine, lambda: "db", ("check",))
+    probe = _ContainerProbe(engine, lambda: "db", ("check",))
     for _ in range(HUNG_CHECKS_MAX):
         with trio.move_on_after(1):
             await probe.run()

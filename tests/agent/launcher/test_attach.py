@@ -15,7 +15,7 @@ import trio
 
 from swarmtui.agent.launcher.attach import INPUT_BYTES_MAX, UNREAD_BYTES_MAX
 from swarmtui.agent.launcher.client import Child, LauncherLink, LauncherRefused
-from swarmtui.agent.launcher.frames import FrameReader, pack
+from swarmtui.agent.launcher.frames import LauncherFrameReader, pack
 from tests.support.waiting import until
 
 pytestmark = pytest.mark.cluster
@@ -29,7 +29,7 @@ async def start(link: LauncherLink, directory: Path, program: str, stdin_kind: s
 
 class Attachment:
     def __init__(self, stream: trio.SocketStream) -> None:
-        self.stream, self.reader = stream, FrameReader()
+        self.stream, self.reader = stream, LauncherFrameReader()
         self.seen = ""
         self.has_missed_output = False
         self.status: int | None = None

@@ -22,7 +22,7 @@ import trio
 
 from swarmtui.agent.launcher.bundle import launcher_program
 from swarmtui.agent.launcher.client import LauncherLink, LauncherRefused, ProcessExit
-from swarmtui.agent.launcher.frames import FRAME_BYTES_MAX, FrameReader, pack
+from swarmtui.agent.launcher.frames import FRAME_BYTES_MAX, LauncherFrameReader, pack
 from swarmtui.agent.launcher.trees import kill, send_signal
 from swarmtui.agent.task.sweep import find_marked, kill_marked, kill_marked_blocking
 from swarmtui.platforms.processes import read_process
@@ -286,7 +286,7 @@ def test_bad_requests_are_answered_and_do_no_harm() -> None:
     with ours:
         with theirs, launcher_program() as (command, descriptors):
             process = subprocess.Popen([*command, "test"], stdin=theirs.fileno(), pass_fds=descriptors)
-        reader = FrameReader()
+        reader = LauncherFrameReader()
 
         def send_request(data: bytes) -> dict:
             ours.sendall(data)

@@ -144,7 +144,7 @@ def test_only_recently_started_processes_and_threads_are_counted(monkeypatch: py
     table.update({500 + n: row(500 + n, 1, 500, 500, now - n, False, 2) for n in range(150)})
     table[700] = row(700, 1, 700, 700, old, False, 300)
     monkeypatch.setattr(trees, "scan", lambda: table)
-    roots = [trees.Root(pid, str(pid), 0) for pid in (10, 500, 700)]
+    roots = [trees.RootProcess(pid, str(pid), 0) for pid in (10, 500, 700)]
     assert trees.count_new_threads(roots, 1, 60) == {10: 0, 500: 300, 700: 0}
     newest = me.start + 100 * 3600 * 24  # a day later, when these threads are old
     assert trees._count_threads_since(row(me.pid, 1, 1, 1, 0, False, 61), newest) == 0

@@ -20,7 +20,7 @@ from swarmtui.agent.launcher.client import LauncherLink, start_launcher
 from swarmtui.agent.processes.executor import ProcessExecutor
 from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.agent.task.executor import Exit, TaskAction, TaskFailed, TaskRejected
-from swarmtui.objects.health import Kind
+from swarmtui.objects.health import CheckKind
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import ContainerSpec, HealthConfig, PortConfig, TaskSpec
@@ -108,7 +108,7 @@ def _output(root: Path, task: str = "t1") -> str:
 
 
 async def test_a_health_check_command_does_not_need_the_output_directory(tmp_path: Path) -> None:
-    check = HealthConfig((Kind.COMMAND, "sh", "-c", "echo not ready >&2; test -e ready"))
+    check = HealthConfig((CheckKind.COMMAND, "sh", "-c", "echo not ready >&2; test -e ready"))
     container = ContainerSpec(args=("sleep", "600"), healthcheck=check)
     lost = []
     async with running_launcher() as link:

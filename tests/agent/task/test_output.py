@@ -17,7 +17,7 @@ from swarmtui.agent.launcher.output import (
     LINE_BYTES_MAX,
     OUTPUT_BYTES_PER_S,
     PARTIAL,
-    Recorder,
+    OutputRecorder,
 )
 from swarmtui.agent.task import output
 from swarmtui.agent.task.output import OutputReader, read_output
@@ -39,7 +39,7 @@ class Pipes:
         err_read, self.err = os.pipe()
         for descriptor in (out_read, err_read):
             os.set_blocking(descriptor, False)
-        self.recorder = Recorder(str(directory), {out_read: "stdout", err_read: "stderr"}, file_bytes_max)
+        self.recorder = OutputRecorder(str(directory), {out_read: "stdout", err_read: "stderr"}, file_bytes_max)
         self._reads = {self.out: out_read, self.err: err_read}
 
     def write(self, data: bytes, descriptor: int | None = None) -> None:

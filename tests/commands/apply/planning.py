@@ -4,17 +4,19 @@ from __future__ import annotations
 
 import attrs
 
-from swarmtui.commands.apply.inputs import Facts, Request, Verb
+from swarmtui.commands.apply.inputs import ApplyFacts, ApplyRequest, Verb
 from swarmtui.commands.apply.plan import plan_apply
-from swarmtui.commands.query.views import Tables
+from swarmtui.commands.query.views import TableSnapshot
 from swarmtui.project.cluster_file import nodes_only_file
 
 
 def plan(wanted, stored=(), tasks=(), facts=None, verb=Verb.UP, others=(), **options):
     services = {spec.name: spec for spec in wanted}
     file = attrs.evolve(nodes_only_file("shop", 1, 0), services=services, others=others)
-    tables = Tables(0, False, services=tuple(stored), tasks=tuple(tasks))
-    return plan_apply(Request(verb=verb, file=file, **options), Facts(tables=tables, wanted=services, **facts or {}))
+    tables = TableSnapshot(0, False, services=tuple(stored), tasks=tuple(tasks))
+    return plan_apply(
+        ApplyRequest(verb=verb, file=file, **options), ApplyFacts(tables=tables, wanted=services, **facts or {})
+    )
 
 
 def decide(file, *stored, **options):

@@ -8,7 +8,7 @@ import pytest
 from swarmtui.client.secrets import Values
 from swarmtui.commands.deploy.restart import spec_for_restart
 from swarmtui.commands.framework.command import Context, Place
-from swarmtui.commands.framework.output import Recorder
+from swarmtui.commands.framework.output import CollectedOutput
 from swarmtui.objects.operations import Advance
 from swarmtui.objects.records import Config, Service, Task
 from swarmtui.objects.states import TaskState
@@ -24,7 +24,9 @@ SEED = "  seed: {command: seed, configs: [key], profiles: [tools]}"
 
 
 def context_of(machine, directory) -> Context:
-    return Context(out=Recorder(), place=Place(None, directory, {}), machine=machine, found=machine.cluster)
+    return Context(
+        out=CollectedOutput(), place=Place(None, directory, {}), machine=machine, connected_cluster=machine.cluster
+    )
 
 
 @pytest.fixture

@@ -9,7 +9,7 @@ import pytest
 
 from swarmtui.commands.framework.command import Context, Place
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.framework.output import Document, Line, Note, Recorder
+from swarmtui.commands.framework.output import CollectedOutput, Document, Line, Note
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.up.bring_up import bring_up
 
@@ -97,7 +97,7 @@ async def test_defaults_with_another_project_name_are_not_offered(run_command, u
 @pytest.mark.parametrize(("options", "kept"), [("", DEFAULT), ("-f compose.yaml -f prod.yaml", PRODUCTION)])
 async def test_the_first_up_replaces_the_files_of_a_run(machine, up_again, tmp_path, options, kept):
     (tmp_path / "test.yaml").write_text("services: {mock: {command: mock}}")
-    context = Context(out=Recorder(), place=Place(None, tmp_path, {}), machine=machine)
+    context = Context(out=CollectedOutput(), place=Place(None, tmp_path, {}), machine=machine)
     await bring_up(context, UpOptions(file=("test.yaml",), names=("mock",), detach=True, for_run=True))
     assert await up_again(options) == (kept, [])
     assert (await up_again())[0] == kept
@@ -115,7 +115,7 @@ async def test_a_cluster_keeps_the_latest_file_from_standard_input(run_command, 
 
 @pytest.mark.parametrize("line", ["up -d", "run web true", "down -v"])
 async def test_a_run_does_not_give_its_name_to_commands_without_one(run_command, machine, tmp_path, line):
-    context = Context(out=Recorder(), place=Place(None, tmp_path, {}), machine=machine)
+    context = Context(out=CollectedOutput(), place=Place(None, tmp_path, {}), machine=machine)
     await bring_up(context, UpOptions(project_name="ci", names=("web",), detach=True, for_run=True))
     machine.cluster.manifest = attrs.evolve(machine.cluster.manifest, compose_project="ci")
     with pytest.raises(CommandFailed, match=r"named ci after the `run`.* swarmtui -p ci down --volumes"):

@@ -14,7 +14,7 @@ from trio.testing import memory_stream_pair
 from swarmtui.commands.docker_api import routes
 from swarmtui.commands.docker_api.engine_routes import is_upload
 from swarmtui.commands.docker_api.posted_volumes import InEngine, is_engines_volume, is_stacks_own
-from swarmtui.commands.docker_api.server import Connection, _forwarded_request
+from swarmtui.commands.docker_api.server import ApiConnection, _forwarded_request
 from swarmtui.objects.specs import Mount
 from swarmtui.objects.stacks import STACK_LABEL
 from swarmtui.objects.states import MountType
@@ -30,7 +30,7 @@ async def exchange(address: str, line: str, body: bytes = b"") -> bytes:
 
     async def serve() -> None:
         async with server:
-            await Connection(server, answer, explain, is_upload=is_upload).serve()
+            await ApiConnection(server, answer, explain, is_upload=is_upload).serve()
 
     async with trio.open_nursery() as nursery:
         nursery.start_soon(serve)

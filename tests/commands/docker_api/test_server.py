@@ -13,9 +13,9 @@ from trio.testing import memory_stream_pair
 
 from swarmtui.client.errors import NoQuorum, Unknown
 from swarmtui.commands.docker_api import routes
-from swarmtui.commands.docker_api.messages import Stream
-from swarmtui.commands.docker_api.server import BODY_BYTES_MAX, HEAD_BYTES_MAX, REQUEST_TIMEOUT_S, Connection
-from swarmtui.commands.framework.output import Recorder
+from swarmtui.commands.docker_api.messages import StreamedResponse
+from swarmtui.commands.docker_api.server import BODY_BYTES_MAX, HEAD_BYTES_MAX, REQUEST_TIMEOUT_S, ApiConnection
+from swarmtui.commands.framework.output import CollectedOutput
 
 POST = b"POST /services/create HTTP/1.1\r\nHost: x\r\n"
 OVERSIZED = b"x" * (BODY_BYTES_MAX + 1)
@@ -32,9 +32,9 @@ def post(body):
 @asynccontextmanager
 async def connected(answer=None):
     """Yield a client stream to a server. Leaving the block waits until the server has noticed the disconnect."""
-    context = SimpleNamespace(out=Recorder(), wall=lambda: 100.0)
+    context = SimpleNamespace(out=CollectedOutput(), wall=lambda: 100.0)
     client, server = memory_stream_pair()
-    connection = Connection(
+    connection = ApiConnection(
         server, answer or partial(routes.route_request, context), partial(routes.to_api_error, context)
     )
     with trio.fail_after(REQUEST_TIMEOUT_S + 0.5):
@@ -91,7 +91,7 @@ async def test_a_quiet_stream_ends_when_its_client_leaves(autojump_clock):
         await trio.sleep_forever()
 
     async def answer(request):
-        return Stream("text/plain", write)
+        return StreamedResponse("text/plain", write)
 
     async with connected(answer) as client:
         assert await ask(client, get("/")) == (200, b"")

@@ -8,7 +8,7 @@ import trio
 
 from swarmtui.commands.docker_api import logs
 from swarmtui.commands.docker_api.events import Tracker
-from swarmtui.commands.docker_api.messages import Request
+from swarmtui.commands.docker_api.messages import HttpRequest
 from swarmtui.commands.framework.output import Document
 from swarmtui.objects.records import Config
 from swarmtui.wire.node_calls import RecordsChanged
@@ -29,7 +29,7 @@ def test_a_change_of_manager_repeats_and_invents_no_event():
 
 async def test_logs_that_nobody_reads_end_with_an_error(monkeypatch):
     monkeypatch.setattr(logs, "UNSENT_BYTES_MAX", 20)
-    lines = logs._LogBuffer(None, Request("GET", "/", {"stdout": "1"}), "service", is_terminal=False)
+    lines = logs._LogBuffer(None, HttpRequest("GET", "/", {"stdout": "1"}), "service", is_terminal=False)
     with lines.reading:
         for _ in range(10):
             lines.show(Document({"task_id": "task"}, "line"))

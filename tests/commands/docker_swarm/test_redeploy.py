@@ -8,9 +8,9 @@ from types import SimpleNamespace
 import pytest
 
 from swarmtui.commands.docker_swarm.deploy_images import Registries, check_images
-from swarmtui.commands.docker_swarm.deploy_plan import Plan, _mount_warnings
+from swarmtui.commands.docker_swarm.deploy_plan import DeployPlan, _mount_warnings
 from swarmtui.commands.docker_swarm.deploy_secrets import DIGEST_LABEL, plan_secrets_and_configs
-from swarmtui.docker_swarm.errors import Refused
+from swarmtui.docker_swarm.errors import SwarmRefused
 from swarmtui.docker_swarm.replacement import CurrentTask, may_keep_old_ports
 from swarmtui.objects.stacks import STACK_LABEL
 
@@ -21,14 +21,16 @@ def deployed(container, **task):
 
 class NoRegistry:
     async def get(self, path, headers):
-        raise Refused(500, "no such host")
+        raise SwarmRefused(500, "no such host")
 
 
 @pytest.mark.parametrize(
     ("in_use", "expected"), [("box:latest", "box"), ("box", "box"), ("box:latest@sha256:1", "box:latest@sha256:1")]
 )
 async def test_without_a_registry_an_image_is_rewritten_only_to_keep_its_digest(tmp_path, in_use, expected):
-    plan = Plan("app", {"services": {"web": {"image": "box"}}}, {"services": {"app_web": deployed({"Image": in_use})}})
+    plan = DeployPlan(
+        "app", {"services": {"web": {"image": "box"}}}, {"services": {"app_web": deployed({"Image": in_use})}}
+    )
     await check_images(plan, NoRegistry(), (), Registries(NoRegistry(), {"DOCKER_CONFIG": str(tmp_path)}))
     assert plan.tables["services"]["web"]["image"] == expected
 
@@ -46,7 +48,7 @@ MOUNTED = {"Mounts": [{"Source": "app_data"}]}
     ],
 )
 def test_a_volume_gets_warnings_only_when_it_is_new_or_loses_its_constraint(before, count):
-    plan = Plan("app", {"volumes": {"data": {}}}, {})
+    plan = DeployPlan("app", {"volumes": {"data": {}}}, {})
     assert len(list(_mount_warnings(plan, {"volumes": ["data:/data"]}, before))) == count
 
 
@@ -89,7 +91,7 @@ def swarm_with_values(kind, users):
 @pytest.mark.parametrize("kind", ["secret", "config"])
 def test_a_new_value_names_the_services_that_keep_the_old_one(kind):
     users = dict.fromkeys(("app_web", "app_debug", "app_pruned", "other_web"), "shared") | {"other_db": "shared2"}
-    plan = Plan("app", {"services": {"web": {}}, f"{kind}s": {"key": {}}}, swarm_with_values(kind, users))
+    plan = DeployPlan("app", {"services": {"web": {}}, f"{kind}s": {"key": {}}}, swarm_with_values(kind, users))
     plan.add_removal("service", plan.existing["services"]["app_pruned"])
     source = SimpleNamespace(kind=kind, key="key", name="shared", is_named=True)
     plan_secrets_and_configs(plan, [source], SimpleNamespace(read=lambda _: b"new"), "id", prune=False)
@@ -103,13 +105,13 @@ def test_a_new_value_names_the_services_that_keep_the_old_one(kind):
 )
 def test_an_external_secret_that_its_stack_has_replaced_gets_a_warning(external, current, is_warned):
     existing = swarm_with_values("secret", {"app_web": current, "other_web": external})
-    plan = Plan("other", {"secrets": {"key": {"external": True, "name": external}}}, existing)
+    plan = DeployPlan("other", {"secrets": {"key": {"external": True, "name": external}}}, existing)
     plan_secrets_and_configs(plan, [], None, "id", prune=False)
     assert [warning.endswith(f"set its name to {current}") for warning in plan.warnings] == [True] * is_warned
 
 
 def plan_shared_value(stack, kind, existing):
-    plan = Plan(stack, {"services": {"web": {}}, f"{kind}s": {"key": {}}}, existing)
+    plan = DeployPlan(stack, {"services": {"web": {}}, f"{kind}s": {"key": {}}}, existing)
     source = SimpleNamespace(kind=kind, key="key", name="shared", is_named=True)
     return plan, plan_secrets_and_configs(plan, [source], SimpleNamespace(read=lambda _: b"same"), "id", prune=False)
 

@@ -8,9 +8,9 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from swarmtui.commands.down.plan import DownFacts, DownOptions, Rules, Step, Target, Volume, plan_down, why_kept
-from swarmtui.commands.framework.refusal import Reason, Refusal
-from swarmtui.commands.selection.identity import Identity
+from swarmtui.commands.down.plan import DownFacts, DownOptions, DownStep, DownTarget, Rules, Volume, plan_down, why_kept
+from swarmtui.commands.framework.refusal import CommandRefusal, RefusalReason
+from swarmtui.commands.selection.identity import ProjectIdentity
 from swarmtui.engine.labels import Owner, parse_slot_volume
 from swarmtui.objects.manifest import Manifest
 from swarmtui.project.stated_name import StatedName
@@ -24,10 +24,12 @@ KINDS = {
 USED = {"named": "container_volumes", "anonymous": "services", "of a process": "process_volumes"}
 
 
-def identities() -> list[Identity]:
+def identities() -> list[ProjectIdentity]:
     differences = itertools.product((None, StatedName("test", "-p")), (None, Path("/shop/mail/compose.yaml")), BOTH)
     return [
-        Identity(cluster="shop", base=Path("/shop"), other_name=name, included_file=file, has_other_files=has_files)
+        ProjectIdentity(
+            cluster="shop", base=Path("/shop"), other_name=name, included_file=file, has_other_files=has_files
+        )
         for name, file, has_files in differences
     ]
 
@@ -57,7 +59,7 @@ def test_down_refuses_exactly_if_a_rule_forbids_it_and_deletes_only_with_volumes
         DownOptions(volumes=a, remove_orphans=b, rmi=c) for a, b, c in itertools.product(BOTH, BOTH, ("", "all"))
     ]
     combinations = itertools.product(
-        Target, identities(), ("", "file", "origin", "busy"), (KINDS["named"], *in_use), options
+        DownTarget, identities(), ("", "file", "origin", "busy"), (KINDS["named"], *in_use), options
     )
     for target, identity, problem, volume, option in combinations:
         facts = DownFacts(
@@ -71,24 +73,24 @@ def test_down_refuses_exactly_if_a_rule_forbids_it_and_deletes_only_with_volumes
             origin_problem="copy?" * (problem == "origin"),
         )
         reasons = {
-            Reason.OTHER_NAME: identity.other_name,
-            Reason.INCLUDED: identity.included_file,
-            Reason.OTHER_FILES: option.volumes and identity.has_other_files,
-            Reason.STOPPING: target is Target.ENDING,
-            Reason.UNREADABLE: option.volumes and problem == "file",
-            Reason.MAYBE_A_COPY: option.volumes and problem == "origin",
-            Reason.IN_USE: option.volumes and (volume is in_use[0] or problem == "busy"),
+            RefusalReason.OTHER_NAME: identity.other_name,
+            RefusalReason.INCLUDED: identity.included_file,
+            RefusalReason.OTHER_FILES: option.volumes and identity.has_other_files,
+            RefusalReason.STOPPING: target is DownTarget.ENDING,
+            RefusalReason.UNREADABLE: option.volumes and problem == "file",
+            RefusalReason.MAYBE_A_COPY: option.volumes and problem == "origin",
+            RefusalReason.IN_USE: option.volumes and (volume is in_use[0] or problem == "busy"),
         }
         plan = plan_down(facts, option)
         if any(reasons.values()):
-            assert isinstance(plan, Refusal)
+            assert isinstance(plan, CommandRefusal)
             assert reasons[plan.reason]
             continue
-        assert (plan[:1] == (Step.CONFIRM,)) == (Step.DELETE_DATA in plan) == option.volumes
-        assert not option.volumes or plan[-1] is Step.DELETE_DATA, "nothing is deleted under a running task"
-        assert (Step.STOP in plan) == (target is Target.CLUSTER)
-        if target is Target.COPY:  # every other step would reach the original's processes, containers or images
-            assert set(plan) <= {Step.CONFIRM, Step.DELETE_DATA}
+        assert (plan[:1] == (DownStep.CONFIRM,)) == (DownStep.DELETE_DATA in plan) == option.volumes
+        assert not option.volumes or plan[-1] is DownStep.DELETE_DATA, "nothing is deleted under a running task"
+        assert (DownStep.STOP in plan) == (target is DownTarget.CLUSTER)
+        if target is DownTarget.COPY:  # every other step would reach the original's processes, containers or images
+            assert set(plan) <= {DownStep.CONFIRM, DownStep.DELETE_DATA}
 
 
 @pytest.mark.parametrize(

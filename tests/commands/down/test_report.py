@@ -9,7 +9,7 @@ import pytest
 
 from swarmtui.commands.down import report
 from swarmtui.commands.down.facts import Found
-from swarmtui.commands.down.plan import DownFacts, Kept, Rules, Target, Volume
+from swarmtui.commands.down.plan import DownFacts, DownTarget, Kept, Rules, Volume
 from swarmtui.commands.down.report import (
     MeasuredVolume,
     confirm_deletion,
@@ -65,8 +65,8 @@ async def test_deletion_asks_for_confirmation_only_in_a_terminal(
     volumes = tuple(Volume(name=name, key=name) for name in ("cache", "elsewhere", "pgdata"))
     rules = Rules(process_volumes=frozenset({"cache", "pgdata"}))
     found, facts = (
-        Found(Target.CLUSTER, directory, None),
-        DownFacts(name="shop", target=Target.CLUSTER, volumes=volumes, rules=rules),
+        Found(DownTarget.CLUSTER, directory, None),
+        DownFacts(name="shop", target=DownTarget.CLUSTER, volumes=volumes, rules=rules),
     )
     if typed and not answer:
         with pytest.raises(CommandFailed, match="nothing was changed"):

@@ -7,7 +7,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from swarmtui.commands.interactive.attach import NotReached
+from swarmtui.commands.interactive.attach import TaskUnreachable
 from swarmtui.datadir.cluster_records import read_remainder
 from swarmtui.datadir.markers.volume_engines import record_volume_engine
 from swarmtui.engine.labels import CLUSTER, COMPOSE_VOLUME, slot_volume_key
@@ -42,7 +42,7 @@ def down(shell, tmp_path, monkeypatch):  # noqa: F811
         @contextlib.asynccontextmanager
         async def connect(address):
             if volumes[address] is None:
-                raise NotReached("the container engine is unreachable")
+                raise TaskUnreachable("the container engine is unreachable")
             yield FakeEngine(address=address, volumes=volumes[address])
 
         async def is_not_running(self, directory):

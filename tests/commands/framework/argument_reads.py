@@ -16,12 +16,12 @@ from importlib import import_module
 from typing import Any, NamedTuple
 
 from swarmtui.commands.framework.command import Arguments, Parameter
-from swarmtui.commands.query.views import Tables
+from swarmtui.commands.query.views import TableSnapshot
 
 VARIABLE = "arguments"  # the name of every parameter that takes an `Arguments`
 READERS = {name for name, member in vars(Arguments).items() if inspect.isfunction(member) and name[0] != "_"}
 UNKNOWN = "<unknown>"
-METHODS = {"row_format": [Tables.row_format]}  # called on an object whose class the search cannot tell
+METHODS = {"row_format": [TableSnapshot.row_format]}  # called on an object whose class the search cannot tell
 
 Bindings = dict[str, list[Any]]
 """The values that each local variable can have. The list is empty if they are not known."""

@@ -10,8 +10,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from swarmtui.commands.framework.effects import (
-    Effect,
-    View,
+    PredictedEffect,
+    TargetView,
     describe_quorum,
     describe_tolerance,
     predict_link_cut,
@@ -28,7 +28,7 @@ from swarmtui.objects.specs import ContainerSpec, GlobalMode, ReplicatedMode, Se
 from tests.commands.fakes import FakeCluster
 
 
-def effect_of(line: str, view: View) -> Effect:
+def effect_of(line: str, view: TargetView) -> PredictedEffect:
     parsed = parse(split_line(line))
     assert parsed.command is not None
     assert parsed.command.effect is not None
@@ -59,8 +59,8 @@ async def test_killing_the_leader_with_two_down_stops_writes(five):
 async def test_killing_a_dead_manager_or_a_worker_has_no_effect(five):
     five.states = {"n5": "down"}
     view = await five.view()
-    assert effect_of("kill n5", view) == Effect()
-    assert effect_of("kill n6 n7", view) == Effect()
+    assert effect_of("kill n5", view) == PredictedEffect()
+    assert effect_of("kill n6 n7", view) == PredictedEffect()
 
 
 async def test_several_targets_are_added_up(five):
@@ -87,7 +87,7 @@ async def test_a_partition_keeps_the_largest_side(five):
     assert effect.text == "n1 is the leader; reachable voters 5 of 5 -> 3 of 5; 3 needed: one more failure stops writes"
     assert not effect.loses_quorum
     assert effect_of("partition n1 n2", view) == effect
-    assert effect_of("partition n6", view) == Effect()
+    assert effect_of("partition n6", view) == PredictedEffect()
     three_ways = effect_of("partition n1 n2 / n3 n4 / n5", view)
     assert three_ways.loses_quorum
     assert three_ways.text.endswith("writes stop until it is healed")
@@ -102,7 +102,7 @@ async def test_cuts_lose_the_quorum_only_if_no_manager_reaches_a_majority(five):
     assert predict_link_cut(view, [("n1", "n2"), ("n2", "n3"), ("n1", "n3")]).loses_quorum
 
 
-async def view_with_cuts(managers: int, cuts: str) -> View:
+async def view_with_cuts(managers: int, cuts: str) -> TargetView:
     """Return a cluster that n1 leads. `cuts` is like `12 13`, for the links n1-n2 and n1-n3."""
     view = await FakeCluster(Path(), managers, 0).view()
     quorum = attrs.evolve(view.status.quorum, reachable=managers - cuts.count("1"))
@@ -130,7 +130,7 @@ async def test_an_election_that_depends_on_the_logs_is_confirmed_but_not_called_
 
 async def test_draining_every_node_warns_that_tasks_cannot_be_replaced(five):
     for node in five.manifest.nodes:
-        assert effect_of(f"drain {node.name}", await five.view()) == Effect()
+        assert effect_of(f"drain {node.name}", await five.view()) == PredictedEffect()
     everyone = " ".join(node.name for node in five.manifest.nodes)
     assert "cannot be replaced" in effect_of(f"drain {everyone}", await five.view()).text
 

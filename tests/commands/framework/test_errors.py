@@ -16,9 +16,9 @@ from swarmtui.storage.errors import UNUSABLE_STATUS, DamagedLog
 from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.host_calls import NodePower, Power
 
-REFUSALS = [CommandFailed("no"), client.Refused("invalid", "no"), docker.Refused(400, "no")]
-TEMPORARY = [TryLater("no"), client.NoQuorum(1, 2, 3), client.NotReached("n1", "no"), docker.Unreachable("no")]
-UNCERTAIN = [client.Unknown("no"), LockLost("job", "no"), docker.OutcomeUnknown("no")]
+REFUSALS = [CommandFailed("no"), client.Refused("invalid", "no"), docker.SwarmRefused(400, "no")]
+TEMPORARY = [TryLater("no"), client.NoQuorum(1, 2, 3), client.NotReached("n1", "no"), docker.SwarmUnreachable("no")]
+UNCERTAIN = [client.Unknown("no"), LockLost("job", "no"), docker.ChangeUnconfirmed("no")]
 
 
 def meaning(error: ExpectedError) -> tuple[bool, bool, bool, int]:

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.framework.output import Recorder
+from swarmtui.commands.framework.output import CollectedOutput
 from swarmtui.commands.images.build import build_image
 from swarmtui.commands.images.provide import provide_images
 from swarmtui.commands.images.transfer import images_built_elsewhere
@@ -87,7 +87,7 @@ async def test_a_checkout_does_not_use_the_image_of_another(tmp_path: Path, monk
     (tmp_path / "docker").write_text(f"#!/bin/sh\n{script}\n")
     (tmp_path / "docker").chmod(0o755)
     environment = {"PATH": f"{tmp_path}:{os.defpath}", "DOCKER_HOST": os.environ["DOCKER_HOST"]}
-    context = SimpleNamespace(place=SimpleNamespace(environment=environment), out=Recorder())
+    context = SimpleNamespace(place=SimpleNamespace(environment=environment), out=CollectedOutput())
     file = parse_project([FileText("compose.yaml", "services: {web: {build: .}}")], environment={}, name="shop")
 
     async def image_in(directory: Path, source: str, **options: bool) -> str:

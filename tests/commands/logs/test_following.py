@@ -16,7 +16,7 @@ import trio.testing
 from swarmtui.client.errors import NoCluster, NoHost, NotReached, Refused
 from swarmtui.commands.framework.command import Arguments, Context, Place
 from swarmtui.commands.framework.errors import SomeFailed
-from swarmtui.commands.framework.output import Document, Item, Note, Recorder
+from swarmtui.commands.framework.output import CollectedOutput, Document, Item, Note
 from swarmtui.commands.logs import task_output
 from swarmtui.commands.logs.merging import HELD_LINES_MAX, REORDER_WINDOW_S, LiveMerger
 from swarmtui.commands.logs.task_output import (
@@ -74,8 +74,10 @@ def followed_items(cluster, machine):
     """Follow the logs of `web` for some seconds and return the output items."""
 
     async def follow(seconds: float, targets=("web",), **how) -> list[Item]:
-        out = Recorder()
-        context = Context(out=out, place=Place(None, Path(), {}), machine=machine, found=cluster, wall=lambda: NOW)
+        out = CollectedOutput()
+        context = Context(
+            out=out, place=Place(None, Path(), {}), machine=machine, connected_cluster=cluster, wall=lambda: NOW
+        )
         with trio.move_on_after(seconds):
             await show_logs(context, Arguments.of(LOG_OPTIONS, **{"follow": True, **how}), targets)
         return out.items
@@ -217,8 +219,10 @@ async def test_a_split_line_is_joined_in_text_and_marked_partial_in_json(
             yield OutputLines(call.task_id, (OutputLine(NOW + 9, "stdout", "begun", partial=True),))
 
     monkeypatch.setattr(streams.cluster, "stream", stream)
-    out = Recorder()
-    context = Context(out=out, place=Place(None, Path(), {}), machine=machine, found=streams.cluster, wall=lambda: NOW)
+    out = CollectedOutput()
+    context = Context(
+        out=out, place=Place(None, Path(), {}), machine=machine, connected_cluster=streams.cluster, wall=lambda: NOW
+    )
     with trio.move_on_after(1):
         await show_logs(context, Arguments.of(LOG_OPTIONS, follow=follow, raw=True), ("web",))
     documents = [item for item in out.items if isinstance(item, Document)]
@@ -237,8 +241,10 @@ async def test_an_unfinished_line_is_previewed_and_then_shown_whole(streams, mac
             await trio.sleep(2)
 
     monkeypatch.setattr(streams.cluster, "stream", stream)
-    out = Recorder()
-    context = Context(out=out, place=Place(None, Path(), {}), machine=machine, found=streams.cluster, wall=lambda: NOW)
+    out = CollectedOutput()
+    context = Context(
+        out=out, place=Place(None, Path(), {}), machine=machine, connected_cluster=streams.cluster, wall=lambda: NOW
+    )
     with trio.move_on_after(6):
         await show_logs(context, Arguments.of(LOG_OPTIONS, follow=True), ("web.1",))
     assert [item.text[item.prefix_length :] for item in out.items if not item.is_partial] == [

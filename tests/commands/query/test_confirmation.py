@@ -15,7 +15,7 @@ from msgspec.structs import replace
 
 from swarmtui.commands.framework.command import YES, Context, Place
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.framework.output import Recorder
+from swarmtui.commands.framework.output import CollectedOutput
 from swarmtui.commands.query import confirmation as asking
 from swarmtui.commands.query.confirmation import confirm_and_run
 from swarmtui.commands.registry import REGISTRY
@@ -51,11 +51,13 @@ class User:
         return self.answer
 
 
-async def run_confirmed(line: str, cluster: FakeCluster, user: User, **changes: Any) -> Recorder:
+async def run_confirmed(line: str, cluster: FakeCluster, user: User, **changes: Any) -> CollectedOutput:
     parsed = parse(split_line(line))
     assert parsed.command is not None
-    out = Recorder()
-    context = Context(out=out, place=Place(None, cluster.directory, {}), machine=None, found=cluster, confirm=user)  # type: ignore[arg-type] # no command here needs the machine
+    out = CollectedOutput()
+    context = Context(
+        out=out, place=Place(None, cluster.directory, {}), machine=None, connected_cluster=cluster, confirm=user
+    )  # type: ignore[arg-type] # no command here needs the machine
     await confirm_and_run(context, replace(parsed.command, **changes), parsed.arguments)
     return out
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from swarmtui.commands.query.quorum_advice import quorum_advice
-from swarmtui.host.provision.survey import Condition, Survey
+from swarmtui.host.provision.survey import DirectoryCondition, ManagerSurvey
 from swarmtui.wire.host_calls import Power
 from tests.commands.fakes import FakeCluster
 
@@ -35,8 +35,11 @@ async def test_the_advice_depends_on_the_state_of_the_managers(broken: FakeClust
 async def test_a_permanently_lost_majority_suggests_a_new_cluster_or_a_restore(
     broken: FakeCluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    def lost(directory: object, off: list[str], refused: list[str]) -> list[Survey]:
-        return [Survey(name=name, id=name, condition=Condition.LOST, text="it is gone") for name in (*off, *refused)]
+    def lost(directory: object, off: list[str], refused: list[str]) -> list[ManagerSurvey]:
+        return [
+            ManagerSurvey(name=name, id=name, condition=DirectoryCondition.LOST, text="it is gone")
+            for name in (*off, *refused)
+        ]
 
     monkeypatch.setattr("swarmtui.host.provision.recovery.lost_managers", lost)
     broken.host.powers = {"n2": (Power.KILLED, ""), "n3": (Power.REFUSED, "gone")}

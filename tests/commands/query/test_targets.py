@@ -7,9 +7,9 @@ import pytest
 
 from swarmtui.commands.query.targets import (
     AmbiguousTarget,
-    Kind,
     NodeTarget,
     ServiceTarget,
+    TargetKind,
     TaskTarget,
     UnknownTarget,
     find_node,
@@ -70,7 +70,7 @@ async def test_an_ambiguous_target_is_refused_with_its_matches(busy):
     view = await busy.view()
     with pytest.raises(AmbiguousTarget, match=r"node n2 .*service n2 .*; use node/n2 or service/n2$"):
         resolve("n2", view)
-    assert isinstance(resolve("n2", view, (Kind.NODE,)), NodeTarget)
+    assert isinstance(resolve("n2", view, (TargetKind.NODE,)), NodeTarget)
     assert isinstance(resolve("node/n2", view), NodeTarget)
     assert isinstance(resolve("service/n2", view), ServiceTarget)
     with pytest.raises(UnknownTarget, match="no such service: n3"):
@@ -83,7 +83,7 @@ async def test_a_service_takes_precedence_over_a_role_of_the_same_name(busy, rol
     view = await busy.view()
     assert isinstance(resolve(role, view), ServiceTarget)
     assert resolve(f"node/{role}", view).name == node
-    assert resolve(role, view, (Kind.NODE,)).name == node
+    assert resolve(role, view, (TargetKind.NODE,)).name == node
 
 
 async def test_an_unknown_target_is_refused_with_a_suggestion(busy):
@@ -91,7 +91,7 @@ async def test_an_unknown_target_is_refused_with_a_suggestion(busy):
     with pytest.raises(UnknownTarget, match=r"no such node, task or service: wbe; did you mean web\?"):
         resolve("wbe", view)
     with pytest.raises(UnknownTarget, match=r"no such node: zzz; available: n1, n2, n3, n4"):
-        resolve("zzz", view, (Kind.NODE,))
+        resolve("zzz", view, (TargetKind.NODE,))
     with pytest.raises(UnknownTarget, match=r"no such node, task or service: zzz; available: .*n1, n2, n3, n4, .*web"):
         resolve("zzz", view)
     with pytest.raises(UnknownTarget):

@@ -7,45 +7,52 @@ from collections.abc import Iterator
 
 import attrs
 
-from swarmtui.commands.framework.refusal import Reason, Refusal
+from swarmtui.commands.framework.refusal import CommandRefusal, RefusalReason
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.run.plan import RunFacts, plan_run
 from swarmtui.commands.up.checkouts import Checkout, gets_compose_volumes
-from swarmtui.commands.up.plan import DataFacts, Prepare, State, UpFacts, plan_up
-from swarmtui.engine.one_writer import DataUse, Relation, Run, Runner
+from swarmtui.commands.up.plan import DataFacts, DirectoryState, Prepare, UpFacts, plan_up
+from swarmtui.engine.one_writer import DataUse, ProjectRun, Relation, Runner
 from swarmtui.version import __version__
 from tests.commands.down.test_plan import BOTH, identities
 
-WITHOUT_CLUSTER = (State.NO_CLUSTER, State.COPY, State.DELETED)
+WITHOUT_CLUSTER = (DirectoryState.NO_CLUSTER, DirectoryState.COPY, DirectoryState.DELETED)
 USE = DataUse(
-    data="volume v", key="v", container="c", run=Run(Runner.COMPOSE), relation=Relation.SAME_PROJECT, database_sign="a"
+    data="volume v",
+    key="v",
+    container="c",
+    run=ProjectRun(Runner.COMPOSE),
+    relation=Relation.SAME_PROJECT,
+    database_sign="a",
 )
 USES = ((), (USE,), (attrs.evolve(USE, relation=Relation.UNRELATED),), (attrs.evolve(USE, is_running=False),))
 
 
-def all_data_facts() -> Iterator[tuple[DataFacts, dict[Reason, object]]]:
+def all_data_facts() -> Iterator[tuple[DataFacts, dict[RefusalReason, object]]]:
     """Yield each combination, with whether each reason to refuse applies."""
-    for state, identity, uses, missing in itertools.product(State, (None, *identities()), USES, ((), ("no v",))):
+    for state, identity, uses, missing in itertools.product(
+        DirectoryState, (None, *identities()), USES, ((), ("no v",))
+    ):
         reasons = {
-            Reason.OTHER_NAME: identity and identity.other_name,
-            Reason.STOPPING: state in (State.ENDING, State.BEING_DELETED),
-            Reason.IN_USE: uses == (USE,),
-            Reason.MISSING: missing,
+            RefusalReason.OTHER_NAME: identity and identity.other_name,
+            RefusalReason.STOPPING: state in (DirectoryState.ENDING, DirectoryState.BEING_DELETED),
+            RefusalReason.IN_USE: uses == (USE,),
+            RefusalReason.MISSING: missing,
         }
         yield DataFacts(name="shop", state=state, identity=identity, uses=uses, missing=missing), reasons
 
 
-def is_refused(plan: object, reasons: dict[Reason, object]) -> bool:
+def is_refused(plan: object, reasons: dict[RefusalReason, object]) -> bool:
     """Check that the plan is a refusal exactly if a reason applies, and that it gives such a reason."""
-    assert isinstance(plan, Refusal) == any(reasons.values()), (plan, reasons)
-    assert not isinstance(plan, Refusal) or reasons[plan.reason]
-    return isinstance(plan, Refusal)
+    assert isinstance(plan, CommandRefusal) == any(reasons.values()), (plan, reasons)
+    assert not isinstance(plan, CommandRefusal) or reasons[plan.reason]
+    return isinstance(plan, CommandRefusal)
 
 
 def test_up_refuses_exactly_if_a_rule_forbids_it() -> None:
     others = list(itertools.product((None, "0.7.0", __version__, "99.0.0"), ("", "read-only"), ("", "taken")))
     for (data, reasons), (version, permission, port) in itertools.product(all_data_facts(), others):
-        is_running = data.state is State.RUNNING
+        is_running = data.state is DirectoryState.RUNNING
         facts = UpFacts(
             data=data,
             host_version=version,
@@ -53,14 +60,15 @@ def test_up_refuses_exactly_if_a_rule_forbids_it() -> None:
             port_problem=port,
         )
         more = {
-            Reason.STOPPING: data.state in (State.ENDING, State.BEING_DELETED, State.STOPPING),
-            Reason.NEWER_CLUSTER: is_running and version == "99.0.0",
-            Reason.NOT_WRITABLE: permission and not is_running,
-            Reason.PORT_TAKEN: port and not is_running,
+            RefusalReason.STOPPING: data.state
+            in (DirectoryState.ENDING, DirectoryState.BEING_DELETED, DirectoryState.STOPPING),
+            RefusalReason.NEWER_CLUSTER: is_running and version == "99.0.0",
+            RefusalReason.NOT_WRITABLE: permission and not is_running,
+            RefusalReason.PORT_TAKEN: port and not is_running,
         }
         if not is_refused(plan := plan_up(facts, UpOptions()), reasons | more):
             assert (Prepare.CREATE_CLUSTER in plan.prepare) == (data.state in WITHOUT_CLUSTER)
-            assert (Prepare.TAKE_BACK_VOLUMES in plan.prepare) == (data.state is State.DELETED)
+            assert (Prepare.TAKE_BACK_VOLUMES in plan.prepare) == (data.state is DirectoryState.DELETED)
             assert plan.may_upgrade == (is_running and version != __version__)
             assert bool(plan.once_accepted) == (not plan.prepare) == (is_running and not plan.may_upgrade)
 
@@ -71,7 +79,7 @@ def test_run_refuses_like_up_and_creates_a_cluster_only_for_volumes() -> None:
         if not is_refused(plan, reasons):
             creates = has_volumes and not has_dependencies and data.state in WITHOUT_CLUSTER
             assert (Prepare.CREATE_CLUSTER in plan.prepare) == bool(plan.prepare) == creates
-            assert (Prepare.TAKE_BACK_VOLUMES in plan.prepare) == (creates and data.state is State.DELETED)
+            assert (Prepare.TAKE_BACK_VOLUMES in plan.prepare) == (creates and data.state is DirectoryState.DELETED)
             assert plan.starts_dependencies == has_dependencies
 
 

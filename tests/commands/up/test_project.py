@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.framework.output import Document, Line, Note, Recorder
+from swarmtui.commands.framework.output import CollectedOutput, Document, Line, Note
 
 COMPOSE = (
     "services: {web: {command: serve, depends_on: [db]}, db: {command: store}, "
@@ -17,11 +17,11 @@ COMPOSE = (
 )
 
 
-def first_line(out: Recorder) -> str:
+def first_line(out: CollectedOutput) -> str:
     return next(item.text for item in out.items if isinstance(item, Line))
 
 
-def lines(out: Recorder) -> list[str]:
+def lines(out: CollectedOutput) -> list[str]:
     return [item.text for item in out.items if isinstance(item, (Line, Note))]
 
 

@@ -13,7 +13,7 @@ import trio
 from swarmtui.client.errors import NotReached
 from swarmtui.commands.framework.command import Context, Place
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.framework.output import Line, Note, Recorder
+from swarmtui.commands.framework.output import CollectedOutput, Line, Note
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.up.bring_up import bring_up
 from swarmtui.interpreter.grammar import parse, split_line
@@ -35,13 +35,13 @@ def context(machine: FakeMachine, tmp_path: Path) -> Context:
     machine.cluster = None
     (tmp_path / "cluster.toml").write_text(FILE)
     place = Place(None, tmp_path, {}, is_terminal=False)
-    return Context(out=Recorder(), place=place, machine=machine, wall=lambda: NOW)
+    return Context(out=CollectedOutput(), place=place, machine=machine, wall=lambda: NOW)
 
 
 @pytest.fixture
 def up(context: Context) -> Up:
     async def up(confirm: Callable[[str], bool] | None = None) -> list[str]:
-        context.out, context.confirm = Recorder(), confirm
+        context.out, context.confirm = CollectedOutput(), confirm
         await bring_up(context, UpOptions.from_arguments(parse(split_line("up -d")).arguments))
         return [item.text for item in context.out.items if isinstance(item, (Line, Note))]
 

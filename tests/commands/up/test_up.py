@@ -17,7 +17,7 @@ from swarmtui.client.errors import NoCluster, NoHost, NotReached
 from swarmtui.commands.deploy.project import load_project
 from swarmtui.commands.framework.command import Context, Place
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed, WrongUsage
-from swarmtui.commands.framework.output import Failure, Line, Note, ProjectProgress, Recorder
+from swarmtui.commands.framework.output import CollectedOutput, Failure, Line, Note, ProjectProgress
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.interpreter.grammar import parse
 from swarmtui.objects.addresses import slot_ports
@@ -303,7 +303,7 @@ def test_the_cluster_name_is_derived_from_the_directory(directory, name):
 
 def test_a_directory_name_that_is_not_utf_8_is_rejected(tmp_path):
     directory = tmp_path / os.fsdecode(b"caf\xe9")
-    context = Context(out=Recorder(), place=Place(None, directory, {}), machine=FakeMachine(tmp_path))
+    context = Context(out=CollectedOutput(), place=Place(None, directory, {}), machine=FakeMachine(tmp_path))
     with pytest.raises(CommandFailed, match=r"/caf\ufffd is not valid UTF-8; rename it or use another directory$"):
         load_project(context, UpOptions.from_arguments(parse(["up", "--managers", "3"]).arguments))
 
@@ -677,7 +677,7 @@ async def test_a_signal_in_the_foreground_stops_the_cluster(run_command, empty, 
     async with trio.open_nursery() as nursery:
         nursery.start_soon(run_command, "up --foreground")
         with trio.fail_after(10):
-            while not any("dev is up" in line for line in texts(getattr(run_command, "out", Recorder()))):
+            while not any("dev is up" in line for line in texts(getattr(run_command, "out", CollectedOutput()))):
                 await trio.sleep(0.01)
         signal.raise_signal(number)
     assert texts(run_command.out)[-2:] == ["stopping dev …", "dev is down"]
@@ -692,7 +692,7 @@ async def test_an_output_error_in_the_foreground_stops_the_cluster(run_command, 
         if isinstance(item, Line) and "dev is up" in item.text:
             raise OSError(errno.EIO, "Input/output error")
 
-    monkeypatch.setattr(Recorder, "show", show)
+    monkeypatch.setattr(CollectedOutput, "show", show)
     with trio.fail_after(10):
         await run_command("up --foreground")
     assert not empty.cluster.running

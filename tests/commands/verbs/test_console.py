@@ -8,7 +8,7 @@ import trio
 from swarmtui.commands.framework.command import Context, Place
 from swarmtui.commands.framework.errors import CommandFailed, TryLater
 from swarmtui.commands.framework.follow_ups import OpenConsole
-from swarmtui.commands.framework.output import Note, Recorder
+from swarmtui.commands.framework.output import CollectedOutput, Note
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.up.bring_up import bring_up
 from swarmtui.commands.verbs.console import run_console
@@ -30,7 +30,7 @@ async def test_up_and_console_open_the_console_on_a_terminal(machine, tmp_path, 
     read_only = ("console --read-only", "console --watch")
     for line in ("up", "up -d", "console", *read_only):
         parsed = parse(split_line(line))
-        context = Context(out=Recorder(), place=Place(None, tmp_path, {}, is_terminal=True), machine=machine)
+        context = Context(out=CollectedOutput(), place=Place(None, tmp_path, {}, is_terminal=True), machine=machine)
         assert parsed.command is not None
         await parsed.command.run(context, parsed.arguments)
         expected = OpenConsole(tmp_path / ".swarmtui", watch=line in read_only)
@@ -43,7 +43,7 @@ async def test_a_terminal_gets_the_console_though_a_service_does_not_come_up(mac
     machine.after_connect = lambda cluster: setattr(cluster, "play", lambda cluster: None)
     (tmp_path / "cluster.toml").write_text(FILE)
     parsed = parse(split_line(line))
-    context = Context(out=Recorder(), place=Place(None, tmp_path, {}, is_terminal=True), machine=machine)
+    context = Context(out=CollectedOutput(), place=Place(None, tmp_path, {}, is_terminal=True), machine=machine)
     began = trio.current_time()
     assert parsed.command is not None
     await parsed.command.run(context, parsed.arguments)
@@ -67,7 +67,7 @@ async def test_a_terminal_that_cannot_draw_gets_no_console(machine, tmp_path, au
     machine.cluster = None
     (tmp_path / "cluster.toml").write_text(FILE)
     place = Place(None, tmp_path, {"TERM": "dumb"}, is_terminal=True)
-    context = Context(out=Recorder(), place=place, machine=machine)
+    context = Context(out=CollectedOutput(), place=place, machine=machine)
     assert await bring_up(context, UpOptions.from_arguments(parse(split_line("up")).arguments)) is None
     with pytest.raises(CommandFailed, match="cannot draw on this terminal \\(TERM is 'dumb'\\); use: swarmtui status"):
         await run_console(context, parse(split_line("console")).arguments)
@@ -76,7 +76,7 @@ async def test_a_terminal_that_cannot_draw_gets_no_console(machine, tmp_path, au
 async def rest_of_up(machine, tmp_path):
     machine.cluster = None
     (tmp_path / "cluster.toml").write_text(FILE)
-    context = Context(out=Recorder(), place=Place(None, tmp_path, {}, is_terminal=True), machine=machine)
+    context = Context(out=CollectedOutput(), place=Place(None, tmp_path, {}, is_terminal=True), machine=machine)
     console = await bring_up(context, UpOptions.from_arguments(parse(["up"]).arguments))
     return context, console.rest_of_up
 

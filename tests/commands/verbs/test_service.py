@@ -8,7 +8,7 @@ import trio
 
 from swarmtui.client.errors import NoQuorum, Refused
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith, SomeFailed, TryLater, WrongUsage
-from swarmtui.commands.framework.output import Failure, Inspection, Line, Listing, Note, Progress
+from swarmtui.commands.framework.output import Failure, Inspection, Line, Listing, Note, WaitProgress
 from swarmtui.objects.image_label import image_label
 from swarmtui.objects.operations import Update
 from swarmtui.objects.records import Cluster, Service
@@ -61,7 +61,7 @@ async def test_a_command_whose_first_word_is_empty_is_refused(run_command, clust
 async def test_create_shows_progress_until_the_service_converges(run_command, cluster, autojump_clock):
     cluster.play = FakeCluster.run_services
     out = await run_command("service create --name web --replicas 2 -- sleep 100")
-    progress = [item for item in out.items if isinstance(item, Progress)]
+    progress = [item for item in out.items if isinstance(item, WaitProgress)]
     assert progress[-1].done
     assert (progress[-1].running, progress[-1].wanted) == (2, 2)
     assert [slot.name for slot in progress[-1].slots] == ["1", "2"]
@@ -97,7 +97,7 @@ async def test_create_succeeds_when_its_task_completes(run_command, cluster, aut
     cluster.play = lambda cluster: cluster.run_services_once(TaskState.COMPLETE)
     with trio.fail_after(20):
         out = await run_command("service create --name once --restart-condition on-failure -- migrate")
-    progress = [item for item in out.items if isinstance(item, Progress)]
+    progress = [item for item in out.items if isinstance(item, WaitProgress)]
     assert progress[-1].done
     assert (progress[-1].running, progress[-1].wanted, progress[-1].word, progress[-1].text) == (1, 1, "completed", "")
 
@@ -457,7 +457,7 @@ async def test_progress_reports_a_lost_quorum(run_command, cluster):
     cluster.stale = True
     with trio.move_on_after(0.5):
         await run_command("service create --name other --replicas 1 -- sleep 1")
-    assert any("no quorum" in item.text for item in run_command.out.items if isinstance(item, Progress))
+    assert any("no quorum" in item.text for item in run_command.out.items if isinstance(item, WaitProgress))
 
 
 async def test_health_options_set_update_and_remove_the_health_check(run_command, cluster):

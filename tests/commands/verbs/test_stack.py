@@ -6,7 +6,7 @@ import pytest
 
 from swarmtui.client.secrets import Values
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed
-from swarmtui.commands.framework.output import Failure, Line, Note, Progress
+from swarmtui.commands.framework.output import Failure, Line, Note, WaitProgress
 from swarmtui.interpreter.grammar import parse
 from swarmtui.objects.records import Config, Secret, Service
 from swarmtui.objects.states import RestartCondition
@@ -130,7 +130,7 @@ async def test_a_missing_stack_is_an_error(deploy, run_command, verb):
 
 async def test_deploy_reads_standard_input_and_waits_with_detach_false(deploy, run_command, autojump_clock):
     last = (await run_command("stack deploy -c - --detach=false shop", read_input=DB.encode())).items[-1]
-    assert isinstance(last, Progress)
+    assert isinstance(last, WaitProgress)
     assert last.text == "Service shop_db converged"
 
 

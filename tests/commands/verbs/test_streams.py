@@ -12,7 +12,7 @@ import trio
 
 from swarmtui.commands.framework.command import Arguments, Context, Place
 from swarmtui.commands.framework.errors import CommandFailed, TryLater, WrongUsage
-from swarmtui.commands.framework.output import Document, Note, Recorder
+from swarmtui.commands.framework.output import CollectedOutput, Document, Note
 from swarmtui.commands.logs.task_output import LOG_OPTIONS, show_logs
 from swarmtui.objects.events import Event
 from swarmtui.objects.operations import Update
@@ -187,8 +187,10 @@ async def test_a_task_without_output_gets_a_note(run_command, with_output):
 
 
 async def test_following_picks_up_tasks_that_appear(with_output, machine, autojump_clock):
-    out = Recorder()
-    context = Context(out=out, place=Place(None, Path(), {}), machine=machine, found=with_output, wall=lambda: NOW)
+    out = CollectedOutput()
+    context = Context(
+        out=out, place=Place(None, Path(), {}), machine=machine, connected_cluster=with_output, wall=lambda: NOW
+    )
 
     async def add_later() -> None:
         await trio.sleep(1)

@@ -9,29 +9,37 @@ import pytest
 from msgspec.structs import replace
 
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
-from swarmtui.commands.framework.output import Document, Note, Recorder
+from swarmtui.commands.framework.output import CollectedOutput, Document, Note
 from swarmtui.commands.verbs.swarm_init import RecoveryPlan, describe_recovery, plan_recovery
 from swarmtui.health.assessment import Quorum
 from swarmtui.health.status import ClusterStatus
 from swarmtui.host.provision.recovery import Epoch
-from swarmtui.host.provision.survey import Condition, Survey
+from swarmtui.host.provision.survey import DirectoryCondition, ManagerSurvey
 from tests.commands.fake_machine import FakeMachine
 from tests.commands.fakes import FakeCluster
 
-RunCommand = Callable[..., Awaitable[Recorder]]
+RunCommand = Callable[..., Awaitable[CollectedOutput]]
 FIVE = tuple(f"id{number}" for number in range(1, 6))
 
 
-def one(number: int, condition: Condition = Condition.INTACT, last: int = 10, term: int = 3, **more: object) -> Survey:
+def one(
+    number: int,
+    condition: DirectoryCondition = DirectoryCondition.INTACT,
+    last: int = 10,
+    term: int = 3,
+    **more: object,
+) -> ManagerSurvey:
     fields: dict[str, object] = {"voters": FIVE, "commit": last, "term": term, **more}
-    if condition not in (Condition.INTACT, Condition.RUNNING):
+    if condition not in (DirectoryCondition.INTACT, DirectoryCondition.RUNNING):
         fields = {"text": "its directory is gone"}
         last = term = 0
-    return Survey(name=f"n{number}", id=f"id{number}", condition=condition, last_index=last, last_term=term, **fields)  # type: ignore[arg-type]
+    return ManagerSurvey(
+        name=f"n{number}", id=f"id{number}", condition=condition, last_index=last, last_term=term, **fields
+    )  # type: ignore[arg-type]
 
 
-def lost(*numbers: int) -> list[Survey]:
-    return [one(number, Condition.LOST) for number in numbers]
+def lost(*numbers: int) -> list[ManagerSurvey]:
+    return [one(number, DirectoryCondition.LOST) for number in numbers]
 
 
 def test_the_most_up_to_date_manager_is_chosen() -> None:
@@ -43,7 +51,10 @@ def test_the_most_up_to_date_manager_is_chosen() -> None:
 
 
 def test_a_running_manager_wins_a_tie() -> None:
-    assert plan_recovery([one(1), one(2, Condition.RUNNING), *lost(3, 4, 5)], "", force=False).survivor.name == "n2"
+    assert (
+        plan_recovery([one(1), one(2, DirectoryCondition.RUNNING), *lost(3, 4, 5)], "", force=False).survivor.name
+        == "n2"
+    )
 
 
 def test_naming_another_manager_previews_the_lost_entries() -> None:
@@ -58,7 +69,7 @@ def test_naming_another_manager_previews_the_lost_entries() -> None:
 
 
 def test_recovery_is_refused_while_a_quorum_can_be_restored() -> None:
-    surveys = [one(1, Condition.RUNNING), one(2), one(3), *lost(4, 5)]
+    surveys = [one(1, DirectoryCondition.RUNNING), one(2), one(3), *lost(4, 5)]
     with pytest.raises(CommandFailed) as refused:
         plan_recovery(surveys, "", force=False)
     assert str(refused.value) == (
@@ -85,17 +96,22 @@ def test_a_joint_configuration_needs_a_quorum_in_both_halves() -> None:
         ([one(1, voters=("id1",)), *lost(2)], "", "n1 is the only voter of its cluster; start it with"),
     ],
 )
-def test_an_impossible_recovery_is_refused_with_the_reason(surveys: list[Survey], wish: str, reason: str) -> None:
+def test_an_impossible_recovery_is_refused_with_the_reason(
+    surveys: list[ManagerSurvey], wish: str, reason: str
+) -> None:
     with pytest.raises(CommandFailed, match=reason):
         plan_recovery(surveys, wish, force=False)
 
 
-def older(number: int, last: int = 10) -> Survey:
-    return replace(one(number, last=last), condition=Condition.OLDER, text="a copy was put back")
+def older(number: int, last: int = 10) -> ManagerSurvey:
+    return replace(one(number, last=last), condition=DirectoryCondition.OLDER, text="a copy was put back")
 
 
 def test_a_manager_restored_from_a_copy_does_not_count_towards_a_quorum() -> None:
-    assert plan_recovery([one(1, Condition.RUNNING), older(2, 99), *lost(3)], "", force=False).survivor.name == "n1"
+    assert (
+        plan_recovery([one(1, DirectoryCondition.RUNNING), older(2, 99), *lost(3)], "", force=False).survivor.name
+        == "n1"
+    )
 
 
 def test_a_manager_restored_from_a_copy_can_be_the_survivor() -> None:
@@ -120,10 +136,10 @@ class RecoverableCluster(FakeCluster):
 class RecoveringMachine(FakeMachine):
     """A machine that reports the given `surveys` and records each recovery in `begun`."""
 
-    surveys: tuple[Survey, ...] = ()
+    surveys: tuple[ManagerSurvey, ...] = ()
     begun: tuple[str, ...] = ()
 
-    def survey_managers(self, directory: object) -> list[Survey]:
+    def survey_managers(self, directory: object) -> list[ManagerSurvey]:
         return list(self.surveys)
 
     def force_new_cluster(self, directory: object, node: str) -> Epoch:
@@ -141,8 +157,11 @@ def machine(tmp_path) -> RecoveringMachine:
     cluster.leader = None
     cluster.states = {"n2": "down", "n3": "down"}
     ids = [node.id for node in cluster.manifest.managers]
-    running = Survey(name="n1", id=ids[0], condition=Condition.RUNNING)
-    gone = [Survey(name=f"n{n}", id=ids[n - 1], condition=Condition.LOST, text="its log is gone") for n in (2, 3)]
+    running = ManagerSurvey(name="n1", id=ids[0], condition=DirectoryCondition.RUNNING)
+    gone = [
+        ManagerSurvey(name=f"n{n}", id=ids[n - 1], condition=DirectoryCondition.LOST, text="its log is gone")
+        for n in (2, 3)
+    ]
     machine.surveys = (running, *gone)
     return machine
 
@@ -184,7 +203,7 @@ async def test_managers_that_were_promoted_again_can_come_back_too(
 ) -> None:
     """A manager that was promoted again has a new member ID, while a running manager reports node IDs."""
     n1, *lost = machine.surveys
-    back = [replace(one, id=f"{one.id}.1", condition=Condition.INTACT, text="") for one in lost]
+    back = [replace(one, id=f"{one.id}.1", condition=DirectoryCondition.INTACT, text="") for one in lost]
     machine.surveys = (n1, *back)
     with pytest.raises(
         CommandFailed, match=r"3 of 3 managers are recoverable \(n1 is running, n2 can be started, n3 can be"
@@ -199,7 +218,7 @@ async def test_a_stopped_cluster_is_recovered_without_being_started(
     assert machine.cluster is not None
     machine.cluster.running = False
     ids = tuple(node.id for node in machine.cluster.manifest.managers)
-    n1 = Survey(name="n1", id=ids[0], condition=Condition.INTACT, last_index=9, last_term=2, voters=ids)
+    n1 = ManagerSurvey(name="n1", id=ids[0], condition=DirectoryCondition.INTACT, last_index=9, last_term=2, voters=ids)
     machine.surveys = (n1, *machine.surveys[1:])
     out = await run_command("swarm init --force-new-cluster --yes")
     assert out.items[-2].text.endswith("start it with: swarmtui up")  # type: ignore[union-attr]

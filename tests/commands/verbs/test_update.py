@@ -10,7 +10,7 @@ import trio
 
 from swarmtui.commands.framework.command import Context, Place
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
-from swarmtui.commands.framework.output import Line, Recorder
+from swarmtui.commands.framework.output import CollectedOutput, Line
 from swarmtui.commands.waiting.services import wait_for_services
 from swarmtui.objects.operations import Update
 from swarmtui.objects.records import UpdateStatus
@@ -191,6 +191,8 @@ async def test_a_rollback_is_reported_that_ends_while_another_service_is_awaited
     status = attrs.evolve(back.update_status, state=UpdateState.ROLLBACK_COMPLETED)
     cluster.write(Update(attrs.evolve(back, update_status=status), version=back.version))
     cluster.run_services()
-    context = Context(out=Recorder(), place=Place(None, cluster.directory, {}), machine=None, found=cluster)
+    context = Context(
+        out=CollectedOutput(), place=Place(None, cluster.directory, {}), machine=None, connected_cluster=cluster
+    )
     with pytest.raises(CommandFailed, match="web: update rolled back"):
         await wait_for_services(context, services, until_updated=True)

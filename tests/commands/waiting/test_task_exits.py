@@ -6,7 +6,7 @@ import attrs
 import pytest
 
 from swarmtui.commands.options.up import UpOptions
-from swarmtui.commands.query.views import Tables
+from swarmtui.commands.query.views import TableSnapshot
 from swarmtui.commands.waiting.task_exits import awaited_exit_code
 from swarmtui.objects.jobs import job_spec_digest
 from swarmtui.objects.records import JobStatus, Service, Task, TaskStatus
@@ -39,11 +39,11 @@ def ended(*codes: int) -> list[Task]:
 def test_a_job_succeeds_only_when_all_its_slots_have_completed(codes, is_over: bool, expected) -> None:
     status = attrs.evolve(RUNNING, ended_at=2.0, completed=codes.count(0)) if is_over else RUNNING
     job = Service(id="s", spec=JOB, job_status=status)
-    tables = Tables(1, False, services=(job,), tasks=tuple(ended(*codes)))
+    tables = TableSnapshot(1, False, services=(job,), tasks=tuple(ended(*codes)))
     assert awaited_exit_code(UpOptions(exit_code_from="tests"), tables.tasks, tables) == expected
 
 
 def test_the_first_replica_to_exit_decides_for_another_service() -> None:
     service = Service(id="s", spec=ServiceSpec("tests", mode=ReplicatedMode(3)))
-    tables = Tables(1, False, services=(service,), tasks=tuple(ended(0, 7)))
+    tables = TableSnapshot(1, False, services=(service,), tasks=tuple(ended(0, 7)))
     assert awaited_exit_code(UpOptions(exit_code_from="tests"), tables.tasks, tables) == 0

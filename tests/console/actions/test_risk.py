@@ -7,7 +7,7 @@ from pathlib import Path
 import attrs
 import pytest
 
-from swarmtui.commands.framework.effects import Effect, Ending, View
+from swarmtui.commands.framework.effects import PredictedEffect, ServiceOutage, TargetView
 from swarmtui.commands.query.target_effects import predict_effect
 from swarmtui.interpreter.grammar import parse, split_line
 from swarmtui.objects.identifiers import new_id
@@ -28,7 +28,7 @@ from tests.commands.fakes import FakeCluster
 
 
 @pytest.fixture
-async def view(tmp_path: Path) -> View:
+async def view(tmp_path: Path) -> TargetView:
     """Five managers; `web` runs twice, `ticker` once, `agent` on every node, and `once` is never restarted."""
     cluster = FakeCluster(tmp_path, 5, 0)
     template = TaskSpec(ContainerSpec(args=("x",)))
@@ -38,41 +38,41 @@ async def view(tmp_path: Path) -> View:
     cluster.write(Create(Service(id=new_id(), spec=ServiceSpec("once", task_template=never))))
     cluster.run_services()
     store = cluster.store
-    return View(await cluster.status(), tuple(store.all(Node)), tuple(store.all(Service)), tuple(store.all(Task)))
+    return TargetView(await cluster.status(), tuple(store.all(Node)), tuple(store.all(Service)), tuple(store.all(Task)))
 
 
 @pytest.mark.parametrize(
     ("line", "endings"),
     [
         ("kill web.1", ()),
-        ("kill web.1 web.2", (Ending("web", 2, 2),)),
-        ("kill web", (Ending("web", 2, 2),)),
-        ("kill ticker.1", (Ending("ticker", 1, 1),)),
-        ("kill once", (Ending("once", 1, 1, comes_back=False),)),
-        ("pause ticker", (Ending("ticker", 1, 1, comes_back=False),)),
-        ("kill agent", (Ending("agent", 5, 5),)),
-        ("pause agent", (Ending("agent", 5, 5, comes_back=False),)),
+        ("kill web.1 web.2", (ServiceOutage("web", 2, 2),)),
+        ("kill web", (ServiceOutage("web", 2, 2),)),
+        ("kill ticker.1", (ServiceOutage("ticker", 1, 1),)),
+        ("kill once", (ServiceOutage("once", 1, 1, comes_back=False),)),
+        ("pause ticker", (ServiceOutage("ticker", 1, 1, comes_back=False),)),
+        ("kill agent", (ServiceOutage("agent", 5, 5),)),
+        ("pause agent", (ServiceOutage("agent", 5, 5, comes_back=False),)),
         ("kill agent.1", ()),
         ("stop web.1", ()),
-        ("stop agent", (Ending("agent", 5, 5, comes_back=False),)),
-        ("stop web ticker.1", (Ending("web", 2, 2, comes_back=False), Ending("ticker", 1, 1))),
+        ("stop agent", (ServiceOutage("agent", 5, 5, comes_back=False),)),
+        ("stop web ticker.1", (ServiceOutage("web", 2, 2, comes_back=False), ServiceOutage("ticker", 1, 1))),
         ("restart web", ()),
-        ("restart ticker.1", (Ending("ticker", 1, 1),)),
-        ("service rm web", (Ending("web", 2, 2, comes_back=False),)),
-        ("service scale web=0 ticker=3", (Ending("web", 2, 2, comes_back=False),)),
+        ("restart ticker.1", (ServiceOutage("ticker", 1, 1),)),
+        ("service rm web", (ServiceOutage("web", 2, 2, comes_back=False),)),
+        ("service scale web=0 ticker=3", (ServiceOutage("web", 2, 2, comes_back=False),)),
         ("service scale web=1", ()),
     ],
 )
-async def test_ending_the_last_task_of_a_service_is_predicted(view: View, line: str, endings) -> None:
+async def test_ending_the_last_task_of_a_service_is_predicted(view: TargetView, line: str, endings) -> None:
     parsed = parse(split_line(line))
     assert parsed.command is not None
-    effect: Effect = predict_effect(parsed.command, view, parsed.arguments)
+    effect: PredictedEffect = predict_effect(parsed.command, view, parsed.arguments)
     assert effect.endings == endings
     assert effect.needs_confirmation == bool(endings)
     assert ("until it is replaced" in effect.text) == any(ending.comes_back for ending in endings)
 
 
-def effect_of(view: View, line: str) -> Effect:
+def effect_of(view: TargetView, line: str) -> PredictedEffect:
     parsed = parse(split_line(line))
     assert parsed.command is not None
     return predict_effect(parsed.command, view, parsed.arguments)
@@ -91,23 +91,23 @@ def effect_of(view: View, line: str) -> Effect:
         ("none", 0, "kill NODE", False),
     ],
 )
-async def test_a_replacement_is_promised_only_if_it_is_certain(view: View, condition, restarts, line, comes_back):
+async def test_a_replacement_is_promised_only_if_it_is_certain(view: TargetView, condition, restarts, line, comes_back):
     (task,) = (task for task in view.tasks if task.service_name == "ticker")
     spec = attrs.evolve(task.spec, restart_policy=RestartPolicy(RestartCondition(condition), max_attempts=2))
     view = attrs.evolve(view, tasks=(attrs.evolve(task, spec=spec, restarts=restarts),))
     effect = effect_of(view, line.replace("NODE", task.node_id))
-    assert effect.endings == (Ending("ticker", 1, 1, comes_back),)
+    assert effect.endings == (ServiceOutage("ticker", 1, 1, comes_back),)
     assert ("until it is replaced" in effect.text) == comes_back
 
 
-async def test_a_drain_asks_before_it_ends_a_service_that_never_restarts(view: View) -> None:
+async def test_a_drain_asks_before_it_ends_a_service_that_never_restarts(view: TargetView) -> None:
     (node,) = (task.node_id for task in view.tasks if task.service_name == "once")
     effect = effect_of(view, f"drain {node}")
     assert (effect.last_replicas, effect.text) == (("once",), "once will stay down: it is set not to restart")
     assert not effect_of(view, f"drain --order start-first {node}").needs_confirmation
 
 
-def with_web_on_a_failed_dependency(view: View, *, has_failed: bool = True) -> View:
+def with_web_on_a_failed_dependency(view: TargetView, *, has_failed: bool = True) -> TargetView:
     """Make `web`, on n1 and n2, need `once`, on n1."""
     needs = (Dependency("once", DependencyCondition.HEALTHY),)
     services = [evolve_spec(one, depends_on=needs) if one.name == "web" else one for one in view.services]
@@ -122,15 +122,15 @@ def evolve_spec(service: Service, **fields) -> Service:
 
 @pytest.mark.parametrize("has_failed", [True, False], ids=["failed before", "ended by the command"])
 @pytest.mark.parametrize("line", ["kill web once", "kill n1 n2", "drain n1 n2", "partition n1 n2"])
-async def test_a_service_stays_down_without_its_dependency(view: View, line: str, has_failed: bool) -> None:
+async def test_a_service_stays_down_without_its_dependency(view: TargetView, line: str, has_failed: bool) -> None:
     effect = effect_of(with_web_on_a_failed_dependency(view, has_failed=has_failed), line)
-    assert Ending("web", 2, 2, comes_back=False) in effect.endings
+    assert ServiceOutage("web", 2, 2, comes_back=False) in effect.endings
     assert "until it is replaced" not in effect.text
 
 
-async def test_a_service_comes_back_while_its_dependency_runs(view: View) -> None:
+async def test_a_service_comes_back_while_its_dependency_runs(view: TargetView) -> None:
     view = with_web_on_a_failed_dependency(view, has_failed=False)
-    assert effect_of(view, "kill web").endings == (Ending("web", 2, 2),)
+    assert effect_of(view, "kill web").endings == (ServiceOutage("web", 2, 2),)
 
 
 @pytest.mark.parametrize(
@@ -142,25 +142,27 @@ async def test_a_service_comes_back_while_its_dependency_runs(view: View) -> Non
         ("cut n1 n2", ()),
     ],
 )
-async def test_cutting_off_a_node_asks_only_for_services_that_stay_down(view: View, line: str, ended) -> None:
+async def test_cutting_off_a_node_asks_only_for_services_that_stay_down(view: TargetView, line: str, ended) -> None:
     assert effect_of(view, line).last_replicas == ended
 
 
-async def test_cutting_the_last_link_of_a_node_asks_like_a_partition(view: View) -> None:
+async def test_cutting_the_last_link_of_a_node_asks_like_a_partition(view: TargetView) -> None:
     cuts = (("n1", "n3"), ("n1", "n4"), ("n1", "n5"))
     view = attrs.evolve(view, status=attrs.evolve(view.status, cuts=cuts, leader="n2"))
     assert effect_of(view, "cut n1 n2").last_replicas == ("once",)
 
 
 @pytest.mark.parametrize(("line", "comes_back"), [("kill n1", False), ("node rm n1", False), ("restart n1", True)])
-async def test_a_service_that_fits_on_one_node_comes_back_only_with_it(view: View, line: str, comes_back: bool) -> None:
+async def test_a_service_that_fits_on_one_node_comes_back_only_with_it(
+    view: TargetView, line: str, comes_back: bool
+) -> None:
     (ticker,) = (one for one in view.services if one.name == "ticker")
     template = attrs.evolve(ticker.spec.task_template, placement=Placement(constraints=("node.hostname==n1",)))
     view = attrs.evolve(view, services=(evolve_spec(ticker, task_template=template),))
-    assert effect_of(view, line).endings == (Ending("ticker", 1, 1, comes_back),)
+    assert effect_of(view, line).endings == (ServiceOutage("ticker", 1, 1, comes_back),)
 
 
-async def test_an_unknown_target_does_not_hide_a_quorum_loss(view: View) -> None:
+async def test_an_unknown_target_does_not_hide_a_quorum_loss(view: TargetView) -> None:
     parsed = parse(split_line("kill n1 n2 nobody n3"))
     assert parsed.command is not None
     assert predict_effect(parsed.command, view, parsed.arguments).loses_quorum
@@ -170,7 +172,7 @@ async def test_an_unknown_target_does_not_hide_a_quorum_loss(view: View) -> None
     ("action", "args", "comes_back"),
     [("pause", ("x",), True), ("pause", ('{{.Volume "data"}}',), False), ("kill", ('{{.Volume "data"}}',), True)],
 )
-async def test_no_replacement_is_promised_while_a_paused_task_has_a_volume(view: View, action, args, comes_back):
+async def test_no_replacement_is_promised_while_a_paused_task_has_a_volume(view: TargetView, action, args, comes_back):
     (task,) = (task for task in view.tasks if task.service_name == "ticker")
     view = attrs.evolve(view, tasks=(attrs.evolve(task, spec=TaskSpec(ContainerSpec(args=args))),))
-    assert effect_of(view, f"{action} {task.node_id}").endings == (Ending("ticker", 1, 1, comes_back),)
+    assert effect_of(view, f"{action} {task.node_id}").endings == (ServiceOutage("ticker", 1, 1, comes_back),)

@@ -14,7 +14,7 @@ import pytest
 
 from swarmtui.agent.launcher import bundle as launcher_program
 from swarmtui.agent.launcher.bundle import launcher_program as program
-from swarmtui.agent.launcher.frames import FrameReader, pack
+from swarmtui.agent.launcher.frames import LauncherFrameReader, pack
 from swarmtui.manager.orchestrator.timetable import with_next_run
 from swarmtui.objects.records import JobStatus
 from swarmtui.objects.specs import ReplicatedJobMode
@@ -37,7 +37,7 @@ def test_a_launcher_starts_from_memory(tmp_path: Path, monkeypatch: pytest.Monke
         theirs.close()
         ours.settimeout(20)
         ours.sendall(pack(SPAWN | {"output": str(tmp_path)}))
-        reader, heard = FrameReader(), []
+        reader, heard = LauncherFrameReader(), []
         while len(heard) < 2:
             heard += reader.feed(ours.recv(4096))
         ours.close()

@@ -24,7 +24,7 @@ from swarmtui.objects.networks import NetworkAttachment, NetworkSpec
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import ContainerSpec, ServiceSpec, TaskSpec
 from swarmtui.objects.states import Runtime
-from swarmtui.objects.traffic import Delay, End, EndKind, Place, TrafficRule
+from swarmtui.objects.traffic import Delay, End, EndKind, TaskPlace, TrafficRule
 from tests.agent.fakes import make_task
 
 
@@ -42,7 +42,7 @@ class FakeContainers:
         self.has_image = True
         self.pulls = self.refusals = 0
         self.events: list[str] = []
-        self.cuts = ContainerFaults("cluster", self._list, lambda task: Place.of(task, "n1"), self.events.append)
+        self.cuts = ContainerFaults("cluster", self._list, lambda task: TaskPlace.of(task, "n1"), self.events.append)
         monkeypatch.setattr(cuts, "set_blocked_peers", self._set)
         monkeypatch.setattr(faults, "ensure_images", self._have_image)
         for number, name in enumerate(("web", "db", "third"), start=2):
@@ -195,7 +195,7 @@ async def test_a_delay_whose_image_is_missing_keeps_no_cut_from_being_applied_or
 
 
 def test_the_latest_delay_applies_to_each_direction() -> None:
-    web, db, third = (Place("n1", name, "1") for name in ("web", "db", "third"))
+    web, db, third = (TaskPlace("n1", name, "1") for name in ("web", "db", "third"))
     rules = [cut("web", "db", delay=Delay(5)), cut("db", "web", delay=Delay(9), one_way=True), cut("web", "third")]
     container = Container("id", "", None, {})
     assert Sender(container, web, {".3": db, ".4": third}).delayed(rules) == {".3": Delay(5)}
@@ -235,7 +235,7 @@ def test_a_fault_that_no_helper_could_apply_is_refused(rule: TrafficRule, refusa
 
 
 def test_a_partition_warns_only_of_a_sidecar_on_another_side_than_its_service() -> None:
-    places = [Place("n1", name, "1") for name in ("web", "db", "sidecar")]
+    places = [TaskPlace("n1", name, "1") for name in ("web", "db", "sidecar")]
     for side, count in (("web", 1), ("web sidecar", 0)):
         rule = cut(side, "", has_rest=True)
         assert coverage().why_refused(rule) == ""

@@ -8,7 +8,7 @@ from swarmtui.host.network.coverage import Coverage
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import ContainerSpec, Dependency, EndpointSpec, PortConfig, ServiceSpec, TaskSpec
 from swarmtui.objects.states import PublishMode, Runtime
-from swarmtui.objects.traffic import OUTSIDE, OUTSIDE_PLACE, Delay, Place, TrafficRule
+from swarmtui.objects.traffic import OUTSIDE, OUTSIDE_PLACE, Delay, TaskPlace, TrafficRule
 from tests.objects.test_traffic import sides
 
 
@@ -28,7 +28,7 @@ SERVICES = {
     )
 }
 BRIDGED, UNBRIDGED = Coverage(SERVICES, {""}), Coverage(SERVICES, ())
-PLACES = [Place("n1", name, "1") for name in SERVICES]
+PLACES = [TaskPlace("n1", name, "1") for name in SERVICES]
 
 
 def cut(one: str, other: str) -> TrafficRule:
@@ -127,4 +127,4 @@ def test_isolating_the_only_service_is_refused_with_the_remedy() -> None:
 def test_the_callers_own_port_is_no_gap() -> None:
     web = with_settings("web", PortConfig(8000, 8000), depends_on="db")
     coverage = Coverage({"db": service("db", PortConfig(5432)), "web": web}, ())
-    assert not list(coverage.gap_warnings(cut("web", "db"), [Place("n1", name, "1") for name in ("web", "db")], ()))
+    assert not list(coverage.gap_warnings(cut("web", "db"), [TaskPlace("n1", name, "1") for name in ("web", "db")], ()))

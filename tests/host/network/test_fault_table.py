@@ -6,7 +6,7 @@ import pytest
 
 from swarmtui.host.faults import FaultTable, InvalidFault
 from swarmtui.objects.codec import decode_json, encode_json
-from swarmtui.objects.traffic import Conditions, Delay, End, EndKind, Place, TrafficRule, conditions_between
+from swarmtui.objects.traffic import Conditions, Delay, End, EndKind, TaskPlace, TrafficRule, conditions_between
 from tests.objects.test_traffic import CUT, DB, SLOW, WEB1, WEB2, WORKER, sides
 
 EMPTY = FaultTable(("n1", "n2", "n3"))
@@ -17,7 +17,7 @@ SAVED_BY_0_6 = b"""{"nodes": ["n1", "n2"], "next_id": 2,
 {"source": "n2", "target": "n1", "cut_out": true, "cut_in": true}]}]}"""
 
 
-def between(table: FaultTable, caller: Place, target: Place) -> Conditions:
+def between(table: FaultTable, caller: TaskPlace, target: TaskPlace) -> Conditions:
     return conditions_between([fault.traffic for fault in table.faults if fault.traffic], caller, target)
 
 
@@ -88,7 +88,7 @@ def test_faults_between_nodes_apply_to_their_tasks() -> None:
     partition = EMPTY.partition([["n1"]], 0.0)
     assert between(partition, WEB2, DB) == between(EMPTY.cut("n1", "n2", 0.0, one_way=True), WEB2, DB) == CUT
     assert between(partition.heal(["n2"]), WEB2, DB) == between(partition, WEB1, DB) == Conditions()
-    assert between(partition.with_nodes([*EMPTY.nodes, "n4"]), Place("n4", "web", "3"), DB) == CUT
+    assert between(partition.with_nodes([*EMPTY.nodes, "n4"]), TaskPlace("n4", "web", "3"), DB) == CUT
     slow = EMPTY.add_delay_and_loss("n1", "n2", 0.0, one_way=True, delay_ms=SLOW.delay_ms)
     assert between(slow, WEB2, DB) == Conditions(inbound=SLOW)
 

@@ -9,7 +9,7 @@ from swarmtui.datadir.old_port_uses import OldPortReader, OldPortUse, create_use
 from swarmtui.datadir.temporary_clusters import TemporaryCluster, is_test_of
 from swarmtui.engine.api import EngineRefused
 from swarmtui.host.network import guard
-from swarmtui.host.network.guard import BridgePeer, Match, Process, Unseen, _running_containers, match_caller
+from swarmtui.host.network.guard import BridgePeer, CallerProcess, Match, Unseen, _running_containers, match_caller
 from tests.host.network.test_proxy import Scene, send_and_close
 from tests.host.test_ports import published_service
 
@@ -23,13 +23,13 @@ CONTAINERS = ([], [ON_BRIDGE], [ON_BRIDGE, ON_HOST], None)
 @pytest.mark.parametrize(
     ("origin", "expected"),
     [
-        (Process(), (NO, NO, NO, NO)),
-        (Process(["dev/n1/t1"], [label_for("dev/n1/t1")]), (NO, NO, NO, NO)),
-        (Process(["", "test/n1/t1"]), (YES, YES, YES, YES)),
-        (Process(["dev/n1/t1", "test/n1/t1.health"]), (YES, YES, YES, YES)),
-        (Process([""], [label_for("test/n1/t1")]), (YES, YES, YES, YES)),
-        (Process(container_id="b"), (NO, NO, YES, PERHAPS)),
-        (Process(container_id="of development"), (NO, NO, NO, PERHAPS)),
+        (CallerProcess(), (NO, NO, NO, NO)),
+        (CallerProcess(["dev/n1/t1"], [label_for("dev/n1/t1")]), (NO, NO, NO, NO)),
+        (CallerProcess(["", "test/n1/t1"]), (YES, YES, YES, YES)),
+        (CallerProcess(["dev/n1/t1", "test/n1/t1.health"]), (YES, YES, YES, YES)),
+        (CallerProcess([""], [label_for("test/n1/t1")]), (YES, YES, YES, YES)),
+        (CallerProcess(container_id="b"), (NO, NO, YES, PERHAPS)),
+        (CallerProcess(container_id="of development"), (NO, NO, NO, PERHAPS)),
         (BridgePeer("10.0.0.2"), (NO, YES, YES, PERHAPS)),
         (BridgePeer("10.0.0.3"), (NO, NO, NO, PERHAPS)),
         (Unseen.HIDDEN, (NO, NO, PERHAPS, PERHAPS)),

@@ -13,7 +13,7 @@ import attrs
 import pytest
 import trio
 
-from swarmtui.host.network.relay import UNAFFECTED, Relay
+from swarmtui.host.network.relay import UNAFFECTED, ByteRelay
 from swarmtui.objects.traffic import Conditions, Delay
 
 CUT = Conditions(is_cut=True)
@@ -29,7 +29,7 @@ def delayed(delay_ms: float, jitter_ms: float = 0.0) -> Conditions:
 @attrs.frozen
 class Relayed:
     client: trio.SocketStream
-    relay: Relay
+    relay: ByteRelay
     server: trio.SocketStream
 
 
@@ -42,7 +42,7 @@ async def connected_pair() -> tuple[trio.SocketStream, trio.SocketStream]:
 @pytest.fixture
 async def relayed(nursery: trio.Nursery) -> AsyncIterator[Relayed]:
     (client, accepted), (backend, server) = await connected_pair(), await connected_pair()
-    relay = Relay(accepted)
+    relay = ByteRelay(accepted)
 
     async def run() -> None:
         async with accepted, backend:

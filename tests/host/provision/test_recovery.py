@@ -19,7 +19,7 @@ from swarmtui.host.provision.recovery import (
     replay_log,
     survey_managers,
 )
-from swarmtui.host.provision.survey import Condition
+from swarmtui.host.provision.survey import DirectoryCondition
 from swarmtui.objects.codec import encode
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.operations import Put, Transaction
@@ -76,13 +76,13 @@ def test_survey_reports_intact_lost_damaged_and_running_managers(cluster: Cluste
     data[100] ^= 1
     segment.write_bytes(data)
     n1, n2, n3 = survey_managers(cluster.layout.directory)
-    assert (n1.condition, n1.last_index, n1.last_term, n1.commit, n1.term) == (Condition.INTACT, 5, 2, 4, 2)
+    assert (n1.condition, n1.last_index, n1.last_term, n1.commit, n1.term) == (DirectoryCondition.INTACT, 5, 2, 4, 2)
     assert set(n1.voters) == {node.id for node in cluster.manifest.managers}
-    assert (n2.condition, n2.text) == (Condition.LOST, "its directory is gone")
-    assert n3.condition is Condition.DAMAGED
+    assert (n2.condition, n2.text) == (DirectoryCondition.LOST, "its directory is gone")
+    assert n3.condition is DirectoryCondition.DAMAGED
     assert "is damaged at byte" in n3.text
     with open_node_directory(cluster.layout.node("n1").directory):
-        assert survey_managers(cluster.layout.directory)[0].condition is Condition.RUNNING
+        assert survey_managers(cluster.layout.directory)[0].condition is DirectoryCondition.RUNNING
 
 
 @pytest.fixture
@@ -133,7 +133,7 @@ def test_a_removed_manager_can_neither_start_nor_be_recovered_from(
     assert why.startswith(f"it was removed from the cluster: n1 continued without it at index {1 + INDEXES_SKIPPED}")
     assert "swarmtui node demote n2" in why
     assert why_removed(cluster.layout, cluster.manifest, nodes["n1"]) is None
-    assert survey_managers(cluster.layout.directory)[1].condition is Condition.OUT
+    assert survey_managers(cluster.layout.directory)[1].condition is DirectoryCondition.OUT
     with pytest.raises(RecoveryRefused, match="cannot recover the cluster from n2: it was removed"):
         force_new_cluster(cluster.layout.directory, "n2")
 
@@ -174,15 +174,18 @@ def test_a_manager_replaced_by_an_older_copy_counts_as_lost(cluster: Cluster, tm
     begin_start_of(cluster, "n2")
     shutil.copytree(own, tmp_path / "copy")
     begin_start_of(cluster, "n2")
-    assert survey_managers(cluster.layout.directory)[1].condition is Condition.INTACT
+    assert survey_managers(cluster.layout.directory)[1].condition is DirectoryCondition.INTACT
     shutil.rmtree(own)
     shutil.copytree(tmp_path / "copy", own)
     older = survey_managers(cluster.layout.directory)[1]
-    assert (older.condition, older.last_index) == (Condition.OLDER, 5)
+    assert (older.condition, older.last_index) == (DirectoryCondition.OLDER, 5)
     assert "is older than when n2 last ran" in older.text
     cluster.lose("n3")
     lost = lost_managers(cluster.layout.directory, off=["n1", "n3"], refused=["n2"])
-    assert [(one.name, one.condition) for one in lost] == [("n2", Condition.OLDER), ("n3", Condition.LOST)]
+    assert [(one.name, one.condition) for one in lost] == [
+        ("n2", DirectoryCondition.OLDER),
+        ("n3", DirectoryCondition.LOST),
+    ]
     force_new_cluster(cluster.layout.directory, "n2")  # allowed as a last resort
     begin_start_of(cluster, "n2")
-    assert survey_managers(cluster.layout.directory)[1].condition is Condition.INTACT
+    assert survey_managers(cluster.layout.directory)[1].condition is DirectoryCondition.INTACT

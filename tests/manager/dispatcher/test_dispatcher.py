@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from swarmtui.manager.dispatcher.dispatcher import Confirm, Effect, Send
+from swarmtui.manager.dispatcher.dispatcher import ConfirmLeadership, Effect, SendToAgent
 from swarmtui.manager.dispatcher.silence_clock import OVERSLEPT_S, RECHECK_DELAY_S, SilenceClock
 from swarmtui.manager.leadership import SessionKey
 from swarmtui.objects.dispatch import Assignment, Beat, Register, Registered, ReportReceived, SessionEnded, StatusReport
@@ -39,7 +39,7 @@ class ManualAgent:
         return effects
 
     def received(self, effects: list[Effect], kind: type) -> list[object]:
-        sends = [each for each in effects if isinstance(each, Send) and each.key.node_id in ("n1", "nobody")]
+        sends = [each for each in effects if isinstance(each, SendToAgent) and each.key.node_id in ("n1", "nobody")]
         return [each.message for each in sends if isinstance(each.message, kind)]
 
     def register(self) -> None:
@@ -55,7 +55,7 @@ def test_complete_set_is_sent_only_after_leadership_is_confirmed() -> None:
     effects = manual.step()
     assert manual.received(effects, Registered) == [Registered("mine", 1, 1.0, 3.0)]
     assert manual.received(effects, Assignment) == []
-    assert [each for each in effects if isinstance(each, Confirm)] == [Confirm((KEY,))]
+    assert [each for each in effects if isinstance(each, ConfirmLeadership)] == [ConfirmLeadership((KEY,))]
     assert manual.cluster.store.get(Node, "n1").status.state is NodeState.READY
     manual.cluster.service(replicas=3)
     assert manual.received(manual.step(), Assignment) == []

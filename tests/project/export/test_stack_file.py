@@ -8,7 +8,7 @@ import pytest
 
 from swarmtui.parsing.tables import InvalidClusterFile
 from swarmtui.project.compose.service import ServiceInputs
-from swarmtui.project.export.conversions import Reason
+from swarmtui.project.export.conversions import ConversionReason
 from swarmtui.project.export.earlier_readings import restore_deployed_values
 from swarmtui.project.export.stack_file import SwarmFile, as_yaml, build_swarm_file
 from swarmtui.project.file_text import FileText
@@ -156,7 +156,7 @@ def test_the_manual_lists_exactly_the_exceptions():
     manual = (Path(__file__).parents[3] / "docs/reference/stacks.md").read_text()
     section = manual.partition("## Differences from docker stack deploy")[2].partition("\n## ")[0]
     _heading, *rows = [line.split(" | ") for line in section.splitlines() if line.startswith("| ")]
-    assert [row[-1].removesuffix(" |").replace("`", "") for row in rows] == list(Reason)
+    assert [row[-1].removesuffix(" |").replace("`", "") for row in rows] == list(ConversionReason)
 
 
 def test_no_secret_is_printed():

@@ -30,7 +30,7 @@ from swarmtui.host.network.between_containers.seen import Count
 from swarmtui.host.network.containers import Address, Container, ContainersUnknown
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import ContainerSpec
-from swarmtui.objects.traffic import Place, TrafficRule
+from swarmtui.objects.traffic import TaskPlace, TrafficRule
 
 POLL_INTERVAL_S = 1.0
 RETRY_S = 5.0  # the delay before a failed update is retried
@@ -51,16 +51,16 @@ class ContainerFaults:
         self,
         cluster_id: str,
         containers: Callable[[], Awaitable[Sequence[Container]]],
-        get_place: Callable[[Task], Place],
+        get_place: Callable[[Task], TaskPlace],
         report: Callable[[str], object],
     ) -> None:
         self._containers, self._get_place, self._report = containers, get_place, report
         self._rules: Sequence[TrafficRule] = ()  # the active cuts and delays, oldest first
-        self._owners: dict[Address, Place] = {}
+        self._owners: dict[Address, TaskPlace] = {}
         self._cuts, self._delays = Cuts(cluster_id), Delays(cluster_id)
         self._seen: set[str] | None = None  # the `Container.run` values at the last poll; None if no rule is active
         self._polled_rules: set[TrafficRule] = set()
-        self._late: dict[TrafficRule, Place | None] = {}  # the last container that started unaffected by each rule
+        self._late: dict[TrafficRule, TaskPlace | None] = {}  # the last container that started unaffected by each rule
         self._awaiting_resume: set[str] = set()  # the `Container.run` values of paused ones that could not be updated
         self._pulled: set[str] = set()  # a helper image is pulled at most once per change of the faults
         self._lock = trio.StrictFIFOLock()
@@ -196,7 +196,7 @@ class ContainerFaults:
                 if container.run in places:
                     self._owners[address] = places[container.run]
 
-        def peers(container: Container) -> dict[str, Place]:
+        def peers(container: Container) -> dict[str, TaskPlace]:
             networks = {address.network for address in container.all_addresses}
             return {address.ip: owner for address, owner in self._owners.items() if address.network in networks}
 

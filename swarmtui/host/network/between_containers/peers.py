@@ -7,15 +7,15 @@ from collections.abc import Iterable, Mapping, Sequence
 from msgspec import Struct
 
 from swarmtui.host.network.containers import Container
-from swarmtui.objects.traffic import Delay, Place, TrafficRule
+from swarmtui.objects.traffic import Delay, TaskPlace, TrafficRule
 
 
 class Sender(Struct, frozen=True):
     """A running container. `place` is None if it belongs to no task. `peers` has the tasks on its networks, by IP."""
 
     container: Container
-    place: Place | None
-    peers: Mapping[str, Place]
+    place: TaskPlace | None
+    peers: Mapping[str, TaskPlace]
 
     def blocked(self, rules: Iterable[TrafficRule]) -> frozenset[str]:
         """Return the addresses to which it may not send."""

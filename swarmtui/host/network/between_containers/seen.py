@@ -8,7 +8,7 @@ import trio
 from msgspec import Struct
 
 from swarmtui.host.network.between_containers.peers import Sender
-from swarmtui.objects.traffic import Place, TrafficRule
+from swarmtui.objects.traffic import TaskPlace, TrafficRule
 
 CONNECTIONS_MAX = 100_000  # counting stops here
 
@@ -19,8 +19,8 @@ class Count(Struct, frozen=True):
 
 
 class _Seen(Struct, frozen=True):
-    one: Place
-    other: Place
+    one: TaskPlace
+    other: TaskPlace
     at: float  # on trio's clock
     active_at: float  # when it was last seen to have something to send
 
