@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import builtins
 import re
+import symtable
 from collections import Counter
 from functools import cache
 from pathlib import Path
@@ -27,6 +28,19 @@ def known_words() -> frozenset[str]:
     return frozenset([*WORD.findall(text), *dir(builtins)])
 
 
+def undefined_names(source: str) -> set[str]:
+    """Return the names that a module uses but does not define. Raises SyntaxError."""
+    module = symtable.symtable(source, "mutated", "exec")
+    defined = {symbol.get_name() for symbol in module.get_symbols() if symbol.is_local()}
+    used = set()
+    scopes = [module]
+    while scopes:
+        scope = scopes.pop()
+        used |= {symbol.get_name() for symbol in scope.get_symbols() if symbol.is_global()}
+        scopes += scope.get_children()
+    return used - defined - set(dir(builtins))
+
+
 def exists(test: str) -> bool:
     file, _, name = test.partition("::")
     function, _, script = name.removesuffix("]").partition("[")
@@ -45,8 +59,13 @@ def faults_of(mutation: Mutation) -> list[str]:
         faults.append("it changes nothing")
     if unknown := set(WORD.findall(mutation.new)) - known_words():
         faults.append(f"it uses {sorted(unknown)}, which the package does not have")
+    source = text_of(mutation.file)
+    mutated = source.replace(mutation.old, mutation.new)
     try:
-        compile(text_of(mutation.file).replace(mutation.old, mutation.new), mutation.file, "exec")
+        compile(mutated, mutation.file, "exec")
+        # A NameError would fail the tests too, but prove nothing about the rule.
+        if undefined := undefined_names(mutated) - undefined_names(source):
+            faults.append(f"it uses {sorted(undefined)}, which are not defined there")
     except SyntaxError as error:
         faults.append(f"the result does not compile: {error}")
     number = re.match(r"S\d\d(?=-)", mutation.name)
