@@ -15,8 +15,11 @@ client, writes to an `Output`, and fails by raising an error with an exit code. 
     waiting/         waits for services, jobs and the cluster
     progress/        the progress lines of `up` and `down`
     up/, run/, down/ the plans of these commands, their facts and their steps
-    deploy/          reads and checks a project or stack
+    loading/         reads and validates a project's files
+    resources/       the secrets, configs, volumes, networks and ports that services use
     apply/           the one plan by which `up`, `run` and `stack deploy` apply it to the cluster
+    stack/           `stack deploy` and `stack rm`
+    services/        changes, restarts and removes existing services
     docker_api/      serves Docker's Engine API for a local cluster
     docker_swarm/    runs commands on a real Docker swarm (`--docker`)
     images/          builds container images

@@ -63,7 +63,7 @@ def accept_teardown(context: Context, command: Command, arguments: Arguments, wh
     if command.words not in _TEARDOWN or _is_fault(command, arguments):
         return False
     if names := arguments.get_texts("names" if command.words == "rm" else "targets"):
-        from swarmtui.commands.deploy.project import read_project  # slow to import
+        from swarmtui.commands.loading.project import read_project  # slow to import
 
         file, _ = read_project(context, UpOptions())
         if not {*file.services, *file.others}.issuperset(names):

@@ -17,7 +17,7 @@ import attrs
 import pytest
 from ruamel.yaml import YAML
 
-from swarmtui.commands.deploy.cluster_files import Choice, read_project_files
+from swarmtui.commands.loading.cluster_files import Choice, read_project_files
 from swarmtui.commands.selection.resolved import ResolvedProject
 from swarmtui.commands.selection.variables import EnvFiles
 from swarmtui.objects.project_paths import rewrite_service

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from swarmtui.commands.docker_swarm.deploy_health import STEADY_MAX_S, STUCK_S, ServiceHealth, TaskReport
-from swarmtui.commands.docker_swarm.deploy_wait import StackWatch
+from swarmtui.commands.docker_swarm.deploy.health import STEADY_MAX_S, STUCK_S, ServiceHealth, TaskReport
+from swarmtui.commands.docker_swarm.deploy.wait import StackWatch
 from swarmtui.commands.framework.errors import TryLater
 from swarmtui.commands.framework.output import CollectedOutput, Note
 from swarmtui.docker_swarm.errors import NoSwarmLeader

@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 from ruamel.yaml import YAML
 
-from swarmtui.commands.docker_swarm.deploy_secrets import DIGEST_LABEL
+from swarmtui.commands.docker_swarm.deploy.secrets import DIGEST_LABEL
 from swarmtui.commands.machine.machine import ThisMachine
 from swarmtui.docker_swarm.client import version_numbers
 from swarmtui.objects.stacks import STACK_LABEL

@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from swarmtui.commands.deploy.cluster_files import Choice, read_project_files, read_project_texts
 from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.loading.cluster_files import Choice, read_project_files, read_project_texts
 from swarmtui.commands.selection.resolved import ResolvedProject
 from swarmtui.commands.selection.variables import EnvFiles
 from swarmtui.commands.teaching.catalogue import packaged_lessons

@@ -7,9 +7,9 @@ import re
 import pytest
 
 from swarmtui.client.temporary import StartRequest
-from swarmtui.commands.deploy import cluster_files
 from swarmtui.commands.framework.command import Context, Place
 from swarmtui.commands.framework.output import CollectedOutput
+from swarmtui.commands.loading import cluster_files
 from swarmtui.commands.machine.machine import ThisMachine
 from swarmtui.commands.temporary.project import read_isolated_project
 from tests.virtual.projects import compose

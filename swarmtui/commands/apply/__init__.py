@@ -6,7 +6,6 @@ steps            what a plan consists of
 records          translates a decision to the service's stored fields
 carry_out        performs the steps, and plans again after a conflict
 file_specs       compares a stored service with the file
-stack_deploy     `stack deploy`
 orphans          --remove-orphans, also for `down`
 notes            what the user is told afterwards
 

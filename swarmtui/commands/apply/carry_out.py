@@ -27,12 +27,12 @@ from swarmtui.commands.apply.steps import (
     Step,
     WriteServices,
 )
-from swarmtui.commands.deploy.apply_secrets import remember_files, roll_out_values
-from swarmtui.commands.deploy.stack_removal import remove_in_order, remove_services
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Failure, Line, Note
 from swarmtui.commands.framework.refusal import CommandRefusal
 from swarmtui.commands.query.views import TableSnapshot
+from swarmtui.commands.resources.secrets import remember_files, roll_out_values
+from swarmtui.commands.services.removal import remove_in_order, remove_services
 from swarmtui.commands.waiting.stop_start import release_held_services, stops_in_time, wait_until_stopped
 from swarmtui.datadir.markers.left_out import mark_left_out
 from swarmtui.datadir.markers.recreate import record_container_token

@@ -9,9 +9,9 @@ from swarmtui.agent.containers.shared_directories import is_shared_directory, re
 from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.agent.task.volumes import volume_variable, writable_volumes
 from swarmtui.commands.apply.inputs import SecondWriter
-from swarmtui.commands.deploy.declared_volumes import ask_engine
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.interactive.one_off import Project
+from swarmtui.commands.resources.declared_volumes import ask_engine
 from swarmtui.datadir.markers.shared_volumes import SharedVolumes
 from swarmtui.engine.api import Engine
 from swarmtui.engine.database_signs import MountPoint, find_database_sign

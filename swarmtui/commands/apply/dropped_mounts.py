@@ -54,7 +54,7 @@ async def _replaced_by_anonymous_volumes(context: Context, before: ContainerSpec
 
     if not (dropped := [mount for mount in before.mounts if is_replaced(mount, None)]):
         return []
-    from swarmtui.commands.deploy.declared_volumes import ask_engine  # loads an HTTP client
+    from swarmtui.commands.resources.declared_volumes import ask_engine  # loads an HTTP client
 
     image = await ask_engine(context, lambda engine: engine.image(now.image))
     return [mount for mount in dropped if is_replaced(mount, image or {})]

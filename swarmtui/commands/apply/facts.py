@@ -12,11 +12,11 @@ from swarmtui.commands.apply.changed_programs import find_changed_processes
 from swarmtui.commands.apply.inputs import ApplyFacts, ApplyRequest, NewValue, Verb
 from swarmtui.commands.apply.orphan_writers import find_orphan_writers
 from swarmtui.commands.apply.port_moves import find_orphan_ports
-from swarmtui.commands.deploy.apply_secrets import collect_rejection, own_sources, plan_value
-from swarmtui.commands.deploy.port_choice import plan_ports
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.images.newer_images import newer_images
 from swarmtui.commands.query.views import TableSnapshot, fetch
+from swarmtui.commands.resources.port_choice import plan_ports
+from swarmtui.commands.resources.secrets import collect_rejection, own_sources, plan_value
 from swarmtui.datadir.markers.left_out import removed_services
 from swarmtui.objects.image_pins import built_image
 from swarmtui.objects.records import Service

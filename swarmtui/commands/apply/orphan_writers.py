@@ -7,9 +7,9 @@ import trio
 from swarmtui.agent.task.directory import TaskDirectory
 from swarmtui.commands.apply.file_specs import find_orphans
 from swarmtui.commands.apply.inputs import OldTask, OrphanData, SecondWriter
-from swarmtui.commands.deploy.data_rules import shared_volumes_of
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.query.views import TableSnapshot, fetch
+from swarmtui.commands.resources.data_rules import shared_volumes_of
 from swarmtui.commands.waiting.polling import POLL_S
 from swarmtui.commands.waiting.stop_start import STOP_MARGIN_S, nodes_with_process
 from swarmtui.datadir.layout import Layout

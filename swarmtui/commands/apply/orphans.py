@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Collection
 
 from swarmtui.commands.apply.file_specs import find_orphans
-from swarmtui.commands.deploy.stack_removal import remove_in_order
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.selection.identity import OTHER_FILES, ProjectIdentity
+from swarmtui.commands.services.removal import remove_in_order
 from swarmtui.objects.records import Service
 from swarmtui.project.cluster_file import ClusterFile
 

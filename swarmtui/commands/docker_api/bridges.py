@@ -6,10 +6,10 @@ from functools import partial
 
 import trio
 
-from swarmtui.commands.deploy.cluster_networks import Network
-from swarmtui.commands.deploy.declared_volumes import ask_engine
 from swarmtui.commands.docker_api.messages import ApiError
 from swarmtui.commands.framework.command import Context
+from swarmtui.commands.resources.cluster_networks import Network
+from swarmtui.commands.resources.declared_volumes import ask_engine
 from swarmtui.engine.api import Engine, EngineRefused
 from swarmtui.engine.labels import CLUSTER
 from swarmtui.engine.networks import find_by_name

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from swarmtui.commands.deploy.cluster_networks import Network, service_using
 from swarmtui.commands.docker_api.messages import Json
 from swarmtui.commands.query.views import TableSnapshot
+from swarmtui.commands.resources.cluster_networks import Network, service_using
 from swarmtui.engine.networks import without_empty_values
 from swarmtui.objects.fixed_ports import is_bound_directly
 from swarmtui.objects.manifest import Manifest

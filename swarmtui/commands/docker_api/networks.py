@@ -13,15 +13,6 @@ from http import HTTPStatus
 import msgspec
 
 from swarmtui.client.errors import Conflict
-from swarmtui.commands.deploy.cluster_networks import (
-    KEY_PREFIX,
-    SHORT_ID_LENGTH,
-    Network,
-    cluster_networks,
-    parse_network,
-    service_using,
-)
-from swarmtui.commands.deploy.declared_volumes import ask_engine
 from swarmtui.commands.docker_api.bridges import remove_bridge
 from swarmtui.commands.docker_api.fields import NETWORK, split_known_fields
 from swarmtui.commands.docker_api.messages import ApiError, HttpRequest, Json, Response
@@ -30,6 +21,15 @@ from swarmtui.commands.docker_api.reads import find_object, read_tables
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.query.filters import Match, apply_filters, label_matches
+from swarmtui.commands.resources.cluster_networks import (
+    KEY_PREFIX,
+    SHORT_ID_LENGTH,
+    Network,
+    cluster_networks,
+    parse_network,
+    service_using,
+)
+from swarmtui.commands.resources.declared_volumes import ask_engine
 from swarmtui.docker_swarm.fields import JsonFields
 from swarmtui.engine.api import Engine
 from swarmtui.engine.labels import CLUSTER

@@ -14,10 +14,10 @@ from http import HTTPStatus
 
 import attrs
 
-from swarmtui.commands.deploy.declared_volumes import ask_engine
 from swarmtui.commands.docker_api.messages import ApiError
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note
+from swarmtui.commands.resources.declared_volumes import ask_engine
 from swarmtui.datadir.markers.kept_volumes import keep_volume
 from swarmtui.engine.api import Engine
 from swarmtui.engine.named_volumes import find_volume, is_named_volume

@@ -8,8 +8,6 @@ from http import HTTPStatus
 import attrs
 
 from swarmtui.client.changes import roll_back
-from swarmtui.commands.deploy.port_choice import with_chosen_ports
-from swarmtui.commands.deploy.renew import change_and_renew
 from swarmtui.commands.docker_api.messages import ApiError, HttpRequest, Json, Response
 from swarmtui.commands.docker_api.networks import all_networks
 from swarmtui.commands.docker_api.posted_spec import check_spec, read_spec, requested_runtime
@@ -23,6 +21,8 @@ from swarmtui.commands.images.pins import refuse_rollback_without_image
 from swarmtui.commands.query.filters import SERVICE_FILTERS, apply_filters
 from swarmtui.commands.query.inspect_json import with_defaults
 from swarmtui.commands.query.views import TableSnapshot
+from swarmtui.commands.resources.port_choice import with_chosen_ports
+from swarmtui.commands.services.renew import change_and_renew
 from swarmtui.docker_swarm.validation import service_refusals
 from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.identifiers import random_service_name

@@ -9,7 +9,6 @@ from typing import Any
 
 import trio
 
-from swarmtui.commands.deploy.stack_removal import empty_stack_error
 from swarmtui.commands.docker_swarm.confirmation import confirm
 from swarmtui.commands.docker_swarm.waiting import wait_until
 from swarmtui.commands.framework.command import Arguments, Context
@@ -18,6 +17,7 @@ from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Line
 from swarmtui.commands.query.targets import find_service
 from swarmtui.commands.query.views import fetch
+from swarmtui.commands.stack.removal import empty_stack_error
 from swarmtui.docker_swarm.client import filters
 from swarmtui.docker_swarm.errors import SwarmRefused
 from swarmtui.objects.counting import down_nodes

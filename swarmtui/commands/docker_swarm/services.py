@@ -10,7 +10,7 @@ from collections.abc import Sequence
 import attrs
 
 from swarmtui.commands.docker_swarm.confirmation import confirm, make_effects_callback
-from swarmtui.commands.docker_swarm.deploy_images import find_login
+from swarmtui.commands.docker_swarm.deploy.images import find_login
 from swarmtui.commands.docker_swarm.docker_cli import docker_command_line, run_docker
 from swarmtui.commands.docker_swarm.moves import rollback_warnings
 from swarmtui.commands.docker_swarm.patching import with_labels, write_change

@@ -15,8 +15,6 @@ import attrs
 from msgspec.structs import replace
 
 from swarmtui.commands.apply.orphans import remove_orphans
-from swarmtui.commands.deploy.project import read_cluster_project
-from swarmtui.commands.deploy.stack_removal import remove_in_order
 from swarmtui.commands.down.deletion import delete_volumes, remove_volumes
 from swarmtui.commands.down.facts import Found, read_down_facts
 from swarmtui.commands.down.option_steps import remove_images
@@ -28,6 +26,7 @@ from swarmtui.commands.down.unsaved_state import read_records
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed, TryLater
 from swarmtui.commands.framework.output import Line, Note
+from swarmtui.commands.loading.project import read_cluster_project
 from swarmtui.commands.machine.deleted_cluster import remove_leftovers
 from swarmtui.commands.machine.last_run import LastRun
 from swarmtui.commands.machine.stopped_containers import remove_stopped_containers
@@ -35,6 +34,7 @@ from swarmtui.commands.query.targets import has_process
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.selection.identity import files_in_compose, read_identity
 from swarmtui.commands.selection.project import select_files_of
+from swarmtui.commands.services.removal import remove_in_order
 from swarmtui.commands.waiting.stop_start import nodes_with_process, stops_in_time
 from swarmtui.commands.waiting.stop_timeout import stop_with_timeout
 from swarmtui.datadir.volume_lock import try_lock

@@ -8,7 +8,6 @@ from pathlib import Path
 import attrs
 
 from swarmtui.commands.apply.orphans import remove_orphans
-from swarmtui.commands.deploy.project import read_project
 from swarmtui.commands.down.plan import DownFacts, DownOptions
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note
@@ -22,6 +21,7 @@ from swarmtui.commands.images.transfer import (
     run_docker_per_image,
     used_images,
 )
+from swarmtui.commands.loading.project import read_project
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.selection.files import COMPOSE_FILE

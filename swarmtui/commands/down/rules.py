@@ -11,13 +11,13 @@ import attrs
 from msgspec.structs import replace
 
 from swarmtui.agent.task.volumes import used_volumes
-from swarmtui.commands.deploy.cluster_files import read_project_texts
-from swarmtui.commands.deploy.project import read_cluster_project
 from swarmtui.commands.down.plan import Rules
 from swarmtui.commands.down.volumes import volume_directories
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note
+from swarmtui.commands.loading.cluster_files import read_project_texts
+from swarmtui.commands.loading.project import read_cluster_project
 from swarmtui.commands.selection.identity import files_in_compose
 from swarmtui.commands.selection.project import Selection, explicit_selector
 from swarmtui.commands.selection.resolved import resolve_project

@@ -10,9 +10,9 @@ import attrs
 import trio
 
 from swarmtui.client.elections import read_consistent
-from swarmtui.commands.deploy.project import load_project
 from swarmtui.commands.framework.command import Context, Place
 from swarmtui.commands.framework.docker_text import counted
+from swarmtui.commands.loading.project import load_project
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.objects.records import Config, KeyValue, Secret, Service
 from swarmtui.objects.spec_merging import differing_keys

@@ -21,11 +21,11 @@ from swarmtui.commands.apply.file_specs import is_written_from_file
 from swarmtui.commands.apply.inputs import ApplyRequest, Verb
 from swarmtui.commands.apply.plan import decide_services
 from swarmtui.commands.apply.steps import Action, ServiceDecision
-from swarmtui.commands.deploy.project import LoadedProject
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith, SomeFailed
 from swarmtui.commands.framework.output import Item, Line, Note, Output
 from swarmtui.commands.images.provide import provide_images
+from swarmtui.commands.loading.project import LoadedProject
 from swarmtui.commands.machine.child import SIGNALED
 from swarmtui.commands.machine.last_run import read_run, save_run
 from swarmtui.commands.machine.shutdown import shut_down

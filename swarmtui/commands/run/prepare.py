@@ -8,14 +8,14 @@ from contextlib import AsyncExitStack, asynccontextmanager
 import attrs
 
 from swarmtui.agent.task.volumes import uses_volumes
-from swarmtui.commands.deploy.data_rules import record_data_rules
-from swarmtui.commands.deploy.file_choice import refuse_unused_compose_file
-from swarmtui.commands.deploy.project import LoadedProject
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import TryLater
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.framework.refusal import CommandRefusal
+from swarmtui.commands.loading.file_choice import refuse_unused_compose_file
+from swarmtui.commands.loading.project import LoadedProject
 from swarmtui.commands.options.up import UpOptions
+from swarmtui.commands.resources.data_rules import record_data_rules
 from swarmtui.commands.run.dependencies import StderrOutput, running_dependencies
 from swarmtui.commands.run.plan import RunFacts, plan_run
 from swarmtui.commands.up.create import prepare_cluster

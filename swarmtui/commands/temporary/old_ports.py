@@ -12,10 +12,10 @@ from itertools import product
 from pathlib import Path
 
 from swarmtui.client.temporary import StartWarning
-from swarmtui.commands.deploy.declared_volumes import ask_engine
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.machine.port_holders import cluster_at_port, host_at_port
+from swarmtui.commands.resources.declared_volumes import ask_engine
 from swarmtui.commands.temporary.addresses import PortChange, variables_with_old_port
 from swarmtui.datadir.host_info import is_same_directory, running_host
 from swarmtui.datadir.temporary_clusters import is_test_of, project_directory

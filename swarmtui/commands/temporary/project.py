@@ -17,15 +17,15 @@ from swarmtui.agent.task.other_user import can_switch_user
 from swarmtui.client.errors import ClientError
 from swarmtui.client.health import has_failed, last_output, wait_for_procfile_servers
 from swarmtui.client.temporary import StartReply, StartRequest, StartWarning
-from swarmtui.commands.deploy.cluster_files import Choice, read_project_files
-from swarmtui.commands.deploy.declared_volumes import ask_engine
-from swarmtui.commands.deploy.port_choice import refuse_port_conflicts
-from swarmtui.commands.deploy.project import LoadedProject
 from swarmtui.commands.framework.command import Context, ProjectOptions
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import CollectedOutput, Failure, Note
+from swarmtui.commands.loading.cluster_files import Choice, read_project_files
+from swarmtui.commands.loading.project import LoadedProject
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.query.views import fetch
+from swarmtui.commands.resources.declared_volumes import ask_engine
+from swarmtui.commands.resources.port_choice import refuse_port_conflicts
 from swarmtui.commands.selection.files import NO_PROJECT
 from swarmtui.commands.selection.project import select
 from swarmtui.commands.selection.resolved import ResolvedProject, resolve_project

@@ -11,8 +11,6 @@ import attrs
 import trio
 from msgspec.structs import replace
 
-from swarmtui.commands.deploy.file_choice import load_with_chosen_files
-from swarmtui.commands.deploy.project import LoadedProject
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.concurrently import gather
 from swarmtui.commands.framework.errors import SomeFailed
@@ -20,6 +18,8 @@ from swarmtui.commands.framework.follow_ups import OpenConsole
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.framework.refusal import CommandRefusal
 from swarmtui.commands.framework.up_behind_console import RestOfUp
+from swarmtui.commands.loading.file_choice import load_with_chosen_files
+from swarmtui.commands.loading.project import LoadedProject
 from swarmtui.commands.machine.shutdown import shut_down
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.up.create import Deployment, prepare_cluster, provide_project_images

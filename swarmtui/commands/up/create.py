@@ -8,15 +8,15 @@ from contextlib import suppress
 import attrs
 from msgspec import Struct
 
-from swarmtui.commands.deploy.apply_secrets import withhold_secret_variables
-from swarmtui.commands.deploy.data_rules import record_data_rules
-from swarmtui.commands.deploy.file_choice import remember_project_files
-from swarmtui.commands.deploy.project import LoadedProject
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.docker_text import counted
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note
+from swarmtui.commands.loading.file_choice import remember_project_files
+from swarmtui.commands.loading.project import LoadedProject
 from swarmtui.commands.options.up import UpOptions
+from swarmtui.commands.resources.data_rules import record_data_rules
+from swarmtui.commands.resources.secrets import withhold_secret_variables
 from swarmtui.commands.up.plan import DirectoryState, Prepare
 from swarmtui.datadir.cluster_records import prune_records, remember_cluster
 from swarmtui.datadir.markers.for_run import update_run_marker

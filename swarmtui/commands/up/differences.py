@@ -7,7 +7,7 @@ from typing import Any
 
 import attrs
 
-from swarmtui.commands.deploy.timing import fixed_settings_advice
+from swarmtui.commands.loading.timing import fixed_settings_advice
 from swarmtui.objects.manifest import Manifest, NodeEntry, RaftSettings
 from swarmtui.objects.records import Node
 from swarmtui.objects.states import Availability, NodeRole

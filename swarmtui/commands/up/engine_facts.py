@@ -11,9 +11,9 @@ import attrs
 
 from swarmtui.agent.containers.data_uses import find_data_uses
 from swarmtui.agent.task.environment import TaskEnvironment
-from swarmtui.commands.deploy.declared_volumes import ask_engine
-from swarmtui.commands.deploy.project import LoadedProject
 from swarmtui.commands.framework.command import Context
+from swarmtui.commands.loading.project import LoadedProject
+from swarmtui.commands.resources.declared_volumes import ask_engine
 from swarmtui.commands.up.checkouts import Checkout
 from swarmtui.commands.up.plan import DirectoryState
 from swarmtui.datadir.directory_id import directory_id

@@ -10,13 +10,13 @@ from pathlib import Path
 import attrs
 import trio
 
-from swarmtui.commands.deploy.data_rules import find_changed_volume_names, shared_volumes_of
-from swarmtui.commands.deploy.network_check import find_network_problem
-from swarmtui.commands.deploy.project import LoadedProject
-from swarmtui.commands.deploy.volume_check import find_declared_volume_problems
 from swarmtui.commands.framework.command import Context
+from swarmtui.commands.loading.project import LoadedProject
 from swarmtui.commands.machine.deleted_cluster import wait_until_ended
 from swarmtui.commands.machine.machine import permission_advice
+from swarmtui.commands.resources.data_rules import find_changed_volume_names, shared_volumes_of
+from swarmtui.commands.resources.network_check import find_network_problem
+from swarmtui.commands.resources.volume_check import find_declared_volume_problems
 from swarmtui.commands.selection.identity import stated_name
 from swarmtui.commands.selection.links import earlier_cluster_beside_target
 from swarmtui.commands.selection.project import Selection

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import attrs
 
-from swarmtui.commands.deploy.port_choice import refuse_port_conflicts
-from swarmtui.commands.deploy.project import LoadedProject
-from swarmtui.commands.deploy.timing import with_timing_profile
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
+from swarmtui.commands.loading.project import LoadedProject
+from swarmtui.commands.loading.timing import with_timing_profile
 from swarmtui.commands.options.service import scaled_spec
 from swarmtui.commands.options.up import UpOptions
+from swarmtui.commands.resources.port_choice import refuse_port_conflicts
 from swarmtui.parsing.tables import typo_hint
 
 

@@ -9,10 +9,10 @@ import attrs
 
 from swarmtui.agent.containers.volumes import create_volume, engine_mount
 from swarmtui.agent.task.environment import TaskEnvironment
-from swarmtui.commands.deploy.declared_volumes import ask_engine
-from swarmtui.commands.deploy.project import LoadedProject
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note
+from swarmtui.commands.loading.project import LoadedProject
+from swarmtui.commands.resources.declared_volumes import ask_engine
 from swarmtui.commands.up.engine_facts import first_node_environment, named_mounts
 from swarmtui.engine.api import Engine
 from swarmtui.engine.labels import CLUSTER, Owner, compose_container_name, compose_name, name_with_id, owner_from_labels

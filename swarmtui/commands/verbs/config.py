@@ -7,7 +7,7 @@ from swarmtui.commands.options.project import FILE_OPTIONS
 
 
 async def run_config(context: Context, arguments: Arguments) -> None:
-    from swarmtui.commands.deploy.project_config import show_config
+    from swarmtui.commands.loading.project_config import show_config
 
     await show_config(context, arguments)
 

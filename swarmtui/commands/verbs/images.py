@@ -5,13 +5,13 @@ from __future__ import annotations
 import attrs
 from msgspec.structs import replace
 
-from swarmtui.commands.deploy.project import read_project
 from swarmtui.commands.framework.command import Arguments, Command, Context, Needs, Parameter, Risk, Run, flag, option
 from swarmtui.commands.framework.docker_text import human_bytes
 from swarmtui.commands.framework.output import Column, Listing, Note, Row
 from swarmtui.commands.images.build import tagged_image, with_built_images
 from swarmtui.commands.images.pull_policy import never_pulled_images
 from swarmtui.commands.images.transfer import built_images, local_images, pull_images, run_docker_per_image, used_images
+from swarmtui.commands.loading.project import read_project
 from swarmtui.commands.machine.docker_command import docker_output
 from swarmtui.commands.options.compose import SERVICES, parse_pull_policy
 from swarmtui.commands.options.project import FILE_OPTIONS

@@ -16,8 +16,6 @@ from msgspec.structs import replace
 
 from swarmtui.client.power import carry_out
 from swarmtui.client.power_plan import RestartTask, Revive, Start, Stop, plan_power, why_no_task_runs, with_time_limit
-from swarmtui.commands.deploy.finished_services import services_to_skip
-from swarmtui.commands.deploy.restart import Restarts, spec_for_restart
 from swarmtui.commands.framework.command import (
     YES,
     Arguments,
@@ -48,6 +46,8 @@ from swarmtui.commands.query.targets import (
 )
 from swarmtui.commands.query.views import fetch, fetch_view
 from swarmtui.commands.selection.project import select_files_of
+from swarmtui.commands.services.finished_services import services_to_skip
+from swarmtui.commands.services.restart import Restarts, spec_for_restart
 from swarmtui.commands.verbs.faults import FOR
 from swarmtui.commands.waiting.all_services import for_all_services, in_dependency_order
 from swarmtui.commands.waiting.nodes import wait_until_started
@@ -185,7 +185,7 @@ async def run_kill(context: Context, arguments: Arguments) -> None:
 
 async def _kill_project(context: Context, arguments: Arguments) -> None:
     """End the services of the command's files and profiles at once. As in Compose, nothing restarts them."""
-    from swarmtui.commands.deploy.project import read_cluster_project  # slow to import
+    from swarmtui.commands.loading.project import read_cluster_project  # slow to import
 
     manifest = context.cluster.manifest
     selection = select_files_of(context, context.cluster.directory)

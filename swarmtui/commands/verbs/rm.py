@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from pathlib import Path
 
-from swarmtui.commands.deploy.stack_removal import remove_in_order
 from swarmtui.commands.framework.command import Arguments, Command, Context, Risk, flag
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note
@@ -14,6 +13,7 @@ from swarmtui.commands.query.targets import find_service
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.selection.identity import read_identity
 from swarmtui.commands.selection.project import select_files_of
+from swarmtui.commands.services.removal import remove_in_order
 from swarmtui.objects.file_labels import is_from_project
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.records import Service

@@ -12,8 +12,6 @@ from typing import TYPE_CHECKING
 import attrs
 from msgspec.structs import replace
 
-from swarmtui.commands.deploy.apply_secrets import read_task_files
-from swarmtui.commands.deploy.temporary_rules import refuse_project_files
 from swarmtui.commands.framework.command import (
     Arguments,
     Command,
@@ -28,11 +26,13 @@ from swarmtui.commands.framework.command import (
 )
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith
 from swarmtui.commands.framework.output import Note
+from swarmtui.commands.loading.temporary_rules import refuse_project_files
 from swarmtui.commands.options.compose import IMAGE_OPTIONS
 from swarmtui.commands.options.one_off import COMMAND_OPTIONS, ENTRYPOINT, OVERRIDES, wants_terminal, with_overrides
 from swarmtui.commands.options.project import FILE_OPTIONS
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.query.views import fetch
+from swarmtui.commands.resources.secrets import read_task_files
 from swarmtui.objects.addresses import published_addresses
 from swarmtui.objects.image_pins import built_image
 from swarmtui.objects.quantities import SECOND_NS
@@ -41,7 +41,7 @@ from swarmtui.project.compose.secrets import secret_variables
 from swarmtui.util.errors import ExpectedError
 
 if TYPE_CHECKING:
-    from swarmtui.commands.deploy.project import LoadedProject
+    from swarmtui.commands.loading.project import LoadedProject
     from swarmtui.objects.records import Service
     from swarmtui.objects.specs import ServiceSpec
 
@@ -136,7 +136,7 @@ def env_overrides(arguments: Arguments, context: Context) -> dict[str, str]:
 
 def _load_with_service(context: Context, options: UpOptions, name: str) -> LoadedProject:
     """Load the project as `up` would, enabling the named service even if its profile is off."""
-    from swarmtui.commands.deploy.project import load_project
+    from swarmtui.commands.loading.project import load_project
 
     project = load_project(context, options)
     if project.file is not None and name in project.file.others:

@@ -11,7 +11,6 @@ from msgspec.structs import replace
 
 from swarmtui.client.errors import Refused
 from swarmtui.client.secrets import find_value
-from swarmtui.commands.deploy.apply_secrets import read_value, value_store
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Risk, flag, positional
 from swarmtui.commands.framework.docker_text import time_ago
 from swarmtui.commands.framework.errors import CommandFailed
@@ -31,6 +30,7 @@ from swarmtui.commands.query.listing_options import (
 from swarmtui.commands.query.listings import STALE
 from swarmtui.commands.query.pretty import pretty_secret_or_config
 from swarmtui.commands.query.views import fetch_for_listing
+from swarmtui.commands.resources.secrets import read_value, value_store
 from swarmtui.commands.verbs.service import CONTINUES_IN_BACKGROUND, DETACH
 from swarmtui.commands.waiting.services import wait_for_services
 from swarmtui.objects.records import Config, Secret, Service

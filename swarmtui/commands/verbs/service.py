@@ -5,9 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 
 from swarmtui.client.changes import resume_update, roll_back
-from swarmtui.commands.deploy.port_choice import with_chosen_ports
-from swarmtui.commands.deploy.renew import change_and_renew
-from swarmtui.commands.deploy.spec_change import change_spec
 from swarmtui.commands.framework.command import (
     YES,
     Arguments,
@@ -41,6 +38,9 @@ from swarmtui.commands.query.pretty import pretty_service
 from swarmtui.commands.query.target_effects import removal_effect, rollback_effect, scale_effect, update_effect
 from swarmtui.commands.query.targets import TargetKind, find_service
 from swarmtui.commands.query.views import fetch, fetch_for_listing
+from swarmtui.commands.resources.port_choice import with_chosen_ports
+from swarmtui.commands.services.renew import change_and_renew
+from swarmtui.commands.services.spec_change import change_spec
 from swarmtui.commands.verbs.service_listings import SERVICES
 from swarmtui.commands.waiting.services import wait_for_changed_services, wait_for_services
 from swarmtui.objects.constraints import spelling_warnings

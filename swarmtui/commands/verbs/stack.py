@@ -6,7 +6,6 @@ from collections import Counter
 
 from msgspec.structs import replace
 
-from swarmtui.commands.deploy.stack_removal import empty_stack_error, remove_stacks, stack_services
 from swarmtui.commands.framework.command import (
     YES,
     Arguments,
@@ -25,6 +24,7 @@ from swarmtui.commands.framework.output import Column, Listing, Row
 from swarmtui.commands.options.compose import DEPLOY_TIMEOUT
 from swarmtui.commands.query.listing_options import CONSISTENT, FILTER, NO_RESOLVE, NO_TRUNC, QUIET, show_tasks
 from swarmtui.commands.query.views import fetch_for_listing
+from swarmtui.commands.stack.removal import empty_stack_error, remove_stacks, stack_services
 from swarmtui.commands.verbs.service import CONTINUES_IN_BACKGROUND
 from swarmtui.commands.verbs.service_listings import show_services
 from swarmtui.objects.stacks import check_stack_name, stack_of
@@ -81,7 +81,7 @@ async def run_ps(context: Context, arguments: Arguments) -> None:
 
 
 async def run_deploy(context: Context, arguments: Arguments) -> None:
-    from swarmtui.commands.apply.stack_deploy import deploy
+    from swarmtui.commands.stack.deploy import deploy
 
     if arguments.get_text("resolve_image"):
         raise WrongUsage(
@@ -95,7 +95,7 @@ async def run_deploy(context: Context, arguments: Arguments) -> None:
 
 
 async def run_config(context: Context, arguments: Arguments) -> None:
-    from swarmtui.commands.deploy.stack_files import show_docker_stack_file
+    from swarmtui.commands.stack.files import show_docker_stack_file
 
     show_docker_stack_file(context, arguments)
 
@@ -114,9 +114,9 @@ def removal_effect(view: TargetView, arguments: Arguments) -> PredictedEffect:
 
 
 async def run_docker_deploy(context: Context, arguments: Arguments) -> None:
-    from swarmtui.commands.docker_swarm import deploy
+    from swarmtui.commands.docker_swarm.deploy import command
 
-    await deploy.deploy(context, arguments)
+    await command.deploy(context, arguments)
 
 
 async def run_docker_rm(context: Context, arguments: Arguments) -> None:

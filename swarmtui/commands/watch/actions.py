@@ -11,14 +11,14 @@ from pathlib import Path
 import attrs
 import trio
 
-from swarmtui.commands.deploy.project import load_project
-from swarmtui.commands.deploy.restart import restart_service
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.concurrently import gather
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Failure, Line, Note
 from swarmtui.commands.images.build import build_and_record
+from swarmtui.commands.loading.project import load_project
 from swarmtui.commands.options.up import UpOptions
+from swarmtui.commands.services.restart import restart_service
 from swarmtui.commands.waiting.polling import Poller
 from swarmtui.commands.watch.container_sync import container_paths, existing_files, record_synced_files, sync_containers
 from swarmtui.commands.watch.file_changes import follow_changes

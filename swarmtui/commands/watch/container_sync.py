@@ -15,7 +15,6 @@ from typing import IO
 
 import attrs
 
-from swarmtui.commands.deploy.renew import change_and_renew
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.interactive.attach import TaskUnreachable
@@ -23,6 +22,7 @@ from swarmtui.commands.interactive.containers import connect_to_engine
 from swarmtui.commands.machine.docker_command import docker_argv_for_engine, exec_variables, image_id, run_docker
 from swarmtui.commands.query.targets import find_service, node_names
 from swarmtui.commands.query.views import fetch, fetch_view
+from swarmtui.commands.services.renew import change_and_renew
 from swarmtui.datadir.markers.synced_files import SyncedFiles, load_sync_list, save_sync_list
 from swarmtui.engine.api import Engine
 from swarmtui.engine.synced_archive import files_to_sync, pack_tar, paths_to_delete, read_mount_points

@@ -7,12 +7,12 @@ from types import SimpleNamespace
 import attrs
 import pytest
 
-from swarmtui.commands.deploy.cluster_networks import Network
 from swarmtui.commands.docker_api.fields import service_shape
 from swarmtui.commands.docker_api.messages import ApiError
 from swarmtui.commands.docker_api.posted_spec import check_spec, read_spec
 from swarmtui.commands.docker_api.service_json import spec_json
 from swarmtui.commands.docker_api.spec_patch import patch_spec
+from swarmtui.commands.resources.cluster_networks import Network
 from swarmtui.objects.networks import NetworkSpec
 from swarmtui.objects.states import Runtime
 from swarmtui.objects.templates import fill_template

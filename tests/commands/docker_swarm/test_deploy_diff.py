@@ -9,7 +9,7 @@ import subprocess
 
 import pytest
 
-from swarmtui.commands.docker_swarm.deploy_preview import _Recorder
+from swarmtui.commands.docker_swarm.deploy.preview import _Recorder
 from swarmtui.commands.machine.machine import ThisMachine
 from tests.commands.docker_swarm.conftest import Shell, writes
 

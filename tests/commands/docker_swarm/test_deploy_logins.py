@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from swarmtui.commands.docker_swarm.deploy_images import may_have_login
+from swarmtui.commands.docker_swarm.deploy.images import may_have_login
 
 
 @pytest.mark.parametrize(

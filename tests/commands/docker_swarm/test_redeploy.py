@@ -7,9 +7,9 @@ from types import SimpleNamespace
 
 import pytest
 
-from swarmtui.commands.docker_swarm.deploy_images import Registries, check_images
-from swarmtui.commands.docker_swarm.deploy_plan import DeployPlan, _mount_warnings
-from swarmtui.commands.docker_swarm.deploy_secrets import DIGEST_LABEL, plan_secrets_and_configs
+from swarmtui.commands.docker_swarm.deploy.images import Registries, check_images
+from swarmtui.commands.docker_swarm.deploy.plan import DeployPlan, _mount_warnings
+from swarmtui.commands.docker_swarm.deploy.secrets import DIGEST_LABEL, plan_secrets_and_configs
 from swarmtui.docker_swarm.errors import SwarmRefused
 from swarmtui.docker_swarm.replacement import CurrentTask, may_keep_old_ports
 from swarmtui.objects.stacks import STACK_LABEL
@@ -119,7 +119,7 @@ def plan_shared_value(stack, kind, existing):
 @pytest.mark.parametrize("kind", ["secret", "config"])
 @pytest.mark.parametrize("users", [{"app_web": "shared"}, {"app_web": "shared", "other_web": "shared.v2"}])
 def test_a_value_that_another_stack_has_stored_is_not_called_new(kind, users, monkeypatch):
-    monkeypatch.setattr("swarmtui.commands.docker_swarm.deploy_secrets._digest", lambda data, salt: "old")
+    monkeypatch.setattr("swarmtui.commands.docker_swarm.deploy.secrets._digest", lambda data, salt: "old")
     existing = swarm_with_values(kind, users)
     for stored in existing[f"{kind}s"].values():
         stored["Spec"]["Data"] = base64.b64encode(b"same").decode()

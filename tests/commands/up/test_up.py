@@ -14,10 +14,10 @@ import trio
 
 from swarmtui.client.discovery import CopiedCluster, UntrustedCluster
 from swarmtui.client.errors import NoCluster, NoHost, NotReached
-from swarmtui.commands.deploy.project import load_project
 from swarmtui.commands.framework.command import Context, Place
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed, WrongUsage
 from swarmtui.commands.framework.output import CollectedOutput, Failure, Line, Note, ProjectProgress
+from swarmtui.commands.loading.project import load_project
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.interpreter.grammar import parse
 from swarmtui.objects.addresses import slot_ports

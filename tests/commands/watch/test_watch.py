@@ -11,9 +11,9 @@ import attrs
 import pytest
 import trio
 
-from swarmtui.commands.deploy import restart
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line
+from swarmtui.commands.services import restart
 from swarmtui.commands.watch import actions as watching
 from swarmtui.commands.watch import container_sync, file_changes
 from swarmtui.commands.watch.actions import LoopDetector

@@ -1,0 +1,10 @@
+"""`stack deploy` on a real Docker swarm. Start with `command`.
+
+plan, images   what a deploy checks first
+checks         the settings that Docker would silently ignore
+secrets        the secrets and configs that a deploy creates
+ports          the label that makes Docker apply new ports
+preview, diff  the specs that a deploy would post, and how they differ from the swarm's
+report         that diff as text and JSON
+wait, health   the wait after a deploy
+"""

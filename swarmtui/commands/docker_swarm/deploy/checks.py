@@ -1,0 +1,116 @@
+"""Finds the settings of a file that Docker would refuse or silently ignore. No I/O.
+
+Docker ignores changes to an existing network or volume; these are reported as warnings. An ignored restriction is
+reported as an error, because the container would get more access than its file allows.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from typing import Any
+
+from swarmtui.commands.docker_swarm.deploy.diff import ServiceDiff
+from swarmtui.commands.docker_swarm.deploy.plan import DeployPlan, external_name
+from swarmtui.commands.docker_swarm.deploy.preview import Preview
+from swarmtui.docker_swarm.fields import JsonFields
+from swarmtui.docker_swarm.specs import read_ports
+from swarmtui.docker_swarm.validation import network_refusals, service_refusals
+from swarmtui.objects.constraints import meets_placement
+from swarmtui.objects.records import Node
+from swarmtui.objects.specs import Placement
+from swarmtui.objects.stacks import stack_of
+from swarmtui.objects.states import PublishMode
+from swarmtui.parsing.tables import as_pairs
+from swarmtui.project.export.conversions import ConversionReason
+from swarmtui.project.export.stack_file import SwarmFile
+from swarmtui.project.export.wider_access import UNSUPPORTED
+
+MOUNTS = ("TaskTemplate", "ContainerSpec", "Mounts")
+VOLUME_DRIVER = ("VolumeOptions", "DriverConfig")
+
+Json = Mapping[str, Any]
+
+
+def check_specs(plan: DeployPlan, preview: Preview, api_version: tuple[int, ...]) -> None:
+    """Add an error for each reason why Docker would refuse a service or a new network."""
+    ingress = [one for one in plan.existing["networks"].values() if one.get("Ingress")]
+    ingress_names = {one[field] for one in ingress for field in ("Name", "Id")}
+    for name, spec in sorted(preview.specs.items()):
+        reasons = list(service_refusals(spec))
+        if any(network["Target"] in ingress_names for network in spec["TaskTemplate"].get("Networks", ())):
+            reasons.append("a service cannot join the ingress network")
+        ports = read_ports(JsonFields(spec)["EndpointSpec"])
+        is_new = name not in plan.existing["services"]  # Docker does not check this in an update
+        if is_new and not ingress and any(port.publish_mode is PublishMode.INGRESS for port in ports):
+            reasons.append("the swarm has no ingress network, so a port can only be published in host mode")
+        plan.errors += [f"{name.removeprefix(plan.full_name(''))}: {reason}" for reason in reasons]
+    for network in preview.networks:
+        plan.errors += [f"network {network['Name']}: {reason}" for reason in network_refusals(network, api_version)]
+
+
+def placement_warnings(spec: Json, nodes: Collection[Node]) -> Iterator[str]:
+    constraints = JsonFields(spec)["TaskTemplate"]["Placement"].text_list("Constraints")
+    if constraints and not any(meets_placement(node, Placement(constraints=constraints)) for node in nodes):
+        effect = "Docker stops any task that it has, and new tasks stay pending"
+        yield f"{spec['Name']}: no node meets {' and '.join(constraints)}; {effect}"
+
+
+def check_networks(plan: DeployPlan, created: Sequence[tuple[str, str]]) -> None:
+    """Report network conflicts and changes. `created` holds the (kind, name) of each object that Docker would add."""
+    existing = plan.existing["networks"]
+    for name in sorted(name for kind, name in created if kind == "network" and name in existing):
+        plan.errors.append(f"a network named {name} exists outside this stack; to use it, declare it as external")
+    for key, declared in ({"default": {}} | plan.tables.get("networks", {})).items():
+        name = declared.get("name") or plan.full_name(key)
+        if external_name(key, declared) or stack_of(existing.get(name, {}).get("Labels") or {}) != plan.stack:
+            continue
+        if keys := ", ".join(_changed_network_settings(declared, existing[name])):
+            problem = f"network {name} differs from the file in {keys}, and Docker cannot change a network"
+            plan.warnings.append(f"{problem}; give it a new name, or remove the stack first")
+
+
+def _changed_network_settings(declared: Json, network: Json) -> list[str]:
+    """Return the declared settings that differ. Options, labels and subnets that Docker added are ignored."""
+    subnets = {pool["subnet"] for pool in declared.get("ipam", {}).get("config", ()) if "subnet" in pool}
+    is_equal = {
+        "driver": (declared.get("driver") or "overlay") == network["Driver"],
+        "internal": bool(declared.get("internal")) == bool(network.get("Internal")),
+        "attachable": bool(declared.get("attachable")) == bool(network.get("Attachable")),
+        "driver_opts": as_pairs(declared.get("driver_opts", {})).items() <= (network.get("Options") or {}).items(),
+        "labels": as_pairs(declared.get("labels", {})).items() <= network["Labels"].items(),
+        "ipam": subnets <= {pool.get("Subnet") for pool in network.get("IPAM", {}).get("Config") or ()},
+    }
+    return [key for key in is_equal if not is_equal[key]]
+
+
+def volume_warnings(diff: ServiceDiff) -> Iterator[str]:
+    """Warn about changed volume drivers. A mount whose source also changes is a different volume and is skipped."""
+    fields = [one.field[len(MOUNTS) :] for one in diff.fields if one.field[: len(MOUNTS)] == MOUNTS]
+    for mount in dict.fromkeys(field[0] for field in fields if field[1:3] == VOLUME_DRIVER):
+        if (mount, "Source") not in fields:
+            problem = f"a node that already has the volume at {mount[1:-1]} keeps its old driver and options"
+            yield f"{diff.name}: {problem}; give the volume a new name, or remove it there"
+
+
+def check_ignored_restrictions(plan: DeployPlan, file: SwarmFile) -> None:
+    """Add an error for each restriction that Docker would ignore, except in services that are already deployed."""
+    deployed = plan.stack_objects("services")
+    for service, key in file.ignored_restrictions:
+        if plan.full_name(service) not in deployed:
+            plan.errors.append(f"{service}: {key} {UNSUPPORTED}; remove it to deploy without it")
+
+
+def check_volume_subpaths(plan: DeployPlan, posted: Mapping[str, Any], diffs: Sequence[ServiceDiff]) -> None:
+    """Add an error for each volume subpath that an older Docker would ignore. `posted` is keyed by service name."""
+    too_old = {diff.name for diff in diffs if any(field.endswith("Subpath") for field in diff.dropped)}
+    for key, service in plan.tables["services"].items():
+        name = plan.full_name(key)
+        mounts = posted[name]["TaskTemplate"]["ContainerSpec"].get("Mounts", ())
+        kept = {one["Target"] for one in mounts if one.get("VolumeOptions", {}).get("Subpath") and name not in too_old}
+        for mount in service.get("volumes", ()):
+            has_subpath = isinstance(mount, dict) and mount.get("source") and mount.get("volume", {}).get("subpath")
+            if has_subpath and mount.get("target") not in kept:
+                needs = "needs Docker Engine 26 and the docker command 28"
+                plan.errors.append(
+                    f"{key}: the subpath of volume {mount['source']} {needs}, and {ConversionReason.WIDER_ACCESS}"
+                )

@@ -1,0 +1,280 @@
+"""`stack deploy` on a Docker swarm: translate and check the project, show the diff, confirm, deploy and wait."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import Any
+
+import attrs
+
+from swarmtui.commands.docker_swarm.confirmation import confirm, format_announcement, needs_confirmation
+from swarmtui.commands.docker_swarm.deploy.checks import (
+    check_ignored_restrictions,
+    check_networks,
+    check_specs,
+    check_volume_subpaths,
+    placement_warnings,
+    volume_warnings,
+)
+from swarmtui.commands.docker_swarm.deploy.diff import (
+    Deployed,
+    ServiceDiff,
+    diff_service,
+    moved_volume_warnings,
+    read_deployed_stack,
+)
+from swarmtui.commands.docker_swarm.deploy.images import Registries, check_images
+from swarmtui.commands.docker_swarm.deploy.plan import (
+    DeployPlan,
+    check_former_volumes,
+    former_stack_warnings,
+    plan_services,
+)
+from swarmtui.commands.docker_swarm.deploy.ports import label_port_changes
+from swarmtui.commands.docker_swarm.deploy.preview import Preview, preview_deploy
+from swarmtui.commands.docker_swarm.deploy.report import DeployReport
+from swarmtui.commands.docker_swarm.deploy.secrets import (
+    ValueChanges,
+    ValueReader,
+    plan_secrets_and_configs,
+    set_labels,
+)
+from swarmtui.commands.docker_swarm.deploy.wait import StackWatch
+from swarmtui.commands.docker_swarm.docker_cli import run_docker
+from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.errors import CommandFailed, Reworded, WrongUsage
+from swarmtui.commands.framework.output import Document, Failure, Line, Note
+from swarmtui.commands.options.compose import DEPLOY_TIMEOUT
+from swarmtui.commands.selection.files import PIPED_NAME
+from swarmtui.commands.stack.files import Translated, translate_project
+from swarmtui.docker_swarm import credentials
+from swarmtui.docker_swarm.client import version_numbers
+from swarmtui.docker_swarm.errors import SwarmError
+from swarmtui.docker_swarm.redaction import redacted
+from swarmtui.objects.stacks import check_stack_name
+from swarmtui.project.export.cluster_toml import escape_dollars, unescape_dollars
+from swarmtui.project.export.earlier_readings import restore_deployed_values
+
+DEFAULT_TIMEOUT_S = 600.0
+
+# These warnings of the docker command are hidden. We omit --detach on purpose, to support older clients, and
+# `check_images` has already reported image problems.
+_REDUNDANT_WARNINGS = re.compile(
+    r"Since --detach=false was not specified.*\n.*default\.\s*"
+    r"|image \S+ could not be accessed on a registry(?s:.*?)versions of the image\.\s*"
+)
+_UNSAFE_IN_YAML = re.compile(r"[\x7f-\x9f\u2028\u2029\ud800-\udfff\ufeff\ufffe\uffff]")
+
+
+@attrs.frozen
+class _Deploy:
+    """A deploy that has passed its checks. `file` is what the docker command reads."""
+
+    plan: DeployPlan
+    values: ValueChanges
+    file: bytes = attrs.field(repr=False)
+    preview: Preview
+    report: DeployReport
+
+
+async def deploy(context: Context, arguments: Arguments) -> None:
+    context.interrupted = "nothing was changed"
+    project, reader = translate_project(context, arguments, to_deploy=True), ValueReader()
+    ready = await _prepare_deploy(context, arguments, project, reader, shown_warnings=())
+    stack = ready.plan.stack
+    if arguments.get_flag("dry_run"):
+        context.out.show(Document(ready.report.json(), text=_diff_text(context, ready)))
+        return
+    if needs_confirmation(context, arguments):
+        ready = await _confirm_diff(context, arguments, project, reader, ready)
+    else:
+        for line in _diff_text(context, ready).splitlines():
+            context.out.show(Note(line))
+
+    watch = StackWatch(context.swarm, stack, context.out, quiet=arguments.get_flag("quiet"))
+    await watch.record_earlier_exits()
+    context.interrupted = "no service was changed"
+    await set_labels(context.swarm, ready.values.relabelled)
+    context.interrupted = f"stack {stack} may be partly deployed; deploy it again to finish"
+    try:
+        await _execute_deploy(context, arguments, ready)
+    except (CommandFailed, SwarmError) as error:
+        raise Reworded(error, f"{error}; {context.interrupted}") from None
+    if not arguments.get_flag("detach"):
+        see = f"swarmtui --docker {context.swarm.context} stack ps {stack}"
+        context.interrupted = f"Docker continues the deploy; see: {see}"
+        names = [ready.plan.full_name(key) for key in ready.plan.tables["services"]]
+        await watch.wait(names, arguments.get(DEPLOY_TIMEOUT) or DEFAULT_TIMEOUT_S)
+
+
+def _diff_text(context: Context, prepared: _Deploy) -> str:
+    return format_announcement(context, f"deploy stack {prepared.plan.stack}", prepared.report.lines())
+
+
+async def _confirm_diff(
+    context: Context, arguments: Arguments, project: Translated, reader: ValueReader, prepared: _Deploy
+) -> _Deploy:
+    """Ask for confirmation. Ask again if another user or a new image changed the diff meanwhile."""
+    while True:
+        agreed = prepared.report.lines()
+        await confirm(context, arguments, f"deploy stack {prepared.plan.stack}", agreed)
+        prepared = await _prepare_deploy(context, arguments, project, reader, shown_warnings=prepared.plan.warnings)
+        if prepared.report.lines() == agreed:
+            return prepared
+        context.out.show(Note("the diff has changed in the meantime"))
+
+
+async def _prepare_deploy(
+    context: Context, arguments: Arguments, project: Translated, reader: ValueReader, shown_warnings: Sequence[str]
+) -> _Deploy:
+    """Plan and check the deploy. Print errors and new warnings, and raise CommandFailed if there are errors."""
+    swarm, registries = context.swarm, Registries(context.swarm, context.place.environment)
+    services = {one["Spec"]["Name"]: one for one in await swarm.get_unredacted("/services")}
+    plan, values = await _make_plan(context, arguments, project, reader, services, registries)
+    known = set(credentials.find_in_pairs(project.variables))  # hidden even within a command line
+
+    async def compare() -> tuple[Preview, Deployed, list[ServiceDiff]]:
+        words = _docker_arguments(arguments, plan)
+        preview = await preview_deploy(swarm, plan, values.new, registries, words, _file_for_docker(plan))
+        specs = [preview.specs[name] for name in sorted(preview.specs)]
+        networks = {network["Target"] for spec in specs for network in spec["TaskTemplate"].get("Networks", ())}
+        updated = {name: service for name, service in services.items() if name in preview.specs}
+        deployed = await read_deployed_stack(swarm, updated, networks)
+        return preview, deployed, [diff_service(spec, deployed, known) for spec in specs]
+
+    try:
+        if not plan.errors:
+            preview, deployed, diffs = await compare()
+            if to_replace := [diff.name for diff in diffs if diff.keeps_old_ports]:
+                label_port_changes(plan, to_replace)
+                preview, deployed, diffs = await compare()
+            plan.warnings += _docker_warnings(preview)
+            check_specs(plan, preview, version_numbers(swarm.api_version))
+            report = _build_report(context, project, plan, preview, deployed, diffs)
+            check_volume_subpaths(plan, preview.specs, report.services)
+            check_networks(plan, preview.created)
+            plan.warnings += [text for diff in report.services for text in volume_warnings(diff)]
+            if not plan.errors:
+                return _Deploy(plan, values, _file_for_docker(plan), preview, report)
+    finally:
+        for warning in (warning for warning in plan.warnings if warning not in shown_warnings):
+            context.out.show(Note(warning))
+    for error in plan.errors:
+        context.out.show(Failure(error))
+    raise CommandFailed(f"cannot deploy stack {plan.stack}; nothing was changed")
+
+
+async def _make_plan(
+    context: Context,
+    arguments: Arguments,
+    project: Translated,
+    reader: ValueReader,
+    services: Mapping[str, Any],
+    registries: Registries,
+) -> tuple[DeployPlan, ValueChanges]:
+    swarm, file, prune = context.swarm, project.file, arguments.get_flag("prune")
+    try:
+        stack = arguments.get_text("stack") or check_stack_name(project.name)
+    except ValueError as error:
+        raise WrongUsage(f"{error}; specify one: stack deploy STACK") from None
+    existing = {
+        kind: {one["Spec"]["Name"]: one for one in await swarm.get_unredacted(f"/{kind}")}
+        for kind in ("secrets", "configs")
+    }
+    existing["services"] = {name: redacted(one) for name, one in services.items()}
+    existing["networks"] = {
+        one["Name"]: one for one in await swarm.get_unredacted("/networks") if one["Scope"] == "swarm"
+    }
+
+    plan = DeployPlan(stack, unescape_dollars(file.tables), existing, warnings=list(file.notes))
+    deployed = {
+        name.removeprefix(plan.full_name("")): services[name]["Spec"] for name in plan.stack_objects("services")
+    }
+    plan.conversions = [*file.conversions, *restore_deployed_values(plan.tables, file.earlier_readings, deployed)]
+    if not arguments.get_text("stack"):
+        plan.warnings += former_stack_warnings(plan, project.former_names)
+    check_former_volumes(plan, project.former_volumes)
+    plan_services(plan, file, prune=prune)
+    label_port_changes(plan)
+    check_ignored_restrictions(plan, file)
+    values = plan_secrets_and_configs(plan, file.sources, reader, swarm.cluster_id, prune=prune)
+    logins = [await registries.get_login(service.get("image", "")) for service in plan.tables["services"].values()]
+    plan.sends_logins = any(login.header for login in logins)
+    if arguments.get_text("resolve_image") != "never":
+        await check_images(plan, swarm, file.built, registries)
+    if built := ", ".join(sorted(file.built - file.left_out)):
+        plan.warnings.append(f"{built}: a deploy does not build images; after a change, run: swarmtui build --push")
+    if warning := await swarm.client_warning():
+        plan.warnings.append(warning)
+    return plan, values
+
+
+def _build_report(
+    context: Context,
+    project: Translated,
+    plan: DeployPlan,
+    preview: Preview,
+    deployed: Deployed,
+    diffs: Sequence[ServiceDiff],
+) -> DeployReport:
+    specs = [preview.specs[name] for name in sorted(preview.specs)]
+    for diff in (diff for diff in diffs if diff.dropped):
+        engine = f"Docker Engine {context.swarm.engine_version}"
+        plan.warnings.append(f"{diff.name}: {engine} is too old for {', '.join(diff.dropped)}, and ignores it")
+    plan.warnings += [text for spec in specs for text in placement_warnings(spec, deployed.nodes.values())]
+    plan.warnings += [text for spec in specs for text in moved_volume_warnings(spec, deployed)]
+    changes = [*(f"create {kind} {name}" for kind, name in sorted(preview.created)), *plan.changes]
+    conversions = defaultdict[str, list[str]](list)
+    for one in plan.conversions:
+        (conversions[plan.full_name(one.service)] if one.service else changes).append(one.text)
+    files = [_file_name(context.place.start, path) for path in project.paths]
+    return DeployReport(plan.stack, files, changes, diffs, conversions)
+
+
+def _file_name(start: Path, path: Path) -> str:
+    if path.name == PIPED_NAME:
+        return "standard input"
+    return str(path.relative_to(start) if path.is_relative_to(start) else path)
+
+
+def _file_for_docker(plan: DeployPlan) -> bytes:
+    """Encode the stack file as JSON, which is valid YAML and much quicker to write.
+
+    Docker's parser cannot read surrogate pairs, so only the characters that YAML forbids are escaped.
+    """
+    text = json.dumps(escape_dollars(plan.tables), ensure_ascii=False)
+    return _UNSAFE_IN_YAML.sub(lambda found: f"\\u{ord(found[0]):04x}", text).encode()
+
+
+def _docker_arguments(arguments: Arguments, plan: DeployPlan, *options: str) -> tuple[str, ...]:
+    resolve = f"--resolve-image={arguments.get_text('resolve_image') or 'always'}"
+    return ("stack", "deploy", resolve, *options, "--compose-file=-", plan.stack)
+
+
+def _docker_warnings(preview: Preview) -> list[str]:
+    return list(filter(None, _REDUNDANT_WARNINGS.sub("", preview.stderr).splitlines()))
+
+
+async def _execute_deploy(context: Context, arguments: Arguments, prepared: _Deploy) -> None:
+    plan, quiet = prepared.plan, arguments.get_flag("quiet")
+    for value in prepared.values.new:
+        words = (value.kind, "create", *value.options, "--", value.name, "-")
+        await run_docker(context, words, stdin=value.data, quiet=True)
+        if not quiet:
+            context.out.show(Line(f"Creating {value.kind} {value.name}"))
+    for kind, one in plan.removals:  # remove first: the deploy may need the freed ports
+        await context.swarm.delete(f"/{kind}s/{one['ID']}")
+        if not quiet:
+            context.out.show(Line(f"Removing {kind} {one['Spec']['Name']}"))
+    await run_docker(
+        context,
+        _docker_arguments(arguments, plan, *(["--with-registry-auth"] if plan.sends_logins else [])),
+        specs=list(prepared.preview.specs.values()),
+        stdin=prepared.file,
+        quiet=quiet,
+        ignore=re.compile("|".join([_REDUNDANT_WARNINGS.pattern, *map(re.escape, _docker_warnings(prepared.preview))])),
+    )

@@ -1,0 +1,109 @@
+"""Checks that a Docker swarm can get a stack's images: the manager queries each registry with the user's login."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Mapping
+from typing import Any
+
+import trio
+
+from swarmtui.commands.docker_swarm.deploy.plan import DeployPlan
+from swarmtui.docker_swarm.client import DockerSwarm
+from swarmtui.docker_swarm.errors import SwarmRefused, SwarmUnreachable
+from swarmtui.engine.registry_login import DOCKER_HUB, Login, image_registry, read_registry_login
+
+_NEEDS_LOGIN = re.compile("credentials|unauthorized|authentication|denied", re.IGNORECASE)  # in a registry's refusal
+
+
+async def find_login(image: str, environment: Mapping[str, str]) -> Login:
+    """Look up the user's login for the image's registry.
+
+    Pass --with-registry-auth only if there is one, or docker replaces the service's stored login with an empty one.
+    """
+    return await trio.to_thread.run_sync(read_registry_login, image, environment, abandon_on_cancel=True)
+
+
+class Registries:
+    """Caches registry logins and image lookups, so that each is requested once."""
+
+    def __init__(self, swarm: DockerSwarm, environment: Mapping[str, str]) -> None:
+        self._swarm, self._environment = swarm, environment
+        self._logins: dict[str, Login] = {}
+        self._answers: dict[str, Any] = {}
+
+    async def get_login(self, image: str) -> Login:
+        if (registry := image_registry(image)) not in self._logins:
+            self._logins[registry] = await find_login(image, self._environment)
+        return self._logins[registry]
+
+    async def look_up_image(self, image: str) -> Any:
+        """Return the image's digest and platforms. Raises Refused, or Unreachable if the registry does not respond."""
+        tagged = image if ":" in image.rpartition("/")[2] else f"{image}:latest"
+        if tagged not in self._answers:
+            header = (await self.get_login(image)).header
+            try:
+                self._answers[tagged] = await self._swarm.get(
+                    f"/distribution/{tagged}/json", headers={"X-Registry-Auth": header} if header else {}
+                )
+            except (SwarmRefused, SwarmUnreachable) as error:
+                self._answers[tagged] = error
+        if isinstance(answer := self._answers[tagged], Exception):
+            raise answer
+        return answer
+
+
+async def check_images(plan: DeployPlan, swarm: DockerSwarm, built: Collection[str], registries: Registries) -> None:
+    deployed = plan.stack_objects("services")
+    for key, service in plan.tables["services"].items():
+        image = service.get("image", "")
+        if not (refusal := await _pull_error(registries, image)):
+            continue
+        problem = f"{key}: the swarm cannot pull {image} ({refusal})"
+        old = deployed.get(plan.full_name(key))
+        in_use = old["Spec"]["TaskTemplate"]["ContainerSpec"]["Image"] if old else ""
+        is_unchanged = bool({image, f"{image}:latest"} & {in_use, in_use.partition("@")[0]})
+        may_lose_login = is_unchanged and plan.sends_logins and may_have_login(in_use, refusal)
+        if may_lose_login and not (await registries.get_login(image)).header:
+            plan.errors.append(
+                f"{problem}; run docker login, or this deploy would erase the login that the service has"
+            )
+        elif is_unchanged:
+            if "@" in in_use:
+                service["image"] = in_use  # keep the deployed digest, or Docker replaces every task
+            plan.warnings.append(f"{problem}; the service keeps the image it has")
+        elif await _manager_has_image(swarm, image):
+            plan.warnings.append(f"{problem}; the manager has a copy, and tasks fail on nodes that do not")
+        elif key in built:
+            plan.errors.append(f"{problem}; name a registry in image and log in to it, then run: swarmtui build --push")
+        else:
+            plan.errors.append(
+                f"{problem}; push it or run docker login, or use --resolve-image never if the nodes have it"
+            )
+
+
+def may_have_login(image_in_use: str, refusal: str) -> bool:
+    """Whether a service whose image we cannot pull probably has a login for it. Docker does not show that login.
+
+    A digest proves that someone reached the image, but a current docker command does not always add one. Docker Hub
+    also asks for a login for the images that exist only on the nodes, so its refusal proves nothing.
+    """
+    is_private = image_registry(image_in_use) != DOCKER_HUB and bool(_NEEDS_LOGIN.search(refusal))
+    return "@" in image_in_use or is_private
+
+
+async def _pull_error(registries: Registries, image: str) -> str:
+    """Return Docker's error, or "" if the image can be pulled."""
+    try:
+        await registries.look_up_image(image)
+    except (SwarmRefused, SwarmUnreachable) as error:
+        return "; ".join(filter(None, (" ".join(str(error).split()), (await registries.get_login(image)).problem)))
+    return ""
+
+
+async def _manager_has_image(swarm: DockerSwarm, image: str) -> bool:
+    try:
+        await swarm.get(f"/images/{image}/json")
+    except SwarmRefused:
+        return False
+    return True

@@ -1,0 +1,222 @@
+"""Compares a translated project with what a Docker swarm has. No I/O.
+
+`docker stack deploy` stops at the first service that Docker refuses and leaves the stack half updated, so conflicts
+with the swarm's objects are found here first. `checks` validates the specs themselves.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from graphlib import CycleError, TopologicalSorter
+from itertools import product
+from typing import Any
+
+import attrs
+
+from swarmtui.docker_swarm.validation import name_refusals
+from swarmtui.objects.stacks import prefix_of, stack_of
+from swarmtui.project.export.conversions import Conversion
+from swarmtui.project.export.mounts import is_bind, mount_source, volume_key
+from swarmtui.project.export.stack_file import SwarmFile
+
+PORT_DIGITS_MAX = 5
+BUILT_IN_NETWORKS = ("host", "bridge", "none")
+
+PortOwners = dict[tuple[int, str, str], str]  # service names by port, protocol and mode
+
+
+@attrs.define
+class DeployPlan:
+    """The plan of a deploy. Any entry in `errors` prevents it.
+
+    `tables` is the stack file, unescaped. `existing` is the swarm's JSON by kind (such as `services`) and name.
+    `changes` are the lines of the diff that are not about a service's fields.
+    """
+
+    stack: str
+    tables: dict[str, Any] = attrs.field(repr=False)
+    existing: Mapping[str, Mapping[str, Any]] = attrs.field(repr=False)
+    conversions: list[Conversion] = attrs.field(factory=list)
+    changes: list[str] = attrs.field(factory=list)
+    warnings: list[str] = attrs.field(factory=list)
+    errors: list[str] = attrs.field(factory=list)
+    removals: list[tuple[str, Mapping[str, Any]]] = attrs.field(factory=list)  # kind and JSON
+    sends_logins: bool = False
+
+    @property
+    def env_to_redact(self) -> dict[str, list[str]]:
+        """The variables of all services as a spec's `Env`, used to redact docker's error messages."""
+        tables = (service.get("environment", {}) for service in self.tables["services"].values())
+        return {"Env": [f"{name}={value}" for table in tables for name, value in table.items()]}
+
+    def full_name(self, key: str) -> str:
+        return prefix_of(self.stack) + key
+
+    def volume_name(self, key: str, declared: Mapping[str, Any]) -> str:
+        return external_name(key, declared) or declared.get("name") or self.full_name(key)
+
+    def stack_objects(self, kind: str) -> dict[str, Any]:
+        return {name: one for name, one in self.existing[kind].items() if stack_of(get_labels(one)) == self.stack}
+
+    def add_removal(self, kind: str, docker_object: Mapping[str, Any]) -> None:
+        self.removals.append((kind, docker_object))
+        self.changes.append(f"remove {kind} {docker_object['Spec']['Name']}")
+
+
+def get_labels(docker_object: Mapping[str, Any]) -> Mapping[str, str]:
+    return docker_object["Spec"].get("Labels") or {}
+
+
+def plan_services(plan: DeployPlan, file: SwarmFile, *, prune: bool) -> None:
+    deployed = plan.stack_objects("services")
+    # Prune here, because Docker's own --prune would also remove the services of an inactive profile.
+    for name in sorted(deployed.keys() - map(plan.full_name, (*plan.tables["services"], *file.left_out))):
+        if prune:
+            plan.add_removal("service", deployed[name])
+        else:
+            plan.warnings.append(f"{name} is not in the file and keeps running; remove it with --prune")
+    for key, service in plan.tables["services"].items():
+        name = plan.full_name(key)
+        if name in deployed:
+            _check_mode(plan, key, service.get("deploy", {}), deployed[name])
+        elif name in plan.existing["services"]:
+            plan.errors.append(f"{key}: a service named {name} exists outside this stack")
+        else:
+            plan.errors += [f"{key}: {reason}" for reason in name_refusals("service", name)]
+        plan.warnings += [f"{key}: {text}" for text in _mount_warnings(plan, service, deployed.get(name))]
+    _check_ports(plan)
+    _check_moved_ports(plan)
+    _check_external_objects(plan)
+
+
+def former_stack_warnings(plan: DeployPlan, former_names: Collection[str]) -> Iterator[str]:
+    """Warn if the stack is new, and the swarm has one with a name that earlier releases gave this project."""
+    stacks = {stack_of(get_labels(one)) for one in plan.existing["services"].values()}
+    for name in sorted(stacks.intersection(former_names) - {""}) if plan.stack not in stacks else ():
+        new = f"{plan.stack} is a new stack, named after the project"
+        yield f"{new}; to update the stack {name} instead, run: stack deploy {name}"
+
+
+def check_former_volumes(plan: DeployPlan, former: Mapping[str, Any]) -> None:
+    """Refuse to exchange a volume in use only because COMPOSE_PROJECT_NAME is now set. See `Translated`."""
+    tasks = (one["Spec"]["TaskTemplate"] for one in plan.stack_objects("services").values())
+    mounted = {source for task in tasks for source in _mount_sources(task)}
+    names = {key: plan.volume_name(key, declared) for key, declared in plan.tables.get("volumes", {}).items()}
+    for key in sorted(names.keys() & former.keys()):
+        if (old := plan.volume_name(key, former[key])) in mounted.difference(names.values()):
+            problem = f"volume {key} was deployed as {old}, when COMPOSE_PROJECT_NAME was not set"
+            advice = f"to keep its data, write {old} as its name; to use {names[key]}, set the variable"
+            plan.errors.append(f"{problem}; {advice}")
+
+
+def _check_mode(plan: DeployPlan, key: str, deploy: Mapping[str, Any], deployed: Mapping[str, Any]) -> None:
+    (old,), mode = deployed["Spec"]["Mode"], deploy.get("mode", "replicated")
+    if mode.replace("-", "") != old.lower():
+        plan.errors.append(
+            f"{key}: Docker cannot change a service's mode to {mode}; remove {plan.full_name(key)} first"
+        )
+    elif mode.endswith("job"):
+        plan.warnings.append(f"{key}: Docker runs a job again at every deploy")
+
+
+def _mount_sources(task: Mapping[str, Any]) -> set[str]:
+    return {mount.get("Source", "") for mount in task.get("ContainerSpec", {}).get("Mounts", ())}
+
+
+def _mount_warnings(plan: DeployPlan, service: Mapping[str, Any], deployed: Mapping[str, Any] | None) -> Iterator[str]:
+    task = deployed["Spec"]["TaskTemplate"] if deployed else {}
+    mounted = _mount_sources(task)
+    had_constraints = bool((task.get("Placement") or {}).get("Constraints"))
+    for mount in service.get("volumes", ()):
+        if is_bind(mount):
+            yield f"bind mount {mount_source(mount)} is not copied; it must exist on every node that runs the service"
+        elif source := volume_key(mount):
+            volume = plan.tables["volumes"][source]
+            name = plan.volume_name(source, volume)
+            if name not in mounted:
+                yield f"no data is copied from this machine to volume {source}"
+            is_local = volume.get("driver", "local") == "local" and not volume.get("driver_opts")
+            is_news = name not in mounted or had_constraints
+            if is_local and is_news and not service.get("deploy", {}).get("placement", {}).get("constraints"):
+                yield f"each node has its own volume {name}, empty at first; add a placement constraint to stay on one"
+
+
+def _check_ports(plan: DeployPlan) -> None:
+    """Warn about public ports and report conflicts."""
+    names = set(map(plan.full_name, plan.tables["services"]))
+    others = plan.existing["services"].items()
+    owners = _port_owners(one for name, one in others if name not in names and ("service", one) not in plan.removals)
+    for key, service in plan.tables["services"].items():
+        for port in service.get("ports", ()):
+            published, protocol, mode = _read_port(port)
+            what = f"port {published}/{protocol}" if published else "a port that Docker chooses"
+            nodes = "the nodes that run it" if mode == "host" else "every node"
+            plan.warnings.append(f"{key}: {what} is public on all addresses of {nodes}")
+            for owner in sorted(_conflicting_owners(port, owners)):
+                plan.errors.append(f"{key}: {what} is already published by {owner}")
+            owners |= dict.fromkeys(product(_port_numbers(published), [protocol], [mode]), plan.full_name(key))
+
+
+def _check_moved_ports(plan: DeployPlan) -> None:
+    """Report ports that move between the file's services. Docker updates them one by one, in a random order."""
+    services = {plan.full_name(key): service for key, service in plan.tables["services"].items()}
+    owners = _port_owners(one for name, one in plan.stack_objects("services").items() if name in services)
+    takes_from = {
+        name: {owner for port in service.get("ports", ()) for owner in _conflicting_owners(port, owners)} - {name}
+        for name, service in services.items()
+    }
+    advice = "first deploy the file without the ports that move"
+    try:
+        TopologicalSorter(takes_from).prepare()
+    except CycleError as error:
+        plan.errors.append(f"Docker cannot exchange ports between {', '.join(sorted({*error.args[1]}))}; {advice}")
+        return
+    for name, previous in takes_from.items():
+        for owner in sorted(previous):
+            plan.warnings.append(f"{name} takes a port from {owner}, and fails if Docker updates it first; {advice}")
+
+
+def _port_owners(services: Iterable[Mapping[str, Any]]) -> PortOwners:
+    return {
+        (port.get("PublishedPort"), port.get("Protocol"), port.get("PublishMode")): one["Spec"]["Name"]
+        for one in services
+        for port in one.get("Endpoint", {}).get("Ports", ())
+    }
+
+
+def _conflicting_owners(port: str | Mapping[str, Any], owners: PortOwners) -> set[str]:
+    """Return the services that have this port. Two services may share a port only if both use host mode."""
+    published, protocol, mode = _read_port(port)
+    rivals = {"ingress"} if mode == "host" else {"ingress", "host"}
+    return {owners[one] for one in product(_port_numbers(published), [protocol], rivals) if one in owners}
+
+
+def _read_port(port: str | Mapping[str, Any]) -> tuple[str, str, str]:
+    """Return the published port or range, the protocol and the mode."""
+    if isinstance(port, str):
+        numbers, _, protocol = port.partition("/")
+        return numbers.rpartition(":")[0], protocol or "tcp", "ingress"
+    return str(port.get("published") or ""), port.get("protocol", "tcp"), port.get("mode", "ingress")
+
+
+def _port_numbers(published: str) -> range:
+    ends = published.split("-")
+    is_valid = all(end.isdecimal() and len(end) <= PORT_DIGITS_MAX for end in ends)
+    return range(int(ends[0]), int(ends[-1]) + 1) if is_valid else range(0)
+
+
+def _check_external_objects(plan: DeployPlan) -> None:
+    for kind in ("network", "secret", "config"):
+        for key, declared in plan.tables.get(f"{kind}s", {}).items():
+            name = external_name(key, declared)
+            if name and name not in plan.existing[f"{kind}s"] and not (kind == "network" and name in BUILT_IN_NETWORKS):
+                create = f"--driver overlay {name}" if kind == "network" else f"{name} FILE"
+                plan.errors.append(
+                    f"external {kind} {name} is not in the swarm; on a manager, run: docker {kind} create {create}"
+                )
+
+
+def external_name(key: str, declared: Mapping[str, Any]) -> str:
+    """Return the name of an external object, or "" if the stack creates it."""
+    external = declared.get("external")
+    return str((external if isinstance(external, dict) else declared).get("name", key)) if external else ""

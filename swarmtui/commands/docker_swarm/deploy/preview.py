@@ -1,0 +1,150 @@
+"""Finds out what `docker stack deploy` would send, without changing the swarm.
+
+Only the docker command knows how it converts a file, and that differs between its versions. So the command is run
+against a private socket, which answers its reads with what the swarm has, and records its writes instead of passing
+them on.
+"""
+
+from __future__ import annotations
+
+import socket
+import tempfile
+from collections.abc import AsyncIterator, Mapping, Sequence
+from contextlib import asynccontextmanager
+from http import HTTPStatus
+from typing import Any
+
+import attrs
+import trio
+
+from swarmtui.commands.docker_api.messages import VERSION_PREFIX, ApiError, HttpRequest, Response
+from swarmtui.commands.docker_api.server import ApiConnection
+from swarmtui.commands.docker_swarm.deploy.images import Registries
+from swarmtui.commands.docker_swarm.deploy.plan import DeployPlan
+from swarmtui.commands.docker_swarm.deploy.secrets import NewSwarmValue
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.machine.docker_command import run_docker
+from swarmtui.docker_swarm.client import DockerSwarm
+from swarmtui.docker_swarm.errors import SwarmError, SwarmRefused
+from swarmtui.docker_swarm.redaction import redacted_error
+from swarmtui.docker_swarm.transport import docker_environment
+from swarmtui.util.exception_groups import open_unwrapping_nursery
+
+MANAGER_INFO = {"Swarm": {"LocalNodeState": "active", "ControlAvailable": True}}
+
+
+@attrs.define
+class Preview:
+    """What a deploy would post. `specs` holds the unredacted services by name; `stderr` is redacted."""
+
+    specs: dict[str, Any] = attrs.field(factory=dict, repr=False)
+    created: list[tuple[str, str]] = attrs.field(factory=list)  # (kind, name) of the other new objects
+    networks: list[Any] = attrs.field(factory=list, repr=False)  # the new networks
+    stderr: str = ""
+
+
+async def preview_deploy(
+    swarm: DockerSwarm,
+    plan: DeployPlan,
+    values: Sequence[NewSwarmValue],
+    registries: Registries,
+    words: Sequence[str],
+    file: bytes,
+) -> Preview:
+    """Run docker against a fake API that records its writes, with `file` on stdin. Raises CommandFailed."""
+    recorder = _Recorder(swarm, plan, values, registries)
+    async with _serve_fake_api(recorder, swarm.api_version) as address:
+        command = ("docker", "--host", address, *words)
+        done = await run_docker(docker_environment(), command, stdin=file, capture_stdout=True, capture_stderr=True)
+    if recorder.failure:
+        raise recorder.failure
+    preview = recorder.preview
+    preview.stderr = redacted_error(done.stderr.decode(errors="replace"), [plan.env_to_redact, *preview.specs.values()])
+    if done.returncode:
+        raise CommandFailed(f"{preview.stderr.strip() or 'the docker command failed'}; nothing was changed")
+    return preview
+
+
+class _Recorder:
+    """A fake API that forwards reads and records writes. `failure` holds the error of a failed read."""
+
+    def __init__(
+        self, swarm: DockerSwarm, plan: DeployPlan, values: Sequence[NewSwarmValue], registries: Registries
+    ) -> None:
+        self._swarm, self._plan, self._registries = swarm, plan, registries
+        self._names = {
+            kind: {*plan.existing[kind], *(value.name for value in values if f"{value.kind}s" == kind)}
+            for kind in ("secrets", "configs")
+        }
+        self.preview = Preview()
+        self.failure: SwarmError | None = None
+
+    async def answer(self, request: HttpRequest) -> Response:
+        match request.method, *VERSION_PREFIX.sub("", request.path).split("/")[1:]:
+            case _, "_ping":
+                return Response(b"OK")
+            case "GET", "info":
+                return Response(MANAGER_INFO)
+            case "GET", "services":
+                return Response(list(self._plan.stack_objects("services").values()))
+            case "GET", "secrets" | "configs" as kind:
+                return Response([_stub_json(name) for name in self._names[kind]])
+            case "GET", "secrets" | "configs" as kind, name if name in self._names[kind]:
+                return Response(_stub_json(name))
+            case "GET", "distribution", *image, "json":
+                return Response(await self._registries.look_up_image("/".join(image)))
+            case "GET", "networks", *name:
+                return Response(await self._answer_read("/".join(["/networks", *name]), request.query))
+            case "POST", "services", *_:
+                spec = request.json()
+                self.preview.specs[spec["Name"]] = spec
+                return Response({"ID": spec["Name"]})
+            case "POST", "networks" | "secrets" | "configs" as kind, "create":
+                name = request.json()["Name"]
+                self.preview.created.append((kind.removesuffix("s"), name))
+                if kind == "networks":
+                    self.preview.networks.append(request.json())
+                self._names.get(kind, set()).add(name)
+                return Response({"ID": name})
+            case "POST", "secrets" | "configs", _, "update":
+                return Response({})
+        raise ApiError(f"{request.path} was not found", HTTPStatus.NOT_FOUND)
+
+    async def _answer_read(self, path: str, query: Mapping[str, str]) -> Any:
+        try:
+            return await self._swarm.get(path, query)
+        except SwarmError as error:
+            self.failure = None if isinstance(error, SwarmRefused) else error
+            raise
+
+
+def _stub_json(name: str) -> dict[str, Any]:
+    return {"ID": name, "Spec": {"Name": name}}
+
+
+def _to_api_error(error: BaseException) -> ApiError:
+    if isinstance(error, ApiError):
+        return error
+    if not isinstance(error, SwarmError):
+        raise error
+    return ApiError(str(error), HTTPStatus.BAD_GATEWAY)
+
+
+@asynccontextmanager
+async def _serve_fake_api(recorder: _Recorder, api_version: str) -> AsyncIterator[str]:
+    """Serve the fake API on a private socket and yield its address.
+
+    It offers the engine's `api_version`, so that the docker command negotiates the same version as in the real deploy.
+    """
+
+    async def serve(stream: trio.SocketStream) -> None:
+        await ApiConnection(stream, recorder.answer, _to_api_error, api_version).serve()
+
+    # Use /tmp, because TMPDIR may be too long for a socket path.
+    with tempfile.TemporaryDirectory(prefix="swarmtui-", dir="/tmp") as directory, socket.socket(socket.AF_UNIX) as raw:
+        raw.bind(path := f"{directory}/preview.sock")
+        raw.listen()
+        async with open_unwrapping_nursery() as nursery:
+            nursery.start_soon(trio.serve_listeners, serve, [trio.SocketListener(trio.socket.from_stdlib_socket(raw))])
+            yield f"unix://{path}"
+            nursery.cancel_scope.cancel()

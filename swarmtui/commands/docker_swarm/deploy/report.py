@@ -1,0 +1,70 @@
+"""The diff of a deploy, as lines for people and as JSON."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any
+
+import attrs
+
+from swarmtui.commands.docker_swarm.deploy.diff import ServiceDiff
+from swarmtui.docker_swarm.replacement import Replacement
+from swarmtui.docker_swarm.spec_fields import value_text
+
+REPLACEMENT_TEXTS = {
+    Replacement.NONE: "no task is replaced",
+    Replacement.SOME: "some tasks are replaced",
+    Replacement.ALL: "every task is replaced",
+    Replacement.JOB: "the job runs again",
+}
+ROLLBACK_NOTE = "every update, even without a difference, overwrites the spec that a rollback returns to"
+
+
+@attrs.frozen
+class DeployReport:
+    """The diff of one deploy.
+
+    `changes` covers objects other than services. `conversions` lists, by service, how the result differs from `docker
+    stack deploy`.
+    """
+
+    stack: str
+    files: Sequence[str]
+    changes: Sequence[str]
+    services: Sequence[ServiceDiff]
+    conversions: Mapping[str, Sequence[str]]
+
+    def lines(self) -> list[str]:
+        lines = [f"read {', '.join(self.files)}", *self.changes]
+        for service in self.services:
+            lines += [_heading(service), *(f"  {line}" for line in self._detail_lines(service))]
+        return lines + ([ROLLBACK_NOTE] if any(service.replacement for service in self.services) else [])
+
+    def json(self) -> dict[str, Any]:
+        services = [
+            {
+                "Name": service.name,
+                "Action": _action_name(service),
+                "Replaces": service.replacement or Replacement.NONE,
+                "Fields": [{"Field": one.name, "Old": one.old, "New": one.new} for one in service.fields],
+                "Conversions": list(self.conversions.get(service.name, ())),
+            }
+            for service in self.services
+        ]
+        return {"Stack": self.stack, "Files": list(self.files), "Changes": list(self.changes), "Services": services}
+
+    def _detail_lines(self, service: ServiceDiff) -> Iterator[str]:
+        for one in service.fields:
+            yield one.text if service.replacement else f"{one.name}: {value_text(one.field, one.new)}"
+        yield from self.conversions.get(service.name, ())
+
+
+def _action_name(service: ServiceDiff) -> str:
+    if service.replacement is None:
+        return "create"
+    return "update" if service.fields or service.replacement is not Replacement.NONE else "keep"
+
+
+def _heading(service: ServiceDiff) -> str:
+    effect = f": {REPLACEMENT_TEXTS[service.replacement]}" if service.replacement else ""
+    return f"{_action_name(service)} service {service.name}{effect}"

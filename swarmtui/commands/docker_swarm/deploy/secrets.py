@@ -1,0 +1,286 @@
+"""Stores a stack's secrets and configs in a Docker swarm.
+
+Docker cannot change a stored value, so a new value gets a new name (`shop_token`, then `shop_token.v2`) and the
+services are updated to use it. Docker never returns a secret's value, so changes are detected through a digest in a
+label. Values reach Docker through a pipe.
+
+A secret that another program created has no digest. To compare it, the first deploy sends a label update together with
+the value: Docker accepts that only if the value equals the stored one.
+"""
+
+from __future__ import annotations
+
+import base64
+import itertools
+import json
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any
+
+import attrs
+from cryptography.hazmat.primitives.kdf.scrypt import Scrypt
+
+from swarmtui.commands.docker_swarm.deploy.plan import DeployPlan, external_name, get_labels
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.resources.secrets import collect_rejection, read_value
+from swarmtui.docker_swarm.client import DockerSwarm
+from swarmtui.docker_swarm.errors import SwarmRefused
+from swarmtui.objects.secret_references import BYTES_MAX, CONFIG, KINDS
+from swarmtui.objects.stacks import STACK_LABEL, stack_of
+from swarmtui.parsing.tables import as_pairs
+from swarmtui.project.compose.secrets import ValueSource
+
+DIGEST_LABEL = "swarmtui.digest"
+NAME_LENGTH_MAX = 64
+OTHER_VALUE = "unknown"  # the digest label of a secret whose value is known to be outdated
+ONLY_LABELS = "only updates to Labels are allowed"
+
+
+@attrs.frozen
+class NewSwarmValue:
+    kind: str
+    name: str
+    options: tuple[str, ...]  # for `docker secret create`
+    data: bytes = attrs.field(repr=False)
+
+
+@attrs.frozen
+class NewLabels:
+    """New labels for a stored secret or config. If `data` is set, Docker requires it to equal the stored value."""
+
+    kind: str
+    stored: Mapping[str, Any] = attrs.field(repr=False)
+    labels: Mapping[str, str] = attrs.field(repr=False)
+    data: bytes | None = attrs.field(default=None, repr=False)
+
+
+@attrs.frozen
+class ValueChanges:
+    new: Sequence[NewSwarmValue]
+    relabelled: Sequence[NewLabels]
+
+
+@attrs.frozen
+class _DeclaredValue:
+    """A declared secret or config. `base` is its unversioned name, and `labels` exclude the digest label."""
+
+    kind: str
+    base: str
+    data: bytes = attrs.field(repr=False)
+    labels: Mapping[str, str]
+    template_driver: str
+    cluster_id: str
+    _digests: dict[tuple[str, ...], str] = attrs.field(factory=dict, init=False)
+
+    def docker_options(self, labels: Mapping[str, str]) -> tuple[str, ...]:
+        driver = [f"--template-driver={self.template_driver}"] if self.template_driver else []
+        return (*(f"--label={key}={text}" for key, text in labels.items() if key != DIGEST_LABEL), *driver)
+
+    def digest(self, labels: Mapping[str, str]) -> str:
+        salt = (self.cluster_id, self.base, *sorted(self.docker_options(labels)))
+        if salt not in self._digests:
+            self._digests[salt] = _digest(self.data, salt)
+        return self._digests[salt]
+
+    def can_compare(self, stored: Mapping[str, Any]) -> bool:
+        return self.kind == CONFIG or DIGEST_LABEL in get_labels(stored)
+
+    def is_known_to_equal(self, stored: Mapping[str, Any]) -> bool:
+        return self.can_compare(stored) and self.may_equal(stored)
+
+    def may_equal(self, stored: Mapping[str, Any]) -> bool:
+        spec, labels = stored["Spec"], get_labels(stored)
+        if spec.get("Driver") or (spec.get("Templating") or {}).get("Name", "") != self.template_driver:
+            return False
+        if self.kind == CONFIG:
+            return bool(spec.get("Data") == base64.b64encode(self.data).decode())
+        return DIGEST_LABEL not in labels or labels[DIGEST_LABEL] == self.digest(labels)
+
+
+class ValueReader:
+    """Reads each value only once, so that edits made during the confirmation prompt are not deployed."""
+
+    def __init__(self) -> None:
+        self._values: dict[tuple[str, str], bytes] = {}
+
+    def read(self, source: ValueSource) -> bytes:
+        if (key := (source.kind, source.key)) not in self._values:
+            self._values[key] = _read_source(source)
+        return self._values[key]
+
+
+def plan_secrets_and_configs(
+    plan: DeployPlan, sources: Sequence[ValueSource], reader: ValueReader, cluster_id: str, *, prune: bool
+) -> ValueChanges:
+    """Rewrite the plan's secrets and configs as external ones, and return the values to create or relabel."""
+    missing, relabelled = [], []
+    names: dict[tuple[str, str, bytes], str] = {}  # two keys may declare the same value
+    plan.warnings += [text for kind in KINDS for text in _outdated_external_warnings(plan, kind)]
+    for source in sources:
+        with collect_rejection(plan.errors):
+            wanted = _declared_value(plan, source, reader.read(source), cluster_id)
+            identity = (wanted.kind, wanted.base, wanted.data)
+            if identity not in names:
+                if stored := next(filter(wanted.may_equal, _reusable_versions(plan, wanted)), None):
+                    relabelled += _plan_value_reuse(plan, wanted, stored)
+                else:
+                    missing.append(_plan_new_value(plan, wanted))
+                names[identity] = stored["Spec"]["Name"] if stored else missing[-1].name
+                plan.warnings += _other_user_warnings(plan, wanted, names[identity])
+            _declare_as_external(plan, source, names[identity])
+    if prune:
+        _plan_pruning(plan)
+    return ValueChanges(missing, relabelled)
+
+
+def _declared_value(plan: DeployPlan, source: ValueSource, data: bytes, cluster_id: str) -> _DeclaredValue:
+    declared = plan.tables[f"{source.kind}s"][source.key]
+    base = source.name if source.is_named else plan.full_name(source.key)
+    labels = {**as_pairs(declared.get("labels", {})), STACK_LABEL: plan.stack}
+    return _DeclaredValue(source.kind, base, data, labels, declared.get("template_driver", ""), cluster_id)
+
+
+def _reusable_versions(plan: DeployPlan, wanted: _DeclaredValue) -> list[Mapping[str, Any]]:
+    """Return the stored values that may be reused. Values already used by the stack come first.
+
+    Another owner's secret without a digest is left out, because comparing it would change its labels.
+    """
+    used = _referenced_names(plan.stack_objects("services"), wanted.kind, "Spec")
+    own = plan.stack_objects(f"{wanted.kind}s")
+    versions = {
+        name: one
+        for name, one in plan.existing[f"{wanted.kind}s"].items()
+        if _is_version_of(wanted.base, name) and (name in own or name in used or wanted.can_compare(one))
+    }
+    if wanted.kind != CONFIG and len(versions) > 1:  # skip unused secrets without a digest: they rarely match
+        versions = {name: one for name, one in versions.items() if name in used or DIGEST_LABEL in get_labels(one)}
+    return [versions[name] for name in sorted(versions, key=lambda name: name not in used)]
+
+
+def _is_version_of(base: str, name: str) -> bool:
+    return bool(re.fullmatch(rf"{re.escape(base)}(\.v\d+)?", name))
+
+
+def _other_user_warnings(plan: DeployPlan, wanted: _DeclaredValue, name: str) -> Iterator[str]:
+    """Name the services outside the file that keep another version than `name`."""
+    updated, stored = set(map(plan.full_name, plan.tables["services"])), plan.existing[f"{wanted.kind}s"]
+    for service, one in sorted(plan.existing["services"].items()):
+        if service in updated or ("service", one) in plan.removals:
+            continue
+        for used in sorted((_referenced_names({service: one}, wanted.kind, "Spec") & stored.keys()) - {name}):
+            if _is_version_of(wanted.base, used) and not wanted.is_known_to_equal(stored[used]):
+                problem = f"{service} is not part of this deploy, and keeps {wanted.kind} {used}"
+                yield f"{problem}; to give it this stack's value, make it use {name}"
+
+
+def _outdated_external_warnings(plan: DeployPlan, kind: str) -> Iterator[str]:
+    """Warn of each external value of which another stack has stored, and now uses, a different version."""
+    for key, declared in plan.tables.get(f"{kind}s", {}).items():
+        if not (name := external_name(key, declared)):
+            continue
+        base = re.sub(r"\.v\d+$", "", name)
+        for version, stored in sorted(plan.existing[f"{kind}s"].items()):
+            if not _is_version_of(base, version) or DIGEST_LABEL not in get_labels(stored):
+                continue
+            owner = stack_of(get_labels(stored))
+            used = _referenced_names(attrs.evolve(plan, stack=owner).stack_objects("services"), kind, "Spec")
+            if owner != plan.stack and version in used and name not in used:
+                problem = f"external {kind} {name} does not have the value that stack {owner} now uses"
+                yield f"{problem}; for that value, set its name to {version}"
+
+
+def _plan_new_value(plan: DeployPlan, wanted: _DeclaredValue) -> NewSwarmValue:
+    stored = plan.existing[f"{wanted.kind}s"]
+    name = _next_version_name(wanted.base, stored)
+    unknown = [one for one in sorted(stored) if _is_version_of(wanted.base, one) and wanted.may_equal(stored[one])]
+    used = _referenced_names(plan.stack_objects("services"), wanted.kind, "Spec")
+    has_changed = any(_is_version_of(wanted.base, one) for one in used)
+    why = f", because {', '.join(unknown)} cannot be compared" if unknown and not has_changed else " with a new value"
+    effect = f"{why}; the file's tasks that use it are replaced" if name != wanted.base else ""
+    plan.changes.append(f"create {wanted.kind} {name}{effect}")
+    options = (*wanted.docker_options(wanted.labels), f"--label={DIGEST_LABEL}={wanted.digest(wanted.labels)}")
+    return NewSwarmValue(wanted.kind, name, options, wanted.data)
+
+
+def _plan_value_reuse(plan: DeployPlan, wanted: _DeclaredValue, stored: Mapping[str, Any]) -> list[NewLabels]:
+    kind, name, old = wanted.kind, stored["Spec"]["Name"], get_labels(stored)
+    is_compared = wanted.can_compare(stored)
+    labels = dict(wanted.labels if name in plan.stack_objects(f"{kind}s") else old)  # keep other stacks' labels
+    if kind != CONFIG or DIGEST_LABEL in old:
+        labels[DIGEST_LABEL] = wanted.digest(labels)
+    if not is_compared:
+        plan.changes.append(
+            f"keep secret {name}, which cannot be compared in advance; if its value differs, the deploy stops first"
+        )
+    elif labels != old:
+        plan.changes.append(f"update the labels of {kind} {name}")
+    if name not in _referenced_names(plan.existing["services"], kind, "Spec"):
+        plan.changes.append(f"reuse {kind} {name}")
+    return [NewLabels(kind, stored, labels, None if is_compared else wanted.data)] if labels != old else []
+
+
+def _declare_as_external(plan: DeployPlan, source: ValueSource, name: str) -> None:
+    declared = plan.tables[f"{source.kind}s"]
+    declared[source.key] = {"external": True, "name": name}
+    for service in plan.tables["services"].values() if source.kind == CONFIG else ():
+        if service.get("credential_spec") == {"config": source.key}:  # Docker needs the config's stored name
+            service["credential_spec"], declared[name] = {"config": name}, declared[source.key]
+
+
+async def set_labels(swarm: DockerSwarm, changes: Sequence[NewLabels]) -> None:
+    """Write the labels. If a stored secret has a different value, label it as outdated and raise CommandFailed."""
+    different = []
+    for change in changes:
+        spec = change.stored["Spec"]
+        path = f"/{change.kind}s/{change.stored['ID']}/update"
+        version = {"version": str(change.stored["Version"]["Index"])}
+        data = {} if change.data is None else {"Data": base64.b64encode(change.data).decode()}
+        try:
+            await swarm.post(path, version, spec | {"Labels": change.labels} | data)
+        except SwarmRefused as error:
+            if ONLY_LABELS not in str(error):
+                raise
+            await swarm.post(path, version, spec | {"Labels": {**get_labels(change.stored), DIGEST_LABEL: OTHER_VALUE}})
+            different.append(spec["Name"])
+    if different:
+        problem = f"the swarm has another value for secret {', '.join(different)}; no service was changed"
+        raise CommandFailed(f"{problem}; deploy again to store the new value and replace the tasks that use it")
+
+
+def _read_source(source: ValueSource) -> bytes:
+    with read_value(source) as value:
+        if not 0 < len(value) < BYTES_MAX[source.kind]:
+            limit = f"at least 1 byte and less than {BYTES_MAX[source.kind] // 1024} KiB"
+            raise CommandFailed(f"{source.kind} {source.key}: Docker requires {limit}")
+        return bytes(value)
+
+
+def _digest(data: bytes, salt: Sequence[str]) -> str:
+    """Hash the value with scrypt, because labels are less protected than secrets."""
+    return Scrypt(json.dumps(salt).encode(), length=16, n=2**14, r=8, p=1).derive(data).hex()
+
+
+def _next_version_name(base: str, existing: Mapping[str, Any]) -> str:
+    """Return the name of the next version. Names of pruned versions are not reused."""
+    suffixes = (name.removeprefix(f"{base}.v") for name in existing if name.startswith(f"{base}.v"))
+    highest = max((int(suffix) for suffix in suffixes if suffix.isdecimal()), default=int(base in existing))
+    name = f"{base}.v{highest + 1}" if highest else base
+    if len(name) > NAME_LENGTH_MAX:
+        raise CommandFailed(f"the name {name} is longer than Docker's limit of {NAME_LENGTH_MAX} characters")
+    return name
+
+
+def _referenced_names(services: Mapping[str, Any], kind: str, *specs: str) -> set[str]:
+    versions = (service.get(spec, {}) for service, spec in itertools.product(services.values(), specs))
+    containers = (version.get("TaskTemplate", {}).get("ContainerSpec", {}) for version in versions)
+    return {reference[f"{kind.title()}Name"] for one in containers for reference in one.get(f"{kind.title()}s", ())}
+
+
+def _plan_pruning(plan: DeployPlan) -> None:
+    """Plan to remove the values of earlier deploys that no service uses or could roll back to."""
+    for kind in KINDS:
+        needed = _referenced_names(plan.existing["services"], kind, "Spec", "PreviousSpec")
+        needed |= {external_name(key, one) for key, one in plan.tables.get(f"{kind}s", {}).items()}
+        for name, one in plan.stack_objects(f"{kind}s").items():
+            if DIGEST_LABEL in get_labels(one) and name not in needed:
+                plan.add_removal(kind, one)

@@ -1,0 +1,110 @@
+"""Follows a stack on a Docker swarm until each of its services is healthy or has failed."""
+
+from __future__ import annotations
+
+import json
+import math
+from collections.abc import Collection, Sequence
+
+import trio
+
+from swarmtui.commands.docker_swarm.deploy.health import ServiceHealth, TaskReport, has_ended
+from swarmtui.commands.docker_swarm.waiting import OUTAGE_MAX_S
+from swarmtui.commands.framework.errors import CommandFailed, TryLater
+from swarmtui.commands.framework.output import Failure, Line, Note, Output
+from swarmtui.docker_swarm.client import DockerSwarm, filters
+from swarmtui.docker_swarm.errors import SwarmError
+from swarmtui.health.slot_progress import SlotMark, SlotProgress
+from swarmtui.objects.stacks import STACK_LABEL
+
+POLL_S = 0.5
+
+
+class StackWatch:
+    """Waits for a deployed stack. Call `record_earlier_exits` before the deploy, so that old failures are ignored."""
+
+    def __init__(self, swarm: DockerSwarm, stack: str, out: Output, *, quiet: bool) -> None:
+        self._swarm, self._stack, self._out, self._quiet = swarm, stack, out, quiet
+        self._label = [f"{STACK_LABEL}={stack}"]
+        self._old_exits: set[str] = set()
+        self._states: list[SlotProgress] = []
+        self._outage = ""
+
+    async def record_earlier_exits(self) -> None:
+        tasks = await self._swarm.get("/tasks", filters(label=self._label))
+        self._old_exits = {task["ID"] for task in tasks if has_ended(task)}
+
+    async def wait(self, names: Collection[str], limit_s: float) -> None:
+        """Wait until the services are healthy, or raise CommandFailed. Raises TryLater if the swarm is unreachable."""
+        with trio.move_on_after(limit_s) as timeout:
+            await self._poll_until_settled([ServiceHealth(name, self._old_exits) for name in names])
+        see = f"see: swarmtui stack ps --no-trunc {self._stack}"
+        if self._outage:
+            raise TryLater(f"stack {self._stack} was deployed, but its state is unknown: {self._outage}")
+        unhealthy = [state for state in self._states if state.mark is not SlotMark.RUNNING]
+        for state in unhealthy:
+            self._out.show(Failure(f"{state.name}: {state.text}"))
+        if timeout.cancelled_caught:
+            raise CommandFailed(f"stack {self._stack} is not healthy after {limit_s:g} s, and Docker continues; {see}")
+        if unhealthy:
+            raise CommandFailed(f"the deploy of stack {self._stack} failed; {see}")
+        self._out.show(Line(f"stack {self._stack} is healthy"))
+
+    async def _poll_until_settled(self, services: Sequence[ServiceHealth]) -> None:
+        answered_at = trio.current_time()
+        while trio.current_time() - answered_at < OUTAGE_MAX_S:
+            try:
+                states = await self._poll_services(services)
+            except SwarmError as error:
+                if not self._outage:
+                    self._out.show(Note(f"{error}; still waiting"))
+                self._outage = str(error)
+                for service in services:
+                    service.restart_timers()
+            else:
+                for state in states:
+                    if not self._quiet and state not in self._states and state.mark is not SlotMark.FAILED:
+                        self._out.show(Line(f"{state.name}: {state.text}"))
+                marks, before = [state.mark for state in states], [state.mark for state in self._states]
+                # A failure must last for two polls, because the service may recover once another one is healthy.
+                has_failed = {*marks} <= {SlotMark.RUNNING, SlotMark.FAILED} and marks == before
+                self._states, self._outage, answered_at = states, "", trio.current_time()
+                if has_failed or {*marks} == {SlotMark.RUNNING}:
+                    return
+            await trio.sleep(POLL_S)
+
+    async def _poll_services(self, services: Sequence[ServiceHealth]) -> list[SlotProgress]:
+        # Read the services after the tasks, so that a rollback is noticed: it makes old tasks look up to date.
+        tasks = await self._swarm.get("/tasks", filters(label=self._label))
+        up_to_date = await self._swarm.get(
+            "/tasks", {"filters": json.dumps({"label": self._label, "_up-to-date": ["true"]})}
+        )
+        listed = await self._swarm.get("/nodes")
+        nodes = {node["ID"]: node["Status"]["State"] for node in listed}
+        paused = {
+            node["ID"]: node.get("Description", {}).get("Hostname", node["ID"])
+            for node in listed
+            if node["Spec"].get("Availability") == "pause"
+        }
+        found = {one["Spec"]["Name"]: one for one in await self._swarm.get("/services", filters(label=self._label))}
+
+        current, states = {task["ID"] for task in up_to_date}, []
+        # Skip the unfinished tasks on lost nodes: Docker reports them as running until the node returns.
+        tasks = [
+            task for task in tasks if has_ended(task) or not task.get("NodeID") or nodes.get(task["NodeID"]) == "ready"
+        ]
+        tasks.sort(key=lambda task: task["CreatedAt"])
+        for health in services:
+            if (service := found.get(health.name)) is None:
+                states.append(SlotProgress(health.name, SlotMark.FAILED, "the service was removed"))
+                continue
+            if "unknown" in nodes.values():  # a new leader has not heard from every node yet
+                health.restart_timers()
+            of_service = (one for one in tasks if one["ServiceID"] == service["ID"])
+            own = [TaskReport.read(one, service, one["ID"] in current, paused) for one in of_service]
+            states.append(health.observe(service, own, trio.current_time(), _last_healthy_at(services)))
+        return states
+
+
+def _last_healthy_at(services: Sequence[ServiceHealth]) -> float:
+    return max((one.healthy_at for one in services if one.healthy_at is not None), default=-math.inf)

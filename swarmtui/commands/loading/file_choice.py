@@ -1,0 +1,95 @@
+"""Records which project files a cluster uses, and offers to switch back to the directory's default files.
+
+A cluster keeps the files of its first `up`. These may differ from the default files, in which case an `up` without -f
+warns, or asks if it starts the cluster. Naming exactly the default files with -f switches the cluster to them.
+"""
+
+from __future__ import annotations
+
+import os
+import shlex
+from collections.abc import Sequence
+from contextlib import suppress
+from pathlib import Path
+
+import attrs
+from msgspec.structs import replace
+
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.output import Note
+from swarmtui.commands.loading.project import LoadedProject, describe_files, load_project, short_path
+from swarmtui.commands.loading.temporary_rules import refuse_project_files
+from swarmtui.commands.options.up import UpOptions
+from swarmtui.commands.selection.files import PIPED_NAME
+from swarmtui.commands.selection.identity import defaults_are_another_project, stated_name
+from swarmtui.commands.selection.surroundings import outer_dot_envs
+from swarmtui.datadir.markers.kept_files import KeptFiles, read_kept_files, write_kept_files
+
+
+def load_with_chosen_files(context: Context, options: UpOptions) -> LoadedProject:
+    """Like `load_project`, but offer to switch to the directory's default files if the cluster uses different ones."""
+    project = load_project(context, options)
+    refuse_project_files(project.existing)
+    selection, start = project.selection, context.place.start
+    if selection is None or selection.is_named or selection.defaults in ((), selection.files):
+        return project
+    if options.for_run or project.copied is not None or (project.identity and project.identity.other_name):
+        return project
+    kept, defaults = describe_files(selection.files, start), describe_files(selection.defaults, start)
+    difference = f"this cluster keeps the files of an earlier up, {kept}, instead of the default, {defaults}"
+    cluster, usual = context.machine.manifest(project.directory), replace(selection, files=selection.defaults)
+    if defaults_are_another_project(context, selection, cluster) and stated_name(context, usual):
+        delete = f"swarmtui -p {cluster.name} down --volumes"
+        way_back = f"that has another project name; to switch, first delete this cluster's data: {delete}"
+        context.out.show(Note(f"{difference}; {way_back}"))
+    elif context.confirm is None or context.machine.is_running(project.directory):
+        words = _switch_flags(context, selection.defaults)
+        context.out.show(Note(f"{difference}; to return to the default: swarmtui up {words}"))
+    elif context.confirm(f"T{difference[1:]}.\nUse the default from now on?"):
+        env_files = options.env_file or tuple(map(str, _env_files_to_name(context, selection.defaults[0])))
+        named = attrs.evolve(options, file=tuple(map(str, selection.defaults)), env_file=env_files)
+        return load_project(attrs.evolve(context, place=attrs.evolve(context.place, selector=None)), named)
+    return project
+
+
+def refuse_unused_compose_file(context: Context, project: LoadedProject) -> None:
+    """Raise CommandFailed if `.env` names other files than the cluster keeps, which may mount other volumes."""
+    selection, start = project.selection, context.place.start
+    if selection is not None and selection.are_defaults_listed and selection.defaults not in ((), selection.files):
+        kept, listed = describe_files(selection.files, start), describe_files(selection.defaults, start)
+        words = _switch_flags(context, selection.defaults)
+        raise CommandFailed(
+            f"COMPOSE_FILE in .env names {listed}, but this cluster keeps the files of an earlier up, {kept}; "
+            f"name the files with -f, or switch with: swarmtui up {words}"
+        )
+
+
+def _switch_flags(context: Context, paths: Sequence[Path]) -> str:
+    named = [*(("-f", path) for path in paths), *(("--env-file", one) for one in _env_files_to_name(context, paths[0]))]
+    return shlex.join(word for flag, path in named for word in (flag, short_path(path, context.place.start)))
+
+
+def _env_files_to_name(context: Context, first_file: Path) -> list[Path]:
+    """Return the env files that give a command with -f this one's variables, if the project's `.env` is not enough."""
+    outer = () if context.place.project.env_files else outer_dot_envs(context, first_file)
+    paths = [directory / ".env" for directory in (first_file.parent, *reversed(outer))]
+    return list(filter(os.path.isfile, paths)) if outer else []
+
+
+def remember_project_files(context: Context, options: UpOptions, project: LoadedProject, *, is_new: bool) -> None:
+    """Save the project's file list for later commands, unless the old list still applies. The cluster must exist."""
+    if (selection := project.selection) is None:
+        return
+    kept = read_kept_files(project.directory, context.machine.manifest(project.directory))
+    names = tuple(os.path.relpath(path, project.base) for path in selection.files)
+    is_from_run = is_new and options.for_run
+    is_named_by_run = is_from_run and project.states_name and (project.former is None or project.former.is_named_by_run)
+    texts = {path.name: text for path, text in selection.piped.items()}
+    standard_input = texts.pop(PIPED_NAME, "")
+    files = KeptFiles(names, standard_input, is_from_run, is_named_by_run, texts)
+    are_defaults = selection.is_named and selection.files == selection.defaults
+    replaces = not options.for_run and (kept.is_from_run or are_defaults or names == kept.names)
+    if files != kept and (is_new or replaces):
+        with suppress(OSError):  # `up` reports a directory that is not writable
+            write_kept_files(project.directory, files)

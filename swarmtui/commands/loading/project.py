@@ -1,0 +1,290 @@
+"""Reads and validates the project that `up` is to start, before anything is created.
+
+`commands.selection` finds the project. Without one, --managers and --workers create a bare cluster in the current
+directory, and --restore creates one there with the backup's nodes and settings.
+"""
+
+from __future__ import annotations
+
+import os
+import shlex
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import attrs
+from msgspec.structs import replace
+
+from swarmtui.client.discovery import DEFAULT_NAME, check_trusted, describe_copy
+from swarmtui.commands.framework.command import Context, ProjectOptions
+from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
+from swarmtui.commands.loading.cluster_files import Choice, read_project_files, to_command_error
+from swarmtui.commands.machine.machine import CLUSTER_DIRECTORY
+from swarmtui.commands.options.up import UpOptions
+from swarmtui.commands.selection.files import NO_PROJECT, PIPED_NAME, project_file_in
+from swarmtui.commands.selection.former_cluster import find_former_cluster
+from swarmtui.commands.selection.identity import ProjectIdentity, read_identity, stated_name
+from swarmtui.commands.selection.links import entered_project
+from swarmtui.commands.selection.project import Selection, select
+from swarmtui.commands.selection.resolved import resolve_project
+from swarmtui.commands.selection.scopes import Scope
+from swarmtui.datadir.cluster_records import ClusterRecord, is_remainder
+from swarmtui.objects.manifest import Manifest
+from swarmtui.objects.specs import ServiceSpec
+from swarmtui.objects.templates import VOLUMES_DIRECTORY
+from swarmtui.project.cluster_file import ClusterFile, InvalidClusterFile, nodes_only_file, parse_cluster_file
+from swarmtui.project.file_text import is_yaml
+from swarmtui.project.naming import cluster_name_for
+from swarmtui.project.stated_name import compose_name
+
+if TYPE_CHECKING:
+    from swarmtui.host.provision.restore import Backup
+
+
+@attrs.frozen
+class LoadedProject:
+    """The cluster and project that `up` acts on. `file` is None for a cluster that is resumed without one."""
+
+    base: Path  # the directory that holds `.swarmtui/`
+    file: ClusterFile | None
+    paths: tuple[Path, ...] = ()  # the project's files; empty for the packaged default or a bare cluster
+    introduction: str = ""
+    backup: Backup | None = None  # the initial state of a new cluster
+    copied: ClusterFile | None = None  # the new cluster's settings, if the directory was copied
+    is_packaged: bool = False
+    selection: Selection | None = None  # how the files were found
+    identity: ProjectIdentity | None = None  # None if the directory has no data yet that another project could reach
+    former: ClusterRecord | None = None  # the directory's deleted cluster, whose volumes a new one takes back
+    name_in_compose: str = ""  # the name that Compose gives these files, whatever the cluster is named
+    directory_name: str = ""  # as Compose sees it, which may be the name of a link
+    states_name: bool = False  # the command or its files state a name that is not the directory's
+    existing: Manifest | None = None  # the cluster as it was when the project was read
+
+    @property
+    def first_path(self) -> Path | None:
+        return self.paths[0] if self.paths else None
+
+    @property
+    def file_to_apply(self) -> ClusterFile | None:
+        """The file whose services `up` applies, or None when restoring a backup without a project."""
+        return None if self.backup is not None and not self.paths else self.file
+
+    @property
+    def services(self) -> Mapping[str, ServiceSpec]:
+        return self.file_to_apply.services if self.file_to_apply is not None else {}
+
+    @property
+    def has_containers(self) -> bool:
+        return any(service.task_template.is_container for service in self.services.values())
+
+    @property
+    def is_second_file(self) -> bool:
+        """Whether another file created the cluster, so that `down --volumes` with this one would not delete it."""
+        return self.identity is not None and self.identity.names_second_file
+
+    @property
+    def is_restore(self) -> bool:
+        return self.backup is not None and self.copied is None
+
+    @property
+    def directory(self) -> Path:
+        return self.base / CLUSTER_DIRECTORY
+
+    @property
+    def env_file(self) -> Path:
+        """The `.env` file whose variables each task gets when it starts."""
+        return (self.first_path.parent if self.first_path is not None else self.base) / ".env"
+
+    @property
+    def cluster_exists(self) -> bool:
+        return _has_cluster_files(self.directory)
+
+
+def _has_cluster_files(directory: Path) -> bool:
+    try:
+        return any(directory.iterdir()) and not is_remainder(directory)
+    except (FileNotFoundError, NotADirectoryError):
+        return False
+    except OSError:
+        return True  # the error is reported when the directory is read
+
+
+def load_project(context: Context, options: UpOptions) -> LoadedProject:
+    """Find, read and validate the project that the options select. Nothing is written."""
+    context = attrs.evolve(context, place=attrs.evolve(context.place, project=_project_options(context, options)))
+    if options.restore is not None:
+        return _load_restore(context, options, options.restore)
+    project = _load_selected_project(context, options)
+    if options.names and not project.paths:
+        raise CommandFailed(f"no such service: {options.names[0]}; {NO_PROJECT}")
+    _require_utf8_path(project.base)
+    return _load_cluster_from_copy(context, project)
+
+
+def read_project(context: Context, options: UpOptions) -> tuple[ClusterFile, Path]:
+    """Return the selected project and its directory. Raises CommandFailed if there is no project file."""
+    project = load_project(context, options)
+    if project.file is None or project.first_path is None:
+        raise CommandFailed(f"{NO_PROJECT}; specify one with -f")
+    return project.file, project.first_path.parent
+
+
+def _project_options(context: Context, options: UpOptions) -> ProjectOptions:
+    """Return the project options. Options after the command name override options before it."""
+    before = context.place.project
+    files, name = options.file or before.files, options.project_name or before.name
+    return replace(before, files=files, name=name, env_files=options.env_file or before.env_files)
+
+
+def _require_utf8_path(base: Path) -> None:
+    """Raise CommandFailed if the path is not valid UTF-8, because it appears in files, messages and environments."""
+    readable = os.fsencode(base).decode(errors="replace")
+    if readable != str(base):
+        raise CommandFailed(f"the directory name {readable} is not valid UTF-8; rename it or use another directory")
+
+
+def _load_cluster_from_copy(context: Context, project: LoadedProject) -> LoadedProject:
+    """If the directory is a copy of another cluster's, describe a separate cluster with the copied nodes and state."""
+    if not project.cluster_exists:
+        return project
+    original = context.machine.find_copy_source(project.directory)
+    if original is None:
+        return project
+    backup = context.machine.read_backup(project.directory)
+    file = context.machine.cluster_file_from_backup(backup)
+    name = file.name
+    if project.file is not None:
+        name = project.file.name
+        file = attrs.evolve(file, compose_project=project.file.compose_project)
+    elif name == cluster_name_for(original.parent.name):
+        name = cluster_name_for(project.directory_name)
+    introduction = f"{describe_copy(project.directory, original)}; it becomes a separate cluster"
+    return attrs.evolve(project, introduction=introduction, backup=backup, copied=attrs.evolve(file, name=name))
+
+
+def _load_restore(context: Context, options: UpOptions, backup_path: str) -> LoadedProject:
+    """Describe a new cluster from a backup. Raises CommandFailed if the directory already has a cluster."""
+    start = context.place.start
+    if context.place.selector is not None:
+        raise WrongUsage("--cluster selects an existing cluster and cannot be combined with --restore")
+    has_files = bool(select(context, Scope.FILES).files)
+    backup = context.machine.read_backup((start / backup_path).expanduser())
+    if has_files or _has_node_counts(options):
+        project = _load_selected_project(context, options)
+    else:
+        file = context.machine.cluster_file_from_backup(backup)
+        project = LoadedProject(start, file, (), f"{NO_PROJECT}: using the backup's nodes and settings")
+    if project.cluster_exists:
+        advice = "restore the backup in another directory"
+        if not project.is_second_file:
+            advice += ", or delete this cluster's data with: swarmtui down --volumes"
+        raise CommandFailed(f"a cluster already exists in {project.base}; {advice}")
+    if is_remainder(project.directory) and any((volumes := project.directory / VOLUMES_DIRECTORY).glob("*")):
+        advice = "restore the backup in another directory, or move them away"
+        raise CommandFailed(f"an earlier cluster has left volumes in {volumes}; {advice}")
+    return attrs.evolve(project, backup=backup)
+
+
+def _has_node_counts(options: UpOptions) -> bool:
+    return options.managers is not None or options.workers is not None
+
+
+def _load_selected_project(context: Context, options: UpOptions) -> LoadedProject:
+    is_new = _has_node_counts(options) and context.place.selector is None
+    selection = select(context, Scope.FILES if is_new else Scope.PROJECT)
+    base = selection.base
+    if is_new:
+        check_trusted(selection.directory)
+    if selection.is_packaged:
+        return _load_default_cluster(context, base)
+    project, cluster = _identify(context, selection, may_take_back=options.restore is None)
+    if options.takes_new_name and project.identity is not None and project.identity.new_name:
+        cluster = None
+    name = cluster.name if cluster is not None else cluster_name_for(project.directory_name)
+    if selection.files:
+        return _with_files(context, options, project, name, cluster)
+    if is_new:
+        try:
+            file = nodes_only_file(context.place.project.name or name, options.managers, options.workers)
+        except InvalidClusterFile as error:
+            raise to_command_error(error, "") from None
+        return attrs.evolve(project, file=file)
+    if unused := project_file_in(base):
+        named = shlex.quote(os.path.relpath(unused, context.place.start))
+        without = f"using the cluster in {base}, which was created without a file"
+        return attrs.evolve(project, introduction=f"{without}; to use {unused}: swarmtui up -f {named}")
+    return project
+
+
+def _identify(context: Context, selection: Selection, *, may_take_back: bool) -> tuple[LoadedProject, Manifest | None]:
+    """Return the project without its file, and the cluster, present or former, after which it is named."""
+    directory, former = selection.directory, None
+    cluster = existing = _existing_manifest(context, selection.base)
+    if cluster is None and may_take_back and not _has_cluster_files(directory):
+        former = find_former_cluster(context, selection)
+    if former is not None:
+        cluster = former.manifest
+    identity = read_identity(context, directory, cluster, selection) if cluster is not None else None
+    is_compose = bool(selection.files) and is_yaml(selection.files[0].name)
+    stated = stated_name(context, selection)
+    directory_name = entered_project(context, selection.base).name
+    project = LoadedProject(
+        selection.base,
+        None,
+        selection=selection if selection.files else None,
+        identity=identity,
+        former=former,
+        existing=existing,
+        name_in_compose=compose_name(stated.name if stated else directory_name) if is_compose else "",
+        directory_name=directory_name,
+        states_name=stated is not None and compose_name(stated.name) != compose_name(directory_name),
+    )
+    return project, None if identity is not None and identity.other_name else cluster
+
+
+def _with_files(
+    context: Context, options: UpOptions, project: LoadedProject, name: str, cluster: Manifest | None
+) -> LoadedProject:
+    place, selection = context.place, project.selection
+    assert selection is not None
+    choice = Choice(services=options.names, alone=options.no_deps, awaited=options.exit_code_from)
+    resolved = resolve_project(context, selection, options.profile)
+    file = read_project_files(resolved, choice, name, options.managers, options.workers, cluster)
+    is_resumed = place.selector is not None and not selection.is_named
+    introduction = "" if is_resumed else f"using {describe_files(selection.files, place.start)}"
+    return attrs.evolve(project, file=file, paths=selection.files, introduction=introduction)
+
+
+def describe_files(paths: Sequence[Path], start: Path) -> str:
+    """Describe the files for a message, such as "compose.yaml with compose.override.yaml"."""
+    return " with ".join(
+        "the file from standard input" if path.name == PIPED_NAME else short_path(path, start) for path in paths
+    )
+
+
+def short_path(path: Path, start: Path) -> str:
+    return path.name if path.parent == start.resolve() else str(path)
+
+
+def _load_default_cluster(context: Context, base: Path) -> LoadedProject:
+    try:
+        text = context.machine.default_project_text()
+        file = parse_cluster_file(text, environment=context.place.environment, name=DEFAULT_NAME)
+    except InvalidClusterFile as error:
+        raise to_command_error(error, "packaged ") from None
+    introduction = f"{NO_PROJECT}: using the built-in default cluster {file.name!r}, with data in {base}"
+    return LoadedProject(base, file, (), introduction, is_packaged=True)
+
+
+def _existing_manifest(context: Context, base: Path) -> Manifest | None:
+    """Return the manifest of the cluster in `base`, or None if there is none or it is a copy of another cluster."""
+    directory = base / CLUSTER_DIRECTORY
+    if _has_cluster_files(directory) and context.machine.find_copy_source(directory) is None:
+        return context.machine.manifest(directory)
+    return None
+
+
+def read_cluster_project(context: Context, selection: Selection, cluster: Manifest) -> ClusterFile:
+    """Read a cluster's selected files with the command's profiles and variables. Raises CommandFailed."""
+    resolved = resolve_project(context, selection)
+    return read_project_files(resolved, Choice(may_be_empty=True), cluster.name, existing=cluster)

@@ -1,0 +1,64 @@
+"""`config`: validate and print the project as `up` would read it."""
+
+from __future__ import annotations
+
+import os
+import shlex
+from pathlib import Path
+
+import attrs
+
+from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.output import Document, Line, Note
+from swarmtui.commands.loading.project import load_project
+from swarmtui.commands.options.up import UpOptions
+from swarmtui.commands.selection.files import NO_PROJECT, PROJECT_FILES
+from swarmtui.objects.states import MountType
+from swarmtui.project.cluster_file import ClusterFile
+from swarmtui.project.export.cluster_toml import as_toml, effective_tables
+
+STANDARD_OUTPUT = 1
+
+
+async def show_config(context: Context, arguments: Arguments) -> None:
+    """Print the project as a cluster.toml on stdout, and any notes on stderr."""
+    project = load_project(context, attrs.evolve(UpOptions.from_arguments(arguments), takes_new_name=True))
+    if project.file is None or not project.paths:
+        raise CommandFailed(f"{NO_PROJECT}; specify one with -f")
+    _refuse_redirect_to_input(project.paths[0])
+    if project.introduction and not arguments.get_flag("quiet"):
+        context.out.show(Note(project.introduction))
+    for note in project.file.notes:
+        context.out.show(Note(note))
+    if (names := _requested_names(project.file, arguments)) is not None:
+        for name in names:
+            context.out.show(Line(name))
+    elif not arguments.get_flag("quiet"):
+        context.out.show(
+            Document(effective_tables(project.file), text=as_toml(project.file).rstrip("\n"), escapable=True)
+        )
+
+
+def _requested_names(file: ClusterFile, arguments: Arguments) -> list[str] | None:
+    containers = [one.task_template.container_spec for one in file.services.values() if one.task_template.is_container]
+    volumes = {mount.source for one in containers for mount in one.mounts if mount.type is MountType.VOLUME}
+    if arguments.get_flag("services"):
+        return list(file.services)
+    if arguments.get_flag("images"):
+        return sorted({one.image for one in containers})
+    if arguments.get_flag("profiles"):
+        return sorted(file.service_profiles)
+    return sorted(volumes - {""}) if arguments.get_flag("volumes") else None
+
+
+def _refuse_redirect_to_input(path: Path) -> None:
+    """Raise CommandFailed for `config > cluster.toml`: the empty file that the shell created hides the real project."""
+    try:
+        is_output = os.path.samestat(os.fstat(STANDARD_OUTPUT), path.stat())
+    except OSError:
+        return
+    if is_output:
+        other = next((name for name in PROJECT_FILES if name != path.name and (path.parent / name).exists()), "FILE")
+        advice = f"specify the input file: swarmtui config -f {shlex.quote(other)} > {shlex.quote(path.name)}"
+        raise CommandFailed(f"{path.name} is empty because the output is redirected to it; {advice}")

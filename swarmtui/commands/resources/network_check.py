@@ -1,0 +1,79 @@
+"""Checks the networks that a file declares before `up` or `stack deploy` changes anything."""
+
+from __future__ import annotations
+
+import contextlib
+from collections.abc import Iterable, Mapping
+from operator import methodcaller
+
+import attrs
+
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.output import Note
+from swarmtui.commands.query.views import fetch
+from swarmtui.commands.resources.cluster_networks import cluster_networks
+from swarmtui.engine.address import NoEngine, find_engine
+from swarmtui.engine.labels import network_name
+from swarmtui.objects.manifest import Manifest
+from swarmtui.objects.networks import BUILT_IN_NETWORKS, NetworkSpec
+from swarmtui.objects.specs import ServiceSpec
+
+
+async def with_cluster_networks(
+    context: Context, services: Mapping[str, ServiceSpec], stack: str
+) -> Mapping[str, ServiceSpec]:
+    """Replace each external network that the engine lacks with the cluster's network of that name, if it has one."""
+    attached = (one for service in services.values() for one in service.task_template.container_spec.networks)
+    wanted = {one.network.name for one in attached if one.network.external} - set(BUILT_IN_NETWORKS)
+    if not wanted:
+        return services
+    from swarmtui.commands.resources.declared_volumes import ask_engine  # loads an HTTP client
+
+    manifest, found = context.cluster.manifest, {}
+    for network in await cluster_networks(context, (await fetch(context, "service", consistent=True)).services):
+        if network.name not in wanted or network.spec.external:
+            continue
+        if await ask_engine(context, methodcaller("network", network.name)):
+            own = network_name(network.spec, manifest, network.stack)
+            if own != network.name:
+                context.out.show(Note(f"external network {network.name} is the engine's, not the cluster's {own}"))
+        else:
+            found[network.name] = network.spec_for_stack(stack, manifest)
+    return {name: _with_networks(service, found) for name, service in services.items()}
+
+
+def _with_networks(service: ServiceSpec, found: Mapping[str, NetworkSpec]) -> ServiceSpec:
+    task = service.task_template
+    networks = tuple(
+        attrs.evolve(one, network=found.get(one.network.name, one.network)) if one.network.external else one
+        for one in task.container_spec.networks
+    )
+    container = attrs.evolve(task.container_spec, networks=networks)
+    return attrs.evolve(service, task_template=attrs.evolve(task, container_spec=container))
+
+
+async def find_network_problem(
+    context: Context, services: Iterable[ServiceSpec], running: Manifest | None, stack: str = ""
+) -> str:
+    """Return an error if an external network is missing or an existing one has different settings, or else ""."""
+    networks = {
+        (one.network.key, one.network.name): one.network
+        for service in services
+        for one in service.task_template.container_spec.attachments
+        if service.task_template.is_container and (running or one.network.external)
+    }
+    if not networks:
+        return ""
+    # This module is imported late, because it loads an HTTP client.
+    from swarmtui.engine.api import Engine, EngineAway, EngineRefused
+    from swarmtui.engine.networks import find_network
+
+    try:
+        async with contextlib.aclosing(Engine(find_engine(context.place.environment))) as engine:
+            for network in networks.values():
+                await find_network(engine, network, running, stack)
+    except (NoEngine, EngineAway):
+        pass  # each task reports an unreachable engine and repeats the check later
+    except EngineRefused as error:
+        return str(error)
+    return ""

@@ -1,0 +1,27 @@
+"""Checks the volumes that a file declares before `up` or `stack deploy` changes anything."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from pathlib import Path
+
+from swarmtui.commands.framework.command import Context
+from swarmtui.objects.manifest import Manifest
+from swarmtui.objects.specs import ServiceSpec
+from swarmtui.objects.states import MountType
+
+
+async def find_declared_volume_problems(
+    context: Context, services: Iterable[ServiceSpec], project: Path, manifest: Manifest | None
+) -> tuple[list[str], list[str]]:
+    """Return an error for each missing external volume, and warnings about changed driver options."""
+    templates = (service.task_template for service in services if service.task_template.is_container)
+    used = (mount for template in templates for mount in template.container_spec.mounts)
+    mounts = {(one.source, one.external): one for one in used if one.type is MountType.VOLUME and one.source}
+    if not mounts:
+        return [], []
+    from swarmtui.commands.interactive.one_off import Project
+    from swarmtui.commands.resources.declared_volumes import find_volume_problems  # loads an HTTP client
+
+    around = Project(project, "", manifest, {}).task_environment(context.place.environment)
+    return await find_volume_problems(context, mounts.values(), around)

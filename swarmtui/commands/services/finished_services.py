@@ -1,0 +1,50 @@
+"""Finds the finished services that a `start` or `restart` of all services must not run again."""
+
+from __future__ import annotations
+
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.effects import TargetView
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.output import Note
+from swarmtui.commands.selection.project import select_files_of
+from swarmtui.objects.dependencies import starting_order
+from swarmtui.objects.file_labels import is_from_project
+from swarmtui.objects.jobs import has_finished
+from swarmtui.objects.records import Service
+from swarmtui.objects.run_state import RunState
+
+
+def services_to_skip(context: Context, view: TargetView) -> set[str]:
+    """Report and return the finished services outside the command's files and profiles, such as a job that seeds.
+
+    Their dependents outside those files and profiles are skipped too, if starting one would start them.
+    """
+    own = [one for one in view.services if is_from_project(one) and one.run_state is not RunState.LEFT_OUT]
+    finished = {one.name for one in own if has_finished(one, view.tasks)}
+    if not finished:
+        return set()
+    if active := _active_services(context):
+        inactive = {one.name for one in own} - active
+    else:  # without the files, only a dependent shows that a finished service is needed
+        inactive = finished - {need.service for one in own for need in one.spec.depends_on}
+    skipped: dict[str, Service] = {}
+    for service in (one for group in starting_order(own, view.services) for one in group if one.name in inactive):
+        needs = (skipped.get(one.service) for one in service.spec.depends_on)
+        if service.name in finished or (service.stopped and any(one and one.stopped for one in needs)):
+            skipped[service.name] = service
+            context.out.show(Note(f"not starting {service.name}; to run it again: swarmtui start {service.name}"))
+    return set(skipped)
+
+
+def _active_services(context: Context) -> set[str]:
+    """Return the services of the command's files and profiles, or none if the files cannot be read."""
+    from swarmtui.commands.loading.project import read_cluster_project  # loads the project's parsers
+
+    try:
+        selection = select_files_of(context, context.cluster.directory)
+        if not selection.files:
+            return set()
+        file = read_cluster_project(context, selection, context.cluster.manifest)
+    except CommandFailed:
+        return set()
+    return set(file.services)

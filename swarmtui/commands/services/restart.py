@@ -1,0 +1,122 @@
+"""Restarts services and waits for them. A restart replaces the tasks but not the spec version (`objects.updates`)."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+import attrs
+
+from swarmtui.client import power
+from swarmtui.client.changes import change_service
+from swarmtui.client.power_plan import KeptDown, refuse_if_kept_down, refuse_unsafe_restart
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.effects import TargetView
+from swarmtui.commands.framework.output import Line
+from swarmtui.commands.query.targets import as_command_errors, find_service
+from swarmtui.commands.query.views import fetch
+from swarmtui.commands.waiting.dependencies import wait_for_one_shots
+from swarmtui.commands.waiting.services import wait_for_changed_services, wait_for_services
+from swarmtui.objects.compose_containers import is_compose_container
+from swarmtui.objects.dependencies import dependency_graph, starting_order, topological_groups
+from swarmtui.objects.records import Service
+from swarmtui.objects.secret_references import service_references
+from swarmtui.objects.specs import ServiceSpec
+from swarmtui.objects.updates import apply_recreate
+
+
+async def restart_service(context: Context, name: str, *, has_new_image: bool) -> Service:
+    """Request a restart for `watch` without waiting. A paused update is retried, because the files have changed."""
+    service = find_service(name, (await fetch(context, "service")).services)
+    spec = await spec_for_restart(context, service)
+
+    def change(now: Service) -> Service:
+        unpinned = attrs.evolve(now, image_id="") if has_new_image else now
+        return apply_recreate(unpinned, spec if now.spec == service.spec else None)
+
+    return await change_service(context.cluster, service, change)
+
+
+async def spec_for_restart(context: Context, service: Service) -> ServiceSpec:
+    """Return the spec for a start or restart. For a Compose container, reread its secret and config files."""
+    if not is_compose_container(service.spec.task_template) or not any(service_references(service.spec)):
+        return service.spec
+    from swarmtui.commands.services.current_files import upload_changed_files  # loads the project's parsers
+
+    return await upload_changed_files(context, service)
+
+
+class Restarts:
+    """The restarts of one command.
+
+    All are requested before any is awaited. Otherwise a service that the leader restarts along with its dependency
+    would be restarted twice. The exception is a service that a failing dependency would keep down: its turn comes after
+    the others, which may have cured that dependency.
+    """
+
+    def __init__(self, context: Context) -> None:
+        self._context = context
+        self._written: list[Service] = []
+        self._restarted: set[str] = set()  # the names of all that were ever in `_written`
+        self._postponed: dict[str, Service] = {}  # by name
+        self._ended: set[str] = set()  # the IDs of the services whose tasks had all ended before this command
+
+    async def request(self, service: Service, view: TargetView) -> None:
+        """Restart a service that is not stopped, now or in `wait`. `view` is from before this command's changes."""
+        self._ended = {task.service_id for task in view.tasks} - {
+            task.service_id for task in view.tasks if not task.status.state.is_terminal
+        }
+        with as_command_errors():
+            try:
+                refuse_unsafe_restart(view, service, self._context.wall())
+            except KeptDown:
+                self._postponed[service.name] = service
+                return
+        await self._write(service)
+
+    async def _write(self, service: Service) -> None:
+        spec = await spec_for_restart(self._context, service)
+        self._written.append(await power.restart_service(self._context.cluster, service, spec))
+        self._restarted.add(service.name)
+        self._context.out.show(Line(service.name))
+
+    async def wait(self) -> None:
+        """Wait for the restarted services and the dependents that restart too. Raises CommandFailed if one fails."""
+        await self._wait_for_written()
+        for group in topological_groups(self._postponed, dependency_graph(s.spec for s in self._postponed.values())):
+            await self._wait_for_rerun_one_shots(group)
+            tables = await fetch(self._context, "service", "task", "node")
+            for service in tables.services:
+                # A service whose spec has changed was restarted by the leader, along with its dependency.
+                if service.name in group and service.spec == self._postponed[service.name].spec:
+                    with as_command_errors():
+                        refuse_if_kept_down(tables, service, self._context.wall())
+                    await self._write(service)
+            await self._wait_for_written()
+
+    async def _wait_for_written(self) -> None:
+        written, self._written = self._written, []
+        if written:
+            await wait_for_changed_services(self._context, written)
+            # The leader does not run an ended dependent again, so its last result says nothing about this restart.
+            services = [one for one in (await fetch(self._context, "service")).services if one.id not in self._ended]
+            await wait_for_services(self._context, _restarted_dependents(written, services), until_updated=True)
+
+    async def _wait_for_rerun_one_shots(self, names: Sequence[str]) -> None:
+        """Wait for the migrations that these services need, because one that has just failed may fail again."""
+        needed = {one.service for name in names for one in self._postponed[name].spec.depends_on}
+        services = (await fetch(self._context, "service")).services
+        ids = [one.id for one in services if one.name in names or one.name in needed & self._restarted]
+        await wait_for_one_shots(self._context, ids, quiet=False)
+
+
+def _restarted_dependents(restarted: Sequence[Service], services: Sequence[Service]) -> list[Service]:
+    """Return the services that the leader restarts along with `restarted`, in dependency order."""
+    names = {service.name for service in restarted}
+    found = []
+    for group in starting_order(services):
+        for service in (service for service in group if service.name not in names):
+            restarts_too = any(one.restart and one.service in names for one in service.spec.depends_on)
+            if not service.stopped and not service.is_job and restarts_too:
+                names.add(service.name)
+                found.append(service)
+    return found

@@ -1,0 +1,58 @@
+"""`stack deploy`: checks a file, applies it to this cluster and waits for its services."""
+
+from __future__ import annotations
+
+import attrs
+
+from swarmtui.commands.apply.carry_out import apply_project
+from swarmtui.commands.apply.inputs import ApplyRequest, Verb
+from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.errors import CommandFailed, SomeFailed
+from swarmtui.commands.framework.output import Note
+from swarmtui.commands.query.views import fetch
+from swarmtui.commands.resources.data_rules import find_changed_volume_names, record_data_rules
+from swarmtui.commands.resources.network_check import find_network_problem, with_cluster_networks
+from swarmtui.commands.resources.secrets import withhold_secret_variables
+from swarmtui.commands.resources.volume_check import find_declared_volume_problems
+from swarmtui.commands.stack.files import read_stack_file
+from swarmtui.commands.waiting.services import wait_for_services
+from swarmtui.health.troubles import find_rollback_since
+from swarmtui.objects.dependencies import dependency_graph, topological_groups
+from swarmtui.project.cluster_file import ClusterFile
+
+
+async def deploy(context: Context, arguments: Arguments) -> None:
+    """Deploy the file. As in Docker, --prune runs first, which frees ports for the new services."""
+    stack, began = arguments.get_text("stack"), context.wall()
+    file, path = await read_stack_file(context, arguments, stack)
+    file = attrs.evolve(file, services=await with_cluster_networks(context, file.services, stack))
+    specs, cluster = file.services.values(), context.cluster
+    network = await find_network_problem(context, specs, cluster.manifest, stack)
+    missing, warnings = await find_declared_volume_problems(context, specs, cluster.directory.parent, cluster.manifest)
+    missing += find_changed_volume_names(cluster.directory, file, stack)
+    if network or missing:
+        raise CommandFailed("\n".join(filter(None, (network, *missing))))
+    for warning in warnings:
+        context.out.show(Note(warning))
+
+    async def record_project() -> None:
+        record_data_rules(cluster.directory, file, stack)
+        withhold_secret_variables(cluster.directory, file.sources, path, stack)
+
+    request = ApplyRequest(verb=Verb.DEPLOY, file=file, stack=stack, remove_orphans=arguments.get_flag("prune"))
+    rejections = await apply_project(context, request, record_project=record_project)
+    if rejections.count:
+        raise SomeFailed(1)
+    if not arguments.get_flag("detach"):
+        await _wait_for_deploy(context, file, began, quiet=arguments.get_flag("quiet"))
+
+
+async def _wait_for_deploy(context: Context, file: ClusterFile, started_at: float, *, quiet: bool) -> None:
+    services = {service.name: service for service in (await fetch(context, "service")).services}
+    groups = topological_groups(file.services, dependency_graph(file.services.values()))
+    names = [name for group in groups for name in group]
+    awaited = {one.id: one for name in names if (one := services.get(name)) and not one.schedule}
+    await wait_for_services(context, list(awaited.values()), quiet=quiet, until_updated=True)
+    for service in (await fetch(context, "service")).services:  # check for a rollback during the wait
+        if service.id in awaited and (trouble := find_rollback_since(service, started_at)):
+            raise CommandFailed(str(trouble))

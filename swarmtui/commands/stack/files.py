@@ -1,0 +1,227 @@
+"""Reads the files of `stack deploy` and `stack config`, and converts them for Docker Swarm."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from functools import partial
+from itertools import pairwise
+from pathlib import Path
+from typing import Any
+
+import attrs
+
+from swarmtui.commands.framework.command import Arguments, Context, ProjectOptions
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.output import Document, Note
+from swarmtui.commands.images.build import with_built_images
+from swarmtui.commands.loading.cluster_files import Choice, ProjectTexts, read_project_files, read_project_texts
+from swarmtui.commands.loading.temporary_rules import refuse_project_files, refuse_shared_names
+from swarmtui.commands.resources.port_choice import refuse_port_conflicts
+from swarmtui.commands.selection.files import COMPOSE_FILE, NO_PROJECT, OVERRIDE_FILES
+from swarmtui.commands.selection.links import entered_path, entered_project
+from swarmtui.commands.selection.project import select
+from swarmtui.commands.selection.resolved import ResolvedProject, resolve_project
+from swarmtui.commands.selection.scopes import Scope
+from swarmtui.commands.selection.surroundings import Surroundings
+from swarmtui.datadir.layout import DIRECTORY_NAME
+from swarmtui.datadir.markers.kept_files import read_kept_files
+from swarmtui.objects.file_labels import DEPLOYED_LABEL
+from swarmtui.objects.project_paths import rebase_paths
+from swarmtui.objects.stacks import STACK_LABEL, as_stack_member, prefix_of
+from swarmtui.project.cluster_file import ClusterFile, InvalidClusterFile
+from swarmtui.project.compose.secrets import with_stack_prefix
+from swarmtui.project.export.conversions import Conversion, ConversionReason
+from swarmtui.project.export.stack_file import SwarmFile, as_yaml, build_swarm_file
+from swarmtui.project.export.translation import Shell
+from swarmtui.project.naming import Naming, choose_project_name, cluster_name_for
+from swarmtui.project.stated_name import NAME_VARIABLE, compose_name, read_stated_name
+
+
+async def read_stack_file(context: Context, arguments: Arguments, stack: str) -> tuple[ClusterFile, Path]:
+    """Return the project and the path of its first file."""
+    cluster = context.cluster
+    if not stack:
+        refuse_project_files(cluster.manifest)
+    own = None if stack else _select_own_files(context, arguments)
+    resolved = own or _select_files(context, arguments)
+    paths = resolved.paths
+    directory = paths[0].parent
+    name = cluster_name_for(directory.resolve().name)
+    project = (cluster.directory / cluster.manifest.base_directory).resolve()
+    existing = cluster.manifest if directory == project and not stack else None
+    file = read_project_files(resolved, Choice(is_stack=bool(stack)), name, existing=existing)
+    if not file.services:
+        raise CommandFailed(f"{paths[0].name}: no services defined")
+    refuse_port_conflicts(file.services)
+    refuse_shared_names(cluster.manifest, file.services.values())
+    for note in file.notes:
+        context.out.show(Note(note))
+    file = await with_built_images(context, file, directory, rebuild=False)
+    if directory != project:
+        moved = {name: rebase_paths(spec, directory, project) for name, spec in file.services.items()}
+        file = attrs.evolve(file, services=moved)
+    kept = read_kept_files(cluster.directory, cluster.manifest).names
+    if stack:
+        file = _with_stack_names(file, stack)
+    elif kept and project / kept[0] not in paths:
+        file = _with_deployed_label(file, paths[0], project)
+    return file, paths[0]
+
+
+def _with_deployed_label(file: ClusterFile, path: Path, project: Path) -> ClusterFile:
+    """Label services from outside the project's files, so that `up` does not treat them as deleted from the project."""
+    label = os.fsencode(os.path.relpath(path, project)).decode(errors="replace")
+    services = {
+        name: attrs.evolve(spec, labels={**spec.labels, DEPLOYED_LABEL: label}) for name, spec in file.services.items()
+    }
+    return attrs.evolve(file, services=services)
+
+
+def _with_stack_names(file: ClusterFile, stack: str) -> ClusterFile:
+    prefix = prefix_of(stack)
+    services, sources = with_stack_prefix(file.services, file.sources, prefix, {STACK_LABEL: stack})
+    try:
+        services = {prefix + name: as_stack_member(spec, stack) for name, spec in services.items()}
+    except ValueError as error:
+        raise CommandFailed(f"{error}; choose a shorter name for the stack") from None
+    return attrs.evolve(file, services=services, sources=sources, others=tuple(prefix + name for name in file.others))
+
+
+@attrs.frozen
+class Translated:
+    """A project converted for Docker Swarm, with its source files in order and its variables.
+
+    `name` is the project's, and may be invalid. Releases up to 0.7.0 took it from the file or the real directory, which
+    gives `former_names`, and did not set COMPOSE_PROJECT_NAME, which gives the table `former_volumes`.
+    """
+
+    file: SwarmFile
+    paths: tuple[Path, ...]
+    variables: Mapping[str, str] = attrs.field(repr=False)
+    name: str
+    former_names: frozenset[str]
+    former_volumes: Mapping[str, Any] = attrs.field(repr=False)
+
+
+def show_docker_stack_file(context: Context, arguments: Arguments) -> None:
+    converted = translate_project(context, arguments).file
+    context.out.show(Document(converted.tables, text=as_yaml(converted.tables).rstrip("\n"), escapable=True))
+    for note in converted.notes:
+        context.out.show(Note(note))
+
+
+def translate_project(context: Context, arguments: Arguments, *, to_deploy: bool = False) -> Translated:
+    resolved = _select_files(context, arguments)
+    paths = resolved.paths
+    directory = paths[0].parent
+    texts = read_project_texts(resolved)
+    typed = _directory_as_typed(context, arguments)
+    is_same = Path(os.path.realpath(typed)) == directory
+    variables, entered = texts.surroundings.environment, entered_project(context, directory).name
+    stated = read_stated_name(texts.files, variables, context.place.project.name)
+    naming = _choose_naming(texts, context.place.project.name, entered)
+    # Each stack of a project needs its own value, or they would share the volumes that are named after the project.
+    stack = arguments.if_declared("stack")
+    provided = {NAME_VARIABLE: compose_name(stack)} if stack and naming.variables else naming.variables
+    build = partial(
+        build_swarm_file,
+        texts.files,
+        name=cluster_name_for(entered),
+        directory=str(directory),
+        profiles=texts.profiles,
+        to_deploy=to_deploy,
+        shell=Shell(context.place.environment, typed if is_same else str(directory)),
+        naming=naming,
+    )
+    try:
+        converted = build(attrs.evolve(texts.surroundings, environment={**provided, **variables}))
+    except InvalidClusterFile as error:
+        raise texts.to_command_error(error) from None
+    if not is_same and any(
+        os.path.islink(context.place.start / name) for name in arguments.get_texts("compose_file")[:1]
+    ):
+        moved = Conversion("", "directory", ConversionReason.LINKED_FILE, typed, str(directory))
+        converted = attrs.evolve(converted, conversions=(moved, *converted.conversions))
+    asked = [*(arguments.get_texts("compose_file") or context.place.project.files), variables.get(COMPOSE_FILE, "")]
+    notes = (*_implicit_override_notes(paths, asked), *texts.notes, *converted.notes)
+    values = (Path(source.file) for source in converted.sources if source.file)
+    read_paths = tuple(dict.fromkeys([*paths, *texts.read, *values]))
+    return Translated(
+        attrs.evolve(converted, notes=notes),
+        read_paths,
+        variables,
+        name=stated.name if stated else converted.project,
+        former_names=frozenset({converted.project, cluster_name_for(directory.resolve().name)}),
+        former_volumes=_volumes_without_project_name(converted, partial(build, texts.surroundings)),
+    )
+
+
+def _choose_naming(texts: ProjectTexts, requested: str, directory: str) -> Naming:
+    try:
+        return choose_project_name(texts.files, texts.surroundings.environment, requested, directory, None)
+    except ValueError:  # an invalid name is reported only if it would name the stack
+        return Naming()
+
+
+def _volumes_without_project_name(file: SwarmFile, build_without: Callable[[], SwarmFile]) -> Mapping[str, Any]:
+    if any(one.reason is ConversionReason.VARIABLES and one.key.startswith("volumes.") for one in file.conversions):
+        with suppress(InvalidClusterFile):  # then the file was never deployed without the variable
+            return dict(build_without().tables.get("volumes", {}))
+    return {}
+
+
+def _directory_as_typed(context: Context, arguments: Arguments) -> str:
+    """Return the directory of the first file as it was typed, because Docker keeps symbolic links in bind mounts."""
+    start, linked = context.place.start, context.place.environment.get("PWD", "")
+    is_current = os.path.isabs(linked) and os.path.realpath(linked) == os.path.realpath(start)
+    first = next(iter(arguments.get_texts("compose_file")), "")
+    return os.path.normpath(os.path.join(linked if is_current else start, os.path.dirname(first)))
+
+
+def _implicit_override_notes(paths: Sequence[Path], requested_files: Sequence[str]) -> Iterator[str]:
+    """Warn about override files that were merged implicitly.
+
+    They usually hold development settings, and `docker stack deploy` reads one only when it is named.
+    """
+    for base, path in pairwise(paths):
+        if path.name in OVERRIDE_FILES and not any(path.name in name for name in requested_files):
+            yield f"{path.name} is merged although it was not asked for; to leave it out, use: -c {base.name}"
+
+
+def _select_own_files(context: Context, arguments: Arguments) -> ResolvedProject | None:
+    """Return what `up` would read for this cluster, or None if -c or the working directory means other files."""
+    options, directory = context.place.project, context.cluster.directory
+    if arguments.get_texts("compose_file"):
+        return None
+    if not options.paths and not Surroundings(context, options.env_files).is_in_project_of(directory):
+        return None
+    selection = select(context, Scope.PROJECT)
+    if not selection.files:
+        return None
+    return resolve_project(context, selection, arguments.get_texts("profile"))
+
+
+def _select_files(context: Context, arguments: Arguments) -> ResolvedProject:
+    """Return the files given with -c, or else with -f, or else the default files of the nearest project."""
+    options = context.place.project
+    names = arguments.get_texts("compose_file") or options.paths
+    if names and not any(names):
+        raise CommandFailed("-c requires a file name")
+    files = tuple(_link_target(name, context.place.start) for name in names if name)
+    selection = select(context, Scope.FILES, ProjectOptions(files=files, env_files=options.env_files))
+    if not selection.files:
+        raise CommandFailed(f"{NO_PROJECT}; specify one with -c")
+    return resolve_project(context, selection, arguments.get_texts("profile"), is_standalone=True)
+
+
+def _link_target(name: str, start: Path) -> str:
+    """Resolve a link to a stack file, unless it is in another project or below the target's directory.
+
+    This differs from a project's files, because deployed services have mounts that start at the target.
+    """
+    path = entered_path(name, start)
+    target, directory = path.resolve(), path.parent.resolve()
+    is_project = os.path.isdir(directory / DIRECTORY_NAME) or target.parent in directory.parents
+    return str(target) if path.is_symlink() and target.is_file() and not is_project else name
