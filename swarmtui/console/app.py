@@ -39,7 +39,7 @@ from swarmtui.console.keys.user_keys import key_hints, load_custom_keys
 from swarmtui.console.layouts import EVENTS, OUTPUT, SERVICES, TASKS, ScreenLayout, initial_layout
 from swarmtui.console.modals.stop_or_leave import StopOrLeave
 from swarmtui.console.modals.text import TextPage
-from swarmtui.console.model.picture import ConnectionState
+from swarmtui.console.model.cluster_snapshot import ConnectionState
 from swarmtui.console.output_follower import EVERYTHING
 from swarmtui.console.painter import Painter
 from swarmtui.console.panes.command_line import CommandLine

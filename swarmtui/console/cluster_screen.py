@@ -21,7 +21,7 @@ from swarmtui.console.hints import Hints
 from swarmtui.console.keys.commands import KeyTarget
 from swarmtui.console.keys.table import DEFAULT_HINTS, MOVE_KEYS
 from swarmtui.console.layouts import EVENTS, OUTPUT, RAFT, SERVICES, TASKS, ScreenLayout
-from swarmtui.console.model.picture import ConnectionState
+from swarmtui.console.model.cluster_snapshot import ConnectionState
 from swarmtui.console.output_follower import EVERYTHING
 from swarmtui.console.panes.command_line import CommandLine
 from swarmtui.console.panes.command_menu import CommandMenu
@@ -37,10 +37,10 @@ from swarmtui.console.panes.output_view import OutputView
 from swarmtui.console.panes.program_list import program_list_width
 from swarmtui.console.panes.service_list import ServiceList
 from swarmtui.console.panes.status_line import StatusLine, trouble_badge
-from swarmtui.console.panes.story import NOTICE_ROWS_MAX, Story
 from swarmtui.console.panes.task_list import TaskList
 from swarmtui.console.panes.time_bar import TimeBar, frame_title
 from swarmtui.console.panes.too_small import HEIGHT_MIN, WIDTH_MIN, TooSmall
+from swarmtui.console.panes.what_happened import NOTICE_ROWS_MAX, Story
 from swarmtui.console.panes.write_pane import WritePane
 from swarmtui.console.terminal.textual_internals import remove_empty_toasts
 from swarmtui.console.view import View

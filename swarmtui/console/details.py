@@ -7,8 +7,8 @@ from textwrap import TextWrapper
 
 from swarmtui.console.drawing.ink import one_line
 from swarmtui.console.keys.commands import KeyTarget
+from swarmtui.console.model.cluster_snapshot import NodeRow, Picture
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
-from swarmtui.console.model.picture import NodeRow, Picture
 from swarmtui.console.model.services import ServiceRow, TaskRow, describe_path
 from swarmtui.console.output_follower import EVERYTHING
 from swarmtui.console.panes.columns import format_usage

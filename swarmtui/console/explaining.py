@@ -6,7 +6,7 @@ import attrs
 
 from swarmtui.console.cluster_screen import ClusterScreen
 from swarmtui.console.keys.commands import KeyTarget
-from swarmtui.console.model.log_book import NO_COMMIT
+from swarmtui.console.model.log_cache import NO_COMMIT
 from swarmtui.console.view import View
 from swarmtui.explain.cluster import explain_cluster
 from swarmtui.explain.entries import Copy, explain_entry

@@ -5,7 +5,7 @@ from __future__ import annotations
 from swarmtui.console.drawing.ink import Line
 from swarmtui.console.keys.commands import KeyTarget
 from swarmtui.console.keys.table import KeyHints
-from swarmtui.console.model.picture import Picture
+from swarmtui.console.model.cluster_snapshot import Picture
 from swarmtui.console.panes.node_cards import has_fresh_election
 from swarmtui.console.view import View
 

@@ -22,7 +22,7 @@ from swarmtui.commands.teaching.player import Player
 from swarmtui.console.app import ConsoleApp
 from swarmtui.console.backend import NOT_CONNECTED, Backend
 from swarmtui.console.layouts import RAFT
-from swarmtui.console.lesson_picture import (
+from swarmtui.console.lesson_view import (
     arrange_lesson,
     hide_earlier_votes,
     hide_health_warnings,

@@ -6,9 +6,9 @@ from collections.abc import Sequence
 
 from swarmtui.console.backend import Backend
 from swarmtui.console.keys.commands import KeyTarget
+from swarmtui.console.model.cluster_snapshot import Picture
 from swarmtui.console.model.exit_marks import marks_of
-from swarmtui.console.model.output_book import OutputBook
-from swarmtui.console.model.picture import Picture
+from swarmtui.console.model.output_buffer import OutputBook
 from swarmtui.console.model.services import TaskRow
 from swarmtui.objects.states import TaskState
 

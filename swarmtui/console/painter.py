@@ -11,7 +11,7 @@ from collections.abc import Callable
 from swarmtui.client.recording_file import RecordingError
 from swarmtui.console.actions.context import KeyContext
 from swarmtui.console.history.recorder import log_tail_requests
-from swarmtui.console.model.picture import ConnectionState, Picture
+from swarmtui.console.model.cluster_snapshot import ConnectionState, Picture
 from swarmtui.console.panes.line_widget import LineWidget
 
 MODAL_TICKS = 10  # ticks between repaints while a dialog is open

@@ -17,7 +17,7 @@ from swarmtui.console.live.cluster_link import ClusterLink
 from swarmtui.console.live.swarm_link import SwarmLink
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.observations import Observation
-from swarmtui.console.model.swarm_situation import swarm_manifest
+from swarmtui.console.model.swarm_assessment import swarm_manifest
 from swarmtui.docker_swarm.client import connect
 from swarmtui.objects.manifest import Manifest
 

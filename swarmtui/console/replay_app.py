@@ -19,7 +19,7 @@ from swarmtui.console.backend import LazyBackend
 from swarmtui.console.history.replay import Replay
 from swarmtui.console.history.travel import NoSuchMoment
 from swarmtui.console.keys.commands import Invocation
-from swarmtui.console.model.picture import Picture
+from swarmtui.console.model.cluster_snapshot import Picture
 from swarmtui.console.state import ConsoleState
 from swarmtui.console.terminal.running import run_on_terminal
 from swarmtui.console.terminal.screen_files import save_screen, screen_text

@@ -10,7 +10,7 @@ from swarmtui.console.app import ConsoleApp
 from swarmtui.console.keys.commands import Invocation, KeyTarget, Question
 from swarmtui.console.live.swarm_link import SwarmLink
 from swarmtui.console.modals.confirm import Confirm
-from swarmtui.console.model.swarm_situation import swarm_manifest
+from swarmtui.console.model.swarm_assessment import swarm_manifest
 from swarmtui.docker_swarm.errors import ReadOnly
 
 REST_S = 0.4  # how long the cursor must stay on a service before its output is opened

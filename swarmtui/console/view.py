@@ -7,11 +7,11 @@ from collections.abc import Sequence
 
 import attrs
 
+from swarmtui.console.model.cluster_snapshot import Picture
 from swarmtui.console.model.election_steps import ElectionStep
 from swarmtui.console.model.fold import Model
-from swarmtui.console.model.log_book import LogBook
-from swarmtui.console.model.output_book import OutputBook
-from swarmtui.console.model.picture import Picture
+from swarmtui.console.model.log_cache import LogBook
+from swarmtui.console.model.output_buffer import OutputBook
 from swarmtui.objects.events import Event
 from swarmtui.util.durations import clock_text
 from swarmtui.wire.node_calls import LogLines

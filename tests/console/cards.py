@@ -1,7 +1,7 @@
 """Reads the tasks of a node as its card or its line shows them."""
 
 from swarmtui.console.drawing.task_boxes import Row, boxes_on_card, boxes_on_line
-from swarmtui.console.model.picture import Picture
+from swarmtui.console.model.cluster_snapshot import Picture
 from swarmtui.console.panes.node_tasks import NodeTasks
 
 

@@ -19,6 +19,7 @@ import attrs
 
 from swarmtui.console.drawing.log_boxes import EntryState
 from swarmtui.console.live.cluster_link import best_records_source, should_switch_source
+from swarmtui.console.model.cluster_snapshot import Picture
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.observations import (
@@ -30,7 +31,6 @@ from swarmtui.console.model.observations import (
     NodesSeen,
     RecordsSeen,
 )
-from swarmtui.console.model.picture import Picture
 from swarmtui.console.panes.log_figure import log_figure
 from swarmtui.console.view import View
 from swarmtui.node.reporting.events import Events

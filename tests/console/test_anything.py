@@ -12,9 +12,9 @@ from swarmtui.console.actions.risk import predict
 from swarmtui.console.drawing.ink import Pen, fit_to_width
 from swarmtui.console.keys.commands import Invocation
 from swarmtui.console.model.fold import Model
-from swarmtui.console.model.lanes import Lane, lane_cells
-from swarmtui.console.model.log_book import LogBook
+from swarmtui.console.model.log_cache import LogBook
 from swarmtui.console.model.node_condition import NodeCondition
+from swarmtui.console.model.role_history import Lane, lane_cells
 from swarmtui.health.partitions import largest_side_size
 from swarmtui.health.quorum import QuorumHealth, QuorumState
 from swarmtui.objects.membership import majority

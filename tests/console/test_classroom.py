@@ -14,7 +14,7 @@ from swarmtui.console.drawing.ink import fit_name, one_line
 from swarmtui.console.keys.commands import Invocation, confirmation_for
 from swarmtui.console.modals.confirm import Confirm
 from swarmtui.console.modals.text import TextPage
-from swarmtui.console.model.log_book import Cell, LogRow
+from swarmtui.console.model.log_cache import Cell, LogRow
 from swarmtui.console.panes.log_grid import ENTRY_WIDTH_FAIR, LogGrid, log_line
 from swarmtui.interpreter.answer import Answer
 from tests.console.driver import settle, shown, until, wait_for_dialog

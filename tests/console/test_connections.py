@@ -9,11 +9,11 @@ import pytest
 
 from swarmtui.console.drawing.connection_graph import connection_legend, connection_row
 from swarmtui.console.drawing.ink import to_ascii
-from swarmtui.console.model.connection_book import ConnectionTotals
+from swarmtui.console.model.cluster_snapshot import Picture
+from swarmtui.console.model.connection_history import ConnectionTotals
 from swarmtui.console.model.costs import describe_cost
 from swarmtui.console.model.news import News
 from swarmtui.console.model.observations import ConnectionsSeen, RecordsSeen
-from swarmtui.console.model.picture import Picture
 from swarmtui.objects.records import Service, UpdateStatus
 from swarmtui.objects.run_state import RunState
 from swarmtui.objects.states import UpdateState

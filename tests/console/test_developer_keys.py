@@ -19,8 +19,8 @@ from swarmtui.console.keys.commands import Invocation
 from swarmtui.console.keys.table import ALIASES, KEYS
 from swarmtui.console.keys.user_keys import parse_custom_keys
 from swarmtui.console.layouts import ScreenLayout, initial_layout
+from swarmtui.console.model.cluster_snapshot import Banner
 from swarmtui.console.model.observations import TaskUsage, UsageSeen
-from swarmtui.console.model.picture import Banner
 from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.health.slot_progress import SlotMark
 from swarmtui.interpreter.answer import Answer

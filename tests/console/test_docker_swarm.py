@@ -12,7 +12,7 @@ import trio
 
 from swarmtui.console.keys.table import ALIASES, KEYS
 from swarmtui.console.live.swarm_link import SwarmLink
-from swarmtui.console.model.swarm_situation import SwarmSituation
+from swarmtui.console.model.swarm_assessment import SwarmSituation
 from swarmtui.console.swarm_app import SwarmApp
 from swarmtui.console.terminal.screen_files import screen_text
 from swarmtui.docker_swarm.client import DockerSwarm

@@ -10,7 +10,7 @@ import pytest
 import trio
 
 from swarmtui.console.history.timeline import Timeline
-from swarmtui.console.model.picture import Picture
+from swarmtui.console.model.cluster_snapshot import Picture
 from swarmtui.console.panes.node_tasks import CRASHING, OLD_GLYPH, RUNNING, NodeTasks
 from tests.console.cards import task_line
 from tests.console.virtual_console import VirtualConsole, watching

@@ -14,7 +14,7 @@ from hypothesis import strategies as st
 from swarmtui.console.arrangement import NODES, PaneNeeds, arrange
 from swarmtui.console.layouts import EVENTS, OUTPUT, PANES, ScreenLayout
 from swarmtui.console.modals.text import TextPage
-from swarmtui.console.model.event_book import merge_repeats
+from swarmtui.console.model.event_buffer import merge_repeats
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.observations import MarkSeen, NodeLost, TaskUsage, UsageSeen
 from swarmtui.console.model.row_filter import RowFilter

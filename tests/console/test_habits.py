@@ -5,7 +5,7 @@ import platformdirs
 import pytest
 from textual.driver import Driver
 
-from swarmtui.console.model.output_book import OutputBook
+from swarmtui.console.model.output_buffer import OutputBook
 from swarmtui.console.model.services import ServiceState
 from swarmtui.console.panes.badge import health_badge
 from swarmtui.health.troubles import Trouble, TroubleKind

@@ -11,7 +11,7 @@ from swarmtui.console.model.fold import ROLLBACK_SHOWN_S
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.observations import EventSeen, HostSeen, MarkSeen, NodeLost, RecordsSeen
 from swarmtui.console.panes.node_cards import build_card
-from swarmtui.console.panes.story import Story
+from swarmtui.console.panes.what_happened import Story
 from swarmtui.console.view import View
 from swarmtui.host.fault_events import fault_events
 from swarmtui.host.faults import FaultKind, FaultTable

@@ -15,7 +15,7 @@ from swarmtui.commands.teaching.player import Player
 from swarmtui.console.arrangement import NODES, STORY, WRITES, PaneNeeds
 from swarmtui.console.layouts import EVENTS, PANES, ScreenLayout
 from swarmtui.console.lesson_app import LessonApp
-from swarmtui.console.lesson_picture import arrange_lesson
+from swarmtui.console.lesson_view import arrange_lesson
 from swarmtui.console.terminal.screen_files import screen_text
 from swarmtui.interpreter.answer import Answer
 from tests.console.fake_cluster import ScriptedCluster

@@ -24,8 +24,8 @@ import pytest
 from swarmtui.client.discovery import read_manifest
 from swarmtui.console.app import ConsoleApp
 from swarmtui.console.live.cluster_link import ClusterLink
+from swarmtui.console.model.cluster_snapshot import ConnectionState
 from swarmtui.console.model.node_condition import NodeCondition
-from swarmtui.console.model.picture import ConnectionState
 from swarmtui.console.start import open_console
 from swarmtui.health.quorum import QuorumHealth
 from tests.cluster.conftest import RealCluster, ended

@@ -14,9 +14,9 @@ import pytest
 from swarmtui.client.recording_file import RecordingReader
 from swarmtui.console.history.journals import prepend_journals
 from swarmtui.console.history.timeline import Timeline
-from swarmtui.console.model.connection_book import ConnectionTotals
+from swarmtui.console.model.cluster_snapshot import Picture
+from swarmtui.console.model.connection_history import ConnectionTotals
 from swarmtui.console.model.observations import HostSeen
-from swarmtui.console.model.picture import Picture
 from tests.cluster.conftest import RealCluster, ended
 from tests.console.test_connections import costs_of
 from tests.console.test_live import Console, run_console

@@ -5,13 +5,13 @@ from __future__ import annotations
 import attrs
 import pytest
 
-from swarmtui.console.model.log_book import LogBook
+from swarmtui.console.model.log_cache import LogBook
 from swarmtui.console.model.observations import LogSeen, MarkSeen
 from swarmtui.console.panes.log_figure import log_figure
 from swarmtui.console.terminal.screen_files import screen_text
 from swarmtui.console.view import View
 from swarmtui.wire.node_calls import LogLine, LogLines
-from tests.console.test_log_book import NODES, diverged, lines
+from tests.console.test_log_cache import NODES, diverged, lines
 
 
 def conflicts(book: LogBook) -> list[tuple[int, int | None, str]]:

@@ -11,9 +11,9 @@ import pytest
 import swarmtui.console.model
 from swarmtui.console.actions.risk import predict
 from swarmtui.console.keys.commands import Invocation
+from swarmtui.console.model.cluster_snapshot import ConnectionState
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.observations import HostSeen, NodeLost
-from swarmtui.console.model.picture import ConnectionState
 from swarmtui.health.partitions import largest_side_size
 from swarmtui.health.quorum import QuorumHealth, QuorumState
 from swarmtui.objects.older_wording import abbreviate

@@ -7,7 +7,7 @@ import re
 
 import attrs
 
-from swarmtui.console.panes.story import Story
+from swarmtui.console.panes.what_happened import Story
 from swarmtui.console.panes.write_pane import graph_seconds
 from swarmtui.console.view import View
 

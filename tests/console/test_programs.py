@@ -6,7 +6,7 @@ import pytest
 from swarmtui.console.keys.commands import KeyTarget
 from swarmtui.console.model.exit_marks import ExitMark, marks_of
 from swarmtui.console.model.observations import EventSeen, NodeLost, TaskUsage, UsageSeen
-from swarmtui.console.model.output_book import OUTPUT_LINES_MAX, OutputBook
+from swarmtui.console.model.output_buffer import OUTPUT_LINES_MAX, OutputBook
 from swarmtui.console.model.services import Override, ServiceState
 from swarmtui.console.panes.key_bar import key_label
 from swarmtui.console.panes.program_list import state_text

@@ -6,7 +6,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from swarmtui.console.live.cluster_link import best_records_source, should_switch_source
-from swarmtui.console.model.record_book import RecordBook
+from swarmtui.console.model.record_cache import RecordBook
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.wire.node_calls import Mark, RecordsChanged

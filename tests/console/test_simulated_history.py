@@ -9,11 +9,11 @@ from collections.abc import Iterator
 import pytest
 
 from swarmtui.console.history.timeline import Timeline
+from swarmtui.console.model.banner_history import ROWS_MAX
+from swarmtui.console.model.cluster_snapshot import Banner, Picture
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.incident import SAME_STEP_S
 from swarmtui.console.model.observations import EventSeen, MarkSeen
-from swarmtui.console.model.picture import Banner, Picture
-from swarmtui.console.model.story_book import ROWS_MAX
 from swarmtui.console.panes.election_rows import election_rows, elections_in
 from tests.console.simulated_run import LATE_S_MAX, SimulatedRun
 

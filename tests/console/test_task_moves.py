@@ -33,5 +33,5 @@ async def test_a_move_has_both_nodes_and_keeps_its_reason(world: World, command,
         (move,) = console.model.moves.moves
         target = world.running("web")[-1].node
         assert (move.name, move.source, move.target, move.reason) == ("web.1", source, target, reason)
-        assert console.model.picture(move.settled_at + MOVE_SHOWN_S - 1).moves == (move,)
-        assert not console.model.picture(move.settled_at + MOVE_SHOWN_S + 1).moves
+        assert console.model.cluster_snapshot(move.settled_at + MOVE_SHOWN_S - 1).moves == (move,)
+        assert not console.model.cluster_snapshot(move.settled_at + MOVE_SHOWN_S + 1).moves

@@ -5,9 +5,9 @@ from __future__ import annotations
 import attrs
 import pytest
 
+from swarmtui.console.model.cluster_snapshot import ConnectionState
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.observations import HostSeen, MarkSeen, NodeLost, RecordsSeen
-from swarmtui.console.model.picture import ConnectionState
 from swarmtui.console.model.services import ServiceState
 from swarmtui.console.panes.badge import health_badge
 from swarmtui.explain.services import explain_service

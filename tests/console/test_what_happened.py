@@ -6,9 +6,9 @@ import pytest
 import trio
 
 from swarmtui.console.history.timeline import Timeline
+from swarmtui.console.model.cluster_snapshot import Picture
 from swarmtui.console.model.election_steps import Act, election_steps
 from swarmtui.console.model.node_condition import NodeCondition
-from swarmtui.console.model.picture import Picture
 from swarmtui.console.panes.node_cards import build_card
 from swarmtui.health.quorum import QuorumHealth
 from tests.console.virtual_console import VirtualConsole, watching

@@ -10,9 +10,9 @@ import trio
 
 from swarmtui.client.discovery import read_manifest
 from swarmtui.console.live.cluster_link import ClusterLink
+from swarmtui.console.model.cluster_snapshot import Picture
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.observations import Observation
-from swarmtui.console.model.picture import Picture
 from tests.virtual.world import World
 
 PATIENCE_S = 30.0

@@ -13,8 +13,8 @@ from itertools import pairwise
 from PIL import Image
 from textual.strip import Strip
 
+from swarmtui.console.model.cluster_snapshot import NodeRow, Picture
 from swarmtui.console.model.node_condition import NodeCondition
-from swarmtui.console.model.picture import NodeRow, Picture
 from swarmtui.console.terminal.textual_internals import render_screen_strips
 from tests.cluster.conftest import RealCluster
 from tests.console.test_live import Console

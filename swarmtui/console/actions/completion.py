@@ -9,7 +9,7 @@ from textual.suggester import Suggester
 from swarmtui.commands.index import INDEX
 from swarmtui.console.backend import Backend
 from swarmtui.console.keys.commands import SHORT_FORMS, expand_short_form
-from swarmtui.console.model.picture import Picture
+from swarmtui.console.model.cluster_snapshot import Picture
 from swarmtui.interpreter.completion import completions
 from swarmtui.interpreter.completion_names import ROLES, Completion
 

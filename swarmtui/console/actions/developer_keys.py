@@ -12,7 +12,7 @@ from swarmtui.console.keys.commands import Invocation, KeyTarget, target_argumen
 from swarmtui.console.keys.remedies import service_to_roll_back
 from swarmtui.console.keys.user_keys import CustomKey
 from swarmtui.console.layouts import OUTPUT, ScreenLayout, remember_layout
-from swarmtui.console.model.picture import Picture
+from swarmtui.console.model.cluster_snapshot import Picture
 from swarmtui.console.model.services import ServiceRow
 from swarmtui.console.output_follower import last_exited_task
 from swarmtui.console.panes.stream_pane import StreamPane

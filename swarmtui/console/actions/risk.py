@@ -17,9 +17,9 @@ from swarmtui.commands.logs.sources import with_stacks_expanded
 from swarmtui.commands.query.target_effects import predict_effect
 from swarmtui.commands.query.targets import resolve
 from swarmtui.console.keys.commands import Invocation, KeyTarget
+from swarmtui.console.model.cluster_snapshot import NodeRow, Picture
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.node_condition import NodeCondition
-from swarmtui.console.model.picture import NodeRow, Picture
 from swarmtui.health.assessment import Quorum
 from swarmtui.health.partitions import sorted_pairs
 from swarmtui.health.status import ClusterStatus, NodeStatus

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from swarmtui.console.drawing.ink import Line, Span, merge_spans, one_line
 from swarmtui.console.drawing.write_graph import BARS, SCALE_MIN, seconds_shown, stretch_to_width
-from swarmtui.console.model.connection_book import ByService, total
+from swarmtui.console.model.connection_history import ByService, total
 
 FAILED, CLOSED, WAITING = "✗", "╳", "◐"
 TROUBLE_WORDS = {CLOSED: "was closed", FAILED: "some failed", WAITING: "some waited"}

@@ -12,7 +12,7 @@ from rich.style import Style
 from textual.color import Color
 
 from swarmtui.console.drawing.ink import CHANGED, LITERAL_INK, TERM_INKS
-from swarmtui.console.model.service_book import SERVICE_INKS
+from swarmtui.console.model.service_colours import SERVICE_INKS
 
 CELL_STRENGTH, TINT_STRENGTH, DIM_STRENGTH, FADED_STRENGTH = 0.34, 0.16, 0.5, 0.8  # opacity of a Raft term's colour
 GLOBAL_TASK_STRENGTH = 0.7

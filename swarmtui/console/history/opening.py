@@ -11,8 +11,8 @@ from swarmtui.console.history.reorder_buffer import TimedObservation
 from swarmtui.console.model import observations
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.incident import SHOWN_FOR_S
-from swarmtui.console.model.log_book import NO_COMMIT
-from swarmtui.console.model.node_book import SILENT_AFTER_S, LinkState
+from swarmtui.console.model.log_cache import NO_COMMIT
+from swarmtui.console.model.node_knowledge import SILENT_AFTER_S, LinkState
 from swarmtui.objects.records import AnyRecord, Cluster, Node, Service, Task
 from swarmtui.wire.node_calls import LogLine, LogLines, Mark, NodeReport, RecordsChanged
 

@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING
 import attrs
 
 from swarmtui.console.keys.table import DEFAULT_HINTS, KeyHints
+from swarmtui.console.model.cluster_snapshot import NodeRow, Picture
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
-from swarmtui.console.model.picture import NodeRow, Picture
 from swarmtui.console.model.services import ServiceState, TaskRow
 from swarmtui.health.connectivity import WriteAvailability
 from swarmtui.health.faults import paused_tasks, resume_advice

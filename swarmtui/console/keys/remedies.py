@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from swarmtui.console.keys.commands import KeyTarget, is_paused_alone
-from swarmtui.console.model.picture import Picture
+from swarmtui.console.model.cluster_snapshot import Picture
 from swarmtui.console.model.services import ServiceRow
 from swarmtui.health.faults import paused_tasks
 from swarmtui.health.troubles import TroubleKind

@@ -42,7 +42,7 @@ from swarmtui.console.model.observations import (
     Observation,
     RecordsSeen,
 )
-from swarmtui.console.model.record_book import RecordBook
+from swarmtui.console.model.record_cache import RecordBook
 from swarmtui.explain.event_fields import event_subtype
 from swarmtui.interpreter.answer import Answer
 from swarmtui.interpreter.captured_run import console_command_names, run_captured

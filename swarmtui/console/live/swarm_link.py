@@ -13,7 +13,7 @@ from swarmtui.console.backend import Sink
 from swarmtui.console.history.journals import Journal
 from swarmtui.console.live.swarm_output import SwarmOutput
 from swarmtui.console.live.trio_host import TrioHost, TrioStopped
-from swarmtui.console.model.event_book import EVENTS_MAX
+from swarmtui.console.model.event_buffer import EVENTS_MAX
 from swarmtui.console.model.observations import EventSeen, Observation, RecordsSeen, SwarmSeen
 from swarmtui.docker_swarm.client import DockerSwarm
 from swarmtui.docker_swarm.poller import PollResult, PollState, SwarmPoller

@@ -11,7 +11,7 @@ import trio
 from swarmtui.console.backend import Sink
 from swarmtui.console.live.output_streams import OUTPUT_TAIL
 from swarmtui.console.model.observations import OutputSeen
-from swarmtui.console.model.output_book import OUTPUT_LINES_MAX
+from swarmtui.console.model.output_buffer import OUTPUT_LINES_MAX
 from swarmtui.docker_swarm.client import DockerSwarm
 from swarmtui.docker_swarm.logs import STDOUT, LogGap, SwarmLogLine, follow_logs, why_unreadable
 from swarmtui.docker_swarm.snapshot import Snapshot

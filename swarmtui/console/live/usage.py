@@ -12,7 +12,7 @@ from swarmtui.client.silent_tasks import closed_slot_ports
 from swarmtui.commands.verbs.stats import usage_of_tasks
 from swarmtui.console.backend import Sink
 from swarmtui.console.model.observations import TaskUsage, UsageSeen
-from swarmtui.console.model.record_book import RecordBook
+from swarmtui.console.model.record_cache import RecordBook
 from swarmtui.objects.records import Node, Task
 from swarmtui.objects.states import TaskState
 

@@ -13,7 +13,7 @@ from textual.widgets import Button, Label
 from swarmtui.client.targets import argument_for
 from swarmtui.console.keys.commands import Invocation, KeyTarget, describe_partition_side
 from swarmtui.console.modals.dialog import Dialog
-from swarmtui.console.model.picture import Picture
+from swarmtui.console.model.cluster_snapshot import Picture
 from swarmtui.console.model.traffic_marks import task_place
 from swarmtui.health.connectivity import WriteAvailability
 from swarmtui.objects.traffic import End, EndKind

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import attrs
 
-from swarmtui.console.model.situation import Situation
+from swarmtui.console.model.cluster_assessment import Situation
 from swarmtui.console.model.task_places import first_few
 from swarmtui.explain.entries import is_truncation
 from swarmtui.objects.events import Event

@@ -10,9 +10,9 @@ from collections.abc import Callable, Iterator, Sequence
 import attrs
 
 from swarmtui.console.model.catch_ups import CatchUps
-from swarmtui.console.model.incidents import ClusterState, Incidents
-from swarmtui.console.model.picture import Banner
-from swarmtui.console.model.record_book import RecordBook
+from swarmtui.console.model.cluster_snapshot import Banner
+from swarmtui.console.model.incident_tracker import ClusterState, Incidents
+from swarmtui.console.model.record_cache import RecordBook
 from swarmtui.console.model.task_moves import MoveReason
 from swarmtui.console.model.task_places import describe_moves, first_few
 from swarmtui.objects.records import Cluster, Node, Service, Task

@@ -12,9 +12,9 @@ from collections.abc import Iterable, Sequence
 
 import attrs
 
-from swarmtui.console.model.connection_book import ConnectionBook, ConnectionTotals
-from swarmtui.console.model.incidents import Incidents
-from swarmtui.console.model.picture import Banner
+from swarmtui.console.model.cluster_snapshot import Banner
+from swarmtui.console.model.connection_history import ConnectionBook, ConnectionTotals
+from swarmtui.console.model.incident_tracker import Incidents
 from swarmtui.console.model.recovery import Recovery
 from swarmtui.objects.records import Service
 from swarmtui.objects.states import UpdateState

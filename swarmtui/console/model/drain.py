@@ -6,9 +6,9 @@ from collections.abc import Sequence
 
 import attrs
 
-from swarmtui.console.model.picture import Banner
+from swarmtui.console.model.cluster_assessment import Situation
+from swarmtui.console.model.cluster_snapshot import Banner
 from swarmtui.console.model.services import TaskRow
-from swarmtui.console.model.situation import Situation
 from swarmtui.console.model.task_moves import TaskMove
 from swarmtui.console.model.task_places import describe_moves
 from swarmtui.explain.explanation import join_names

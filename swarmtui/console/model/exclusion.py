@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from swarmtui.console.model.picture import Banner
-from swarmtui.console.model.situation import Situation
+from swarmtui.console.model.cluster_assessment import Situation
+from swarmtui.console.model.cluster_snapshot import Banner
 
 
 def exclusion_row(situation: Situation) -> Banner | None:

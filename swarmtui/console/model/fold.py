@@ -12,25 +12,25 @@ from collections.abc import Iterable
 from swarmtui.console.model import faults, observations, services
 from swarmtui.console.model.capabilities import DOCKER_SWARM, LOCAL_CLUSTER
 from swarmtui.console.model.changes import Changes
-from swarmtui.console.model.connection_book import ConnectionBook
+from swarmtui.console.model.cluster_assessment import Situation
+from swarmtui.console.model.cluster_snapshot import Banner, Picture
+from swarmtui.console.model.connection_history import ConnectionBook
 from swarmtui.console.model.costs import Costs
-from swarmtui.console.model.event_book import EventBook
+from swarmtui.console.model.event_buffer import EventBook
 from swarmtui.console.model.incident import Incident
-from swarmtui.console.model.incidents import ClusterState, Incidents
+from swarmtui.console.model.incident_tracker import ClusterState, Incidents
 from swarmtui.console.model.leaderships import Leaderships
-from swarmtui.console.model.log_book import LogBook
-from swarmtui.console.model.node_book import NodeKnowledge
+from swarmtui.console.model.log_cache import LogBook
 from swarmtui.console.model.node_condition import CONDITION_OF_RAFT_ROLE, NodeCondition
+from swarmtui.console.model.node_knowledge import NodeKnowledge
 from swarmtui.console.model.node_rows import node_rows
-from swarmtui.console.model.output_book import OutputBook
-from swarmtui.console.model.picture import Banner, Picture
+from swarmtui.console.model.output_buffer import OutputBook
 from swarmtui.console.model.reasons import Reasons, collect_facts
-from swarmtui.console.model.record_book import RecordBook
+from swarmtui.console.model.record_cache import RecordBook
 from swarmtui.console.model.reported_ends import ReportedEnds
-from swarmtui.console.model.service_book import ServiceBook
+from swarmtui.console.model.service_colours import ServiceBook
 from swarmtui.console.model.service_table import NodeContext, ServiceRows
-from swarmtui.console.model.situation import Situation
-from swarmtui.console.model.swarm_situation import SWARM_PROFILE, SwarmSituation
+from swarmtui.console.model.swarm_assessment import SWARM_PROFILE, SwarmSituation
 from swarmtui.console.model.task_moves import MoveBook
 from swarmtui.console.model.traffic_marks import traffic_marks
 from swarmtui.console.model.write_rate import WriteRate

@@ -13,10 +13,10 @@ from itertools import combinations
 import attrs
 from msgspec.structs import replace
 
+from swarmtui.console.model.cluster_assessment import Situation
+from swarmtui.console.model.cluster_snapshot import Banner
 from swarmtui.console.model.leaderships import LeadershipSpan
-from swarmtui.console.model.picture import Banner
 from swarmtui.console.model.services import TaskRow
-from swarmtui.console.model.situation import Situation
 from swarmtui.console.model.task_moves import TaskMove
 from swarmtui.console.model.task_places import describe_moves
 from swarmtui.health.connectivity import WriteAvailability

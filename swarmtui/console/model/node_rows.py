@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
+from swarmtui.console.model.cluster_assessment import Situation
+from swarmtui.console.model.cluster_snapshot import NodeRow
 from swarmtui.console.model.leaderships import Leaderships
-from swarmtui.console.model.node_book import NodeKnowledge
 from swarmtui.console.model.node_condition import NodeCondition
-from swarmtui.console.model.picture import NodeRow
+from swarmtui.console.model.node_knowledge import NodeKnowledge
 from swarmtui.console.model.service_table import ServiceRows
 from swarmtui.console.model.services import TaskRow
-from swarmtui.console.model.situation import Situation
 from swarmtui.objects.membership import node_of
 from swarmtui.objects.records import Node
 

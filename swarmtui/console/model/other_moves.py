@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Collection, Sequence
 
-from swarmtui.console.model.picture import Banner
-from swarmtui.console.model.story_book import StoryBook
+from swarmtui.console.model.banner_history import StoryBook
+from swarmtui.console.model.cluster_snapshot import Banner
 from swarmtui.console.model.task_moves import MoveReason, TaskMove
 from swarmtui.console.model.task_places import describe_moves
 

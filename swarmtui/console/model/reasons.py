@@ -6,12 +6,12 @@ from collections import deque
 
 import attrs
 
+from swarmtui.console.model.cluster_assessment import Situation
+from swarmtui.console.model.cluster_snapshot import Banner
 from swarmtui.console.model.drain import Drain
 from swarmtui.console.model.incident import Incident
-from swarmtui.console.model.incidents import HEARD_LATE_S, SETTLES_AFTER_S, Measured
-from swarmtui.console.model.picture import Banner
+from swarmtui.console.model.incident_tracker import HEARD_LATE_S, SETTLES_AFTER_S, Measured
 from swarmtui.console.model.recovery import Recovery
-from swarmtui.console.model.situation import Situation
 from swarmtui.explain.elections import describe_leaderless_terms, describe_win, find_win
 from swarmtui.explain.entries import describe_truncations, is_truncation
 from swarmtui.explain.facts import Facts, ReportedRaftState

@@ -8,9 +8,9 @@ from typing import ClassVar
 import attrs
 
 from swarmtui.console.model.catch_ups import CatchUps
+from swarmtui.console.model.cluster_assessment import Situation
+from swarmtui.console.model.cluster_snapshot import Banner
 from swarmtui.console.model.leaderships import LeadershipSpan
-from swarmtui.console.model.picture import Banner
-from swarmtui.console.model.situation import Situation
 from swarmtui.health.quorum import QuorumHealth
 from swarmtui.util.durations import format_duration
 

@@ -11,7 +11,7 @@ from itertools import chain
 import attrs
 from msgspec.structs import replace
 
-from swarmtui.console.model.record_book import RecordBook
+from swarmtui.console.model.record_cache import RecordBook
 from swarmtui.console.model.reported_ends import ReportedEnds
 from swarmtui.console.model.services import (
     Outages,

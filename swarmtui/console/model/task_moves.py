@@ -13,7 +13,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from msgspec import Struct
 from msgspec.structs import replace
 
-from swarmtui.console.model.record_book import RecordBook
+from swarmtui.console.model.record_cache import RecordBook
 from swarmtui.objects.causes import was_lost_in_restart
 from swarmtui.objects.records import Node, Task
 from swarmtui.objects.states import Availability, NodeState, TaskState

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from swarmtui.console.model.node_book import SILENT_AFTER_S
+from swarmtui.console.model.node_knowledge import SILENT_AFTER_S
 from swarmtui.wire.node_calls import Mark
 
 GRAPH_SECONDS = 60

@@ -5,8 +5,8 @@ from __future__ import annotations
 from msgspec.structs import replace
 
 from swarmtui.console.drawing.ink import Span, shorten
+from swarmtui.console.model.cluster_snapshot import ConnectionState, Picture
 from swarmtui.console.model.faults import fault_glyph
-from swarmtui.console.model.picture import ConnectionState, Picture
 from swarmtui.console.model.services import ServiceRow
 from swarmtui.health.headline import HeadlineCause
 from swarmtui.health.quorum import QuorumHealth

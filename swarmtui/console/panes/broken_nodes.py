@@ -6,8 +6,8 @@ from collections import Counter
 from collections.abc import Collection, Iterable
 from itertools import pairwise
 
+from swarmtui.console.model.cluster_snapshot import NodeRow, Picture
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
-from swarmtui.console.model.picture import NodeRow, Picture
 from swarmtui.objects.states import Availability
 
 NOT_KNOWN_YET = (NodeCondition.ASKING, NodeCondition.UNKNOWN)

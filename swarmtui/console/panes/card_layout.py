@@ -10,7 +10,7 @@ from typing import NamedTuple
 from swarmtui.console.drawing.cluster import place_cards
 from swarmtui.console.drawing.node_card import CARD_WIDTH_MIN, TITLE_EDGES
 from swarmtui.console.layouts import TALL
-from swarmtui.console.model.picture import NodeRow, Picture
+from swarmtui.console.model.cluster_snapshot import NodeRow, Picture
 
 CARDS_MAX = 7  # with more managers, a table is shown
 WORKER_CARD_WIDTH_MIN = 13

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Mapping, Sequence
 import attrs
 
 from swarmtui.console.drawing.ink import Pen, Span
-from swarmtui.console.model.picture import Picture
+from swarmtui.console.model.cluster_snapshot import Picture
 from swarmtui.console.model.services import TaskRow
 
 LOCAL_ONLY = ("cpu", "memory", "restarts", "pid", "port", "address", "path")  # a Docker manager does not report these

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import ClassVar
 
 from swarmtui.console.drawing.ink import Line, Pen
-from swarmtui.console.model.event_book import EVENTS_MAX, event_columns, event_text, filter_events, merge_repeats
+from swarmtui.console.model.event_buffer import EVENTS_MAX, event_columns, event_text, filter_events, merge_repeats
 from swarmtui.console.panes.stream_pane import StreamPane
 from swarmtui.console.view import View
 from swarmtui.objects.events import Event

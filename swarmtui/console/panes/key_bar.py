@@ -12,8 +12,8 @@ from swarmtui.console.keys.commands import KeyTarget
 from swarmtui.console.keys.remedies import COMMAND, remedies
 from swarmtui.console.keys.table import KEY_BY_ID, KEYS, ROLE_KEY, Key
 from swarmtui.console.keys.user_keys import CustomKey, shown_key
+from swarmtui.console.model.cluster_snapshot import ConnectionState
 from swarmtui.console.model.node_condition import NodeCondition
-from swarmtui.console.model.picture import ConnectionState
 from swarmtui.console.model.services import ServiceState
 from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.panes.list_pane import LEFT_BUTTON

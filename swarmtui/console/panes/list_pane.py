@@ -12,7 +12,7 @@ from textual import events
 from swarmtui.console.drawing.frame import FRAME_CELLS
 from swarmtui.console.drawing.ink import LITERAL_INK, Line, Pen, Span, one_line, shorten
 from swarmtui.console.keys.table import DEFAULT_HINTS
-from swarmtui.console.model.picture import ConnectionState
+from swarmtui.console.model.cluster_snapshot import ConnectionState
 from swarmtui.console.model.row_filter import row_filter
 from swarmtui.console.panes.framed_pane import FramedPane
 from swarmtui.console.panes.sorting import Sorting

@@ -16,9 +16,9 @@ import attrs
 from swarmtui.console.drawing.frame import padded
 from swarmtui.console.drawing.ink import Line, Pen, Span, one_line, shorten, term_ink
 from swarmtui.console.drawing.log_boxes import ELISION, Box, BoxRow, EntryState, box_width, log_boxes
-from swarmtui.console.model.log_book import Cell, LogBook, LogRow
+from swarmtui.console.model.cluster_snapshot import NodeRow, Picture
+from swarmtui.console.model.log_cache import Cell, LogBook, LogRow
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
-from swarmtui.console.model.picture import NodeRow, Picture
 from swarmtui.console.view import View
 from swarmtui.objects.older_wording import without_condition
 

@@ -14,7 +14,7 @@ import attrs
 
 from swarmtui.console.drawing.ink import Line, Pen, Span, fit_to_width, last_digits, line_width, one_line, term_ink
 from swarmtui.console.drawing.log_boxes import legend, legend_of_signs
-from swarmtui.console.model.log_book import Cell, LogBook, LogRow
+from swarmtui.console.model.log_cache import Cell, LogBook, LogRow
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.row_filter import row_filter
 from swarmtui.console.panes.log_figure import LogFigure, log_figure

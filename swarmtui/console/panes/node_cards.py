@@ -6,8 +6,8 @@ from collections.abc import Sequence
 
 from swarmtui.console.drawing.ink import Line, Span, one_line
 from swarmtui.console.drawing.node_card import Card, CardStyle
+from swarmtui.console.model.cluster_snapshot import NodeRow, Picture
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
-from swarmtui.console.model.picture import NodeRow, Picture
 from swarmtui.console.model.services import ZONE_LABEL
 from swarmtui.health.quorum import QuorumHealth
 from swarmtui.objects.states import Availability, NodeState

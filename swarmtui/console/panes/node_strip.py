@@ -15,8 +15,8 @@ from swarmtui.console.drawing.node_card import CARD_ROWS, Card, text_width
 from swarmtui.console.drawing.task_boxes import Piece, Row, boxes_on_card, boxes_on_line, line_of, task_at
 from swarmtui.console.keys.commands import KeyTarget
 from swarmtui.console.layouts import TALL
+from swarmtui.console.model.cluster_snapshot import NodeRow, Picture
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
-from swarmtui.console.model.picture import NodeRow, Picture
 from swarmtui.console.panes.broken_nodes import broken_counts, broken_first, broken_state, changed_nodes, is_broken
 from swarmtui.console.panes.card_layout import TASK_ROWS_MIN, divide_rows, nodes_with_cards, wanted_rows
 from swarmtui.console.panes.framed_pane import FramedPane

@@ -7,9 +7,9 @@ from collections.abc import Callable, Sequence
 from textual.geometry import Region
 
 from swarmtui.console.drawing.ink import Line, Pen, Span, line_width, merge_spans, one_line, term_ink
-from swarmtui.console.model.lanes import LaneCell, lane_cells
+from swarmtui.console.model.cluster_snapshot import NodeRow, Picture
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
-from swarmtui.console.model.picture import NodeRow, Picture
+from swarmtui.console.model.role_history import LaneCell, lane_cells
 from swarmtui.console.panes.node_cards import role_change
 from swarmtui.objects.states import Availability, NodeState
 

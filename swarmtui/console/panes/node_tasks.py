@@ -7,8 +7,8 @@ from typing import NamedTuple
 
 from swarmtui.console.drawing.ink import one_line, service_ink
 from swarmtui.console.drawing.task_boxes import Rank, TaskBox
+from swarmtui.console.model.cluster_snapshot import NodeRow, Picture
 from swarmtui.console.model.node_condition import Look, NodeCondition
-from swarmtui.console.model.picture import NodeRow, Picture
 from swarmtui.console.model.services import Override, TaskRow
 from swarmtui.console.model.task_moves import MOVE_SHOWN_S, MoveReason, TaskMove
 from swarmtui.console.model.update_progress import Generation

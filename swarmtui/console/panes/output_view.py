@@ -25,7 +25,7 @@ from swarmtui.console.drawing.ink import (
     service_ink,
     shorten,
 )
-from swarmtui.console.model.output_book import OUTPUT_LINES_MAX, OutputRow
+from swarmtui.console.model.output_buffer import OUTPUT_LINES_MAX, OutputRow
 from swarmtui.console.model.row_filter import row_filter
 from swarmtui.console.panes.list_pane import MARGIN, SHIFT_LETTERS
 from swarmtui.console.panes.stream_pane import StreamPane

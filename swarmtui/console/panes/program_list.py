@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from swarmtui.console.drawing.ink import Line, Pen, Span, fit_name, one_line, service_ink
-from swarmtui.console.model.picture import Picture
+from swarmtui.console.model.cluster_snapshot import Picture
 from swarmtui.console.model.services import Override, ServiceRow, ServiceState
 from swarmtui.console.panes.columns import format_usage
 

@@ -6,7 +6,7 @@ from collections import Counter
 
 from swarmtui.console.drawing.bars import Clause, header_row
 from swarmtui.console.drawing.ink import Line, Pen, Span, line_width, one_line, shorten, term_ink
-from swarmtui.console.model.picture import ConnectionState, Picture
+from swarmtui.console.model.cluster_snapshot import ConnectionState, Picture
 from swarmtui.console.model.services import ServiceState
 from swarmtui.console.panes.badge import health_badge, updating_service
 from swarmtui.console.panes.line_widget import LineWidget

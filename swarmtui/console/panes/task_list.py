@@ -8,7 +8,7 @@ from typing import ClassVar
 
 from swarmtui.console.drawing.ink import Line, Pen, Span, fit_name, one_line, service_ink
 from swarmtui.console.keys.commands import KeyTarget
-from swarmtui.console.model.picture import Picture
+from swarmtui.console.model.cluster_snapshot import Picture
 from swarmtui.console.model.row_filter import row_filter
 from swarmtui.console.model.services import TaskRow
 from swarmtui.console.model.update_progress import Generation

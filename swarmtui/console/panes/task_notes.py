@@ -12,7 +12,7 @@ from swarmtui.console.drawing.ink import one_line, service_ink, to_ascii
 from swarmtui.console.drawing.move_arrows import Arrow
 from swarmtui.console.drawing.node_card import ARROW_HEAD_INSET, ARROW_TAIL_INSET
 from swarmtui.console.drawing.task_boxes import SPACE, Piece, Rank, Row, TaskBox, boxes_on_line, row_width
-from swarmtui.console.model.picture import Picture
+from swarmtui.console.model.cluster_snapshot import Picture
 from swarmtui.console.model.services import TaskRow
 from swarmtui.console.model.task_moves import MoveReason
 from swarmtui.console.panes.node_tasks import (

@@ -5,7 +5,7 @@ from __future__ import annotations
 from itertools import groupby
 
 from swarmtui.console.drawing.ink import Line, Pen, Span, one_line, to_ascii
-from swarmtui.console.model.event_book import event_text
+from swarmtui.console.model.event_buffer import event_text
 from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.view import TimeView, View
 from swarmtui.util.durations import clock_text

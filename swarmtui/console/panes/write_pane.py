@@ -8,8 +8,8 @@ from swarmtui.console.drawing.connection_graph import connection_legend, connect
 from swarmtui.console.drawing.frame import FRAME_CELLS
 from swarmtui.console.drawing.ink import Line, Pen, Span, one_line
 from swarmtui.console.drawing.write_graph import Second, bar_rows, leader_row, seconds_shown
-from swarmtui.console.model.connection_book import ByService
-from swarmtui.console.model.picture import Picture
+from swarmtui.console.model.cluster_snapshot import Picture
+from swarmtui.console.model.connection_history import ByService
 from swarmtui.console.model.write_rate import GRAPH_SECONDS
 from swarmtui.console.panes.framed_pane import FramedPane
 from swarmtui.console.view import View

@@ -14,7 +14,10 @@ from collections.abc import Callable, Iterable, Sequence
 import attrs
 
 from swarmtui.console.model import incident
+from swarmtui.console.model.banner_history import StoryBook
 from swarmtui.console.model.catch_ups import CatchUps
+from swarmtui.console.model.cluster_assessment import Situation
+from swarmtui.console.model.cluster_snapshot import Banner
 from swarmtui.console.model.drain import Drain
 from swarmtui.console.model.exclusion import exclusion_row
 from swarmtui.console.model.host_changes import (
@@ -29,11 +32,8 @@ from swarmtui.console.model.host_changes import (
 from swarmtui.console.model.incident import SAME_STEP_S, SHOWN_FOR_S, Incident
 from swarmtui.console.model.leaderships import LEADERSHIPS_MAX, Leaderships
 from swarmtui.console.model.other_moves import OtherMoves
-from swarmtui.console.model.picture import Banner
 from swarmtui.console.model.recovery import Recovery
 from swarmtui.console.model.services import TaskRow
-from swarmtui.console.model.situation import Situation
-from swarmtui.console.model.story_book import StoryBook
 from swarmtui.console.model.task_moves import TaskMove
 from swarmtui.explain.faults import POWER_STATES
 from swarmtui.health.partitions import main_side_first

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from swarmtui.console.feed import BUFFERED_MAX, Buffer
-from swarmtui.console.model.event_book import EVENTS_MAX, EventBook, filter_events
+from swarmtui.console.model.event_buffer import EVENTS_MAX, EventBook, filter_events
 from swarmtui.console.model.fold import Model
-from swarmtui.console.model.lanes import Lane, lane_cells
-from swarmtui.console.model.log_book import LogBook
+from swarmtui.console.model.log_cache import LogBook
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.observations import EventSeen, MarkSeen
-from swarmtui.console.model.output_book import OutputBook
+from swarmtui.console.model.output_buffer import OutputBook
+from swarmtui.console.model.role_history import Lane, lane_cells
 from swarmtui.objects.events import Event
 from swarmtui.wire.node_calls import LOG_RANGE_MAX, LogLine, LogLines
 from swarmtui.wire.task_calls import OutputLine, OutputLines

@@ -11,9 +11,9 @@ from collections.abc import Mapping
 
 import attrs
 
-from swarmtui.console.model.lanes import Lane
 from swarmtui.console.model.node_condition import CONDITION_OF_RAFT_ROLE, NodeCondition
 from swarmtui.console.model.observations import NodePast
+from swarmtui.console.model.role_history import Lane
 from swarmtui.objects.states import Availability, NodeRole, NodeState
 from swarmtui.wire.host_calls import NodePower, Power
 from swarmtui.wire.node_calls import Mark, NodeReport

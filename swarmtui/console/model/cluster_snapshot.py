@@ -9,10 +9,10 @@ from collections.abc import Iterable, Mapping
 import attrs
 
 from swarmtui.console.model.capabilities import Capabilities
-from swarmtui.console.model.connection_book import ByService
-from swarmtui.console.model.lanes import Changes
+from swarmtui.console.model.connection_history import ByService
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.observations import SwarmSeen, TaskUsage
+from swarmtui.console.model.role_history import Changes
 from swarmtui.console.model.services import ServiceRow, TaskRow
 from swarmtui.console.model.task_moves import TaskMove
 from swarmtui.console.model.traffic_marks import TrafficMark

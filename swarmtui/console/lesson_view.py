@@ -22,8 +22,8 @@ from swarmtui.console.arrangement import (
     stack_panes,
 )
 from swarmtui.console.layouts import RAFT, ScreenLayout
+from swarmtui.console.model.cluster_snapshot import CurrentLeader, Picture
 from swarmtui.console.model.node_condition import NodeCondition
-from swarmtui.console.model.picture import CurrentLeader, Picture
 
 
 def arrange_lesson(needs: PaneNeeds, *, shows_story: bool) -> Regions:

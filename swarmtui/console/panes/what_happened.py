@@ -7,8 +7,8 @@ from collections.abc import Sequence
 
 from swarmtui.console.drawing.frame import FRAME_CELLS
 from swarmtui.console.drawing.ink import Line, Pen, Span, line_width, one_line, shorten
+from swarmtui.console.model.cluster_snapshot import Banner, ConnectionState, Picture
 from swarmtui.console.model.faults import fault_glyph
-from swarmtui.console.model.picture import Banner, ConnectionState, Picture
 from swarmtui.console.model.services import ServiceRow
 from swarmtui.console.model.task_places import first_few
 from swarmtui.console.panes.framed_pane import FramedPane

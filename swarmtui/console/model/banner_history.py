@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Hashable
 
-from swarmtui.console.model.picture import Banner
+from swarmtui.console.model.cluster_snapshot import Banner
 
 ROWS_MAX = 12
 

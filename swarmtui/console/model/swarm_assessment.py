@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from functools import cached_property
 
-from swarmtui.console.model.node_book import NodeKnowledge
+from swarmtui.console.model.cluster_assessment import Situation
+from swarmtui.console.model.cluster_snapshot import Banner, ConnectionState, CurrentLeader
 from swarmtui.console.model.node_condition import NodeCondition
+from swarmtui.console.model.node_knowledge import NodeKnowledge
 from swarmtui.console.model.observations import SwarmSeen
-from swarmtui.console.model.picture import Banner, ConnectionState, CurrentLeader
-from swarmtui.console.model.situation import Situation
 from swarmtui.docker_swarm.quorum import REACHABLE, UNKNOWN, SwarmQuorum
 from swarmtui.health.quorum import QuorumState
 from swarmtui.objects.manifest import Manifest

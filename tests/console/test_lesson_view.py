@@ -6,8 +6,8 @@ import attrs
 
 from swarmtui.commands.framework.request_log import RequestLog
 from swarmtui.commands.teaching.node_values import NodeValues
-from swarmtui.console.lesson_picture import hide_earlier_votes, show_timers_to_scale
-from swarmtui.console.model.log_book import LogBook
+from swarmtui.console.lesson_view import hide_earlier_votes, show_timers_to_scale
+from swarmtui.console.model.log_cache import LogBook
 from swarmtui.console.panes.client_rows import _values_row
 from swarmtui.wire.node_calls import LogLine, LogLines
 

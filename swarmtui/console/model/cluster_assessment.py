@@ -9,9 +9,9 @@ from functools import cached_property
 
 import attrs
 
-from swarmtui.console.model.node_book import CONDITION_OF_POWER, NodeKnowledge
+from swarmtui.console.model.cluster_snapshot import ConnectionState, CurrentLeader
 from swarmtui.console.model.node_condition import NodeCondition
-from swarmtui.console.model.picture import ConnectionState, CurrentLeader
+from swarmtui.console.model.node_knowledge import CONDITION_OF_POWER, NodeKnowledge
 from swarmtui.console.model.services import Outages
 from swarmtui.health import partitions
 from swarmtui.health.connectivity import Connectivity
