@@ -1,9 +1,9 @@
 """The terminal console, for watching a cluster and injecting faults.
 
 Data flows one way. A backend (`live/`) produces observations, which `feed` buffers until the next repaint. `model/`
-folds them into an immutable picture. `panes/` draw the picture with the functions in `drawing/`, at the positions that
-`arrangement` computes. `history/` rebuilds earlier pictures. Keys (`keys/`) and the `:` line change the cluster only by
-running the same commands as the command line (`actions/`).
+folds them into an immutable snapshot. `panes/` draw the snapshot with the functions in `drawing/`, at the positions
+that `arrangement` computes. `history/` rebuilds earlier snapshots. Keys (`keys/`) and the `:` line change the cluster
+only by running the same commands as the command line (`actions/`).
 
 `state` holds all of this data, `app` is the Textual application and `cluster_screen` its main screen, which `painter`
 repaints. `modals/` has the dialogs, `share/` shows the screen in browsers, and `terminal/` has the low-level code.

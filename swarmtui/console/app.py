@@ -307,8 +307,8 @@ class ConsoleApp(ShareableApp):
     def open_output(self, target: KeyTarget, *more: KeyTarget) -> None:
         # If the output of several targets is shown, keys such as K have no target.
         self.main_screen.output_target = None if more or target == EVERYTHING else target
-        picture = self.view().picture if self.state.held_view else self.state.live_picture()
-        self.state.output_follower.follow(target, picture, *more)
+        snapshot = self.view().snapshot if self.state.held_view else self.state.live_snapshot()
+        self.state.output_follower.follow(target, snapshot, *more)
         self.main_screen.output_view.following = True
         self.state.travel.output = self.state.model.output
 
@@ -316,7 +316,7 @@ class ConsoleApp(ShareableApp):
         from swarmtui.console.actions.risk import resolve_log_targets
 
         try:
-            self.show_output(*resolve_log_targets(words, self.state.model, self.state.live_picture()) or [EVERYTHING])
+            self.show_output(*resolve_log_targets(words, self.state.model, self.state.live_snapshot()) or [EVERYTHING])
         except CommandFailed as error:
             self.notify(str(error), severity="error")
 
@@ -368,8 +368,8 @@ class ConsoleApp(ShareableApp):
 
     @property
     def _may_be_running(self) -> bool:
-        picture = self.state.live_picture()
-        return picture.connection is not ConnectionState.DOWN and not picture.gone
+        snapshot = self.state.live_snapshot()
+        return snapshot.connection is not ConnectionState.DOWN and not snapshot.gone
 
     def _stop_or_leave(self, should_stop: bool | None) -> None:
         if should_stop is not None:

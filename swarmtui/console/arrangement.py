@@ -9,10 +9,10 @@ from textual.geometry import Region
 
 from swarmtui.console.layouts import EVENTS, OUTPUT, RAFT, SERVICES, TALL, TASKS, ScreenLayout
 
-NODES, WRITES, STORY = 0, 6, 7  # pane numbers; the list panes are 1 to 5
+NODES, WRITES, WHAT_HAPPENED = 0, 6, 7  # pane numbers; the list panes are 1 to 5
 
 WIDE = 116  # minimum width for panes side by side
-STORY_WIDTH_MIN, BRIEF_SERVICES_WIDTH = 64, 34  # for these two side by side on a narrower screen
+WHAT_HAPPENED_WIDTH_MIN, BRIEF_SERVICES_WIDTH = 64, 34  # for these two side by side on a narrower screen
 TASK_LIST_ROWS = 12
 LIST_EXTRA_ROWS = 2  # what a selected list gets before the cards grow
 SPACIOUS = 42  # minimum height for blank lines between the log's rows
@@ -21,8 +21,8 @@ LIST_ROWS_MIN = 8
 CHART_ROWS = 5  # with its frame
 BRIEF_CHART_ROWS = 2  # one for writes and one for connections
 CONNECTIONS_HEIGHT_MIN = 25  # from here on, the users' side is shown before all tasks are
-STORY_ROWS_MIN, STORY_ROWS = 2, 5
-WIDE_LOWER_ROWS_MIN = 2 * STORY_ROWS + 1  # what the wide layout needs below the log
+WHAT_HAPPENED_ROWS_MIN, WHAT_HAPPENED_ROWS = 2, 5
+WIDE_LOWER_ROWS_MIN = 2 * WHAT_HAPPENED_ROWS + 1  # what the wide layout needs below the log
 
 RETELLING_ROWS_MIN, RETELLING_ROWS_MAX = 9, 16
 
@@ -97,85 +97,100 @@ def _rows_below_log(needs: PaneNeeds) -> int:
 
 
 def _arrange_narrow_raft(needs: PaneNeeds, area: Region) -> Regions:
-    """Place the nodes, a list and the story pane. If space is short, omit the graph, then tasks, then node cards."""
+    """Place the nodes, a list and "What happened". If space is short, omit the graph, then tasks, then cards."""
     is_figure = needs.active == RAFT and not needs.lists_entries
     pane = needs.managers + TABLE_EDGES if is_figure else LIST_ROWS_MIN
-    nodes = min(needs.nodes[-1], area.height - pane - STORY_ROWS_MIN)
+    nodes = min(needs.nodes[-1], area.height - pane - WHAT_HAPPENED_ROWS_MIN)
     if nodes < needs.nodes[0]:
         nodes = needs.nodes[0] if (is_figure or needs.is_at_nodes) and area.height - needs.nodes[0] >= pane else 1
     spare = area.height - nodes - pane
     if not is_figure:
-        story = max(0, min(spare, STORY_ROWS if spare > 2 * STORY_ROWS else STORY_ROWS_MIN))
-        spare -= story
+        what_happened = max(
+            0, min(spare, WHAT_HAPPENED_ROWS if spare > 2 * WHAT_HAPPENED_ROWS else WHAT_HAPPENED_ROWS_MIN)
+        )
+        spare -= what_happened
         for_list = min(LIST_EXTRA_ROWS, max(0, spare - 1))  # the first spare row is for the note on the tasks
         nodes += rows_for_tasks(needs, nodes, spare - for_list)
-        return stack_panes(area, [(NODES, nodes), (STORY, story), (needs.active, area.height)])[0]
-    story = STORY_ROWS + 2 if needs.height + 2 >= TALL else STORY_ROWS - 1
-    nodes += rows_for_tasks(needs, nodes, spare - max(story, needs.notice) - _rows_kept_for_chart(needs))
+        return stack_panes(area, [(NODES, nodes), (WHAT_HAPPENED, what_happened), (needs.active, area.height)])[0]
+    what_happened = WHAT_HAPPENED_ROWS + 2 if needs.height + 2 >= TALL else WHAT_HAPPENED_ROWS - 1
+    nodes += rows_for_tasks(needs, nodes, spare - max(what_happened, needs.notice) - _rows_kept_for_chart(needs))
     spare = area.height - nodes - pane
-    shows_services = needs.services and spare >= STORY_ROWS and area.width >= STORY_WIDTH_MIN + BRIEF_SERVICES_WIDTH
+    shows_services = (
+        needs.services and spare >= WHAT_HAPPENED_ROWS and area.width >= WHAT_HAPPENED_WIDTH_MIN + BRIEF_SERVICES_WIDTH
+    )
     if shows_services:
-        story = STORY_ROWS + 2
-    writes = CHART_ROWS if spare >= 2 * STORY_ROWS + 1 else int(spare > max(story, needs.notice))
-    if spare - _rows_kept_for_chart(needs) >= STORY_ROWS_MIN:
+        what_happened = WHAT_HAPPENED_ROWS + 2
+    writes = CHART_ROWS if spare >= 2 * WHAT_HAPPENED_ROWS + 1 else int(spare > max(what_happened, needs.notice))
+    if spare - _rows_kept_for_chart(needs) >= WHAT_HAPPENED_ROWS_MIN:
         writes = max(writes, _rows_kept_for_chart(needs))
-    if spare - writes >= 2 * STORY_ROWS + needs.managers:
+    if spare - writes >= 2 * WHAT_HAPPENED_ROWS + needs.managers:
         pane += needs.managers - 1
-    regions = stack_panes(area, [(NODES, nodes), (RAFT, pane), (WRITES, writes), (STORY, area.height)])[0]
+    regions = stack_panes(area, [(NODES, nodes), (RAFT, pane), (WRITES, writes), (WHAT_HAPPENED, area.height)])[0]
     if shows_services:
-        regions[STORY], regions[SERVICES] = regions[STORY].split_vertical(area.width - BRIEF_SERVICES_WIDTH)
+        regions[WHAT_HAPPENED], regions[SERVICES] = regions[WHAT_HAPPENED].split_vertical(
+            area.width - BRIEF_SERVICES_WIDTH
+        )
     return regions
 
 
 def _arrange_wide_raft(needs: PaneNeeds, area: Region) -> Regions:
-    """Stack the nodes, the log, the write graph, the story beside the services, and one more pane.
+    """Stack the nodes, the log, the write graph, "What happened" beside the services, and one more pane.
 
     The graph is dropped if the user has selected Tasks, Output or Events, and the log if Tasks needs its room.
     """
     log = needs.managers + TABLE_EDGES
-    story = STORY_ROWS + 2
+    what_happened = WHAT_HAPPENED_ROWS + 2
     lower_rows = {TASKS: TASK_LIST_ROWS, OUTPUT: LIST_ROWS_MIN + 1, EVENTS: LIST_ROWS_MIN + 1}.get(
-        needs.active, STORY_ROWS
+        needs.active, WHAT_HAPPENED_ROWS
     )
-    if needs.active == TASKS and _rows_below_log(needs) - needs.task_rows < story + lower_rows:
+    if needs.active == TASKS and _rows_below_log(needs) - needs.task_rows < what_happened + lower_rows:
         log = 0
     is_list_selected = needs.active in (TASKS, OUTPUT, EVENTS)
     kept = 0 if is_list_selected else _rows_kept_for_chart(needs)
     nodes = needs.nodes[-1]
     if not (needs.lists_entries and log):
-        nodes += rows_for_tasks(needs, nodes, area.height - nodes - log - story - lower_rows - kept)
-    story = max(story, min((needs.services or 0) + TABLE_EDGES, _rows_below_log(needs) // 2))
+        nodes += rows_for_tasks(needs, nodes, area.height - nodes - log - what_happened - lower_rows - kept)
+    what_happened = max(what_happened, min((needs.services or 0) + TABLE_EDGES, _rows_below_log(needs) // 2))
     blank_rows = needs.managers - 1
-    is_spacious = area.height >= SPACIOUS and area.height - nodes - log - blank_rows >= story + lower_rows + STORY_ROWS
+    is_spacious = (
+        area.height >= SPACIOUS
+        and area.height - nodes - log - blank_rows >= what_happened + lower_rows + WHAT_HAPPENED_ROWS
+    )
     if log and is_spacious:
         log += blank_rows
     if log and needs.lists_entries:
-        log = max(log, area.height - nodes - 2 * STORY_ROWS - 2)
+        log = max(log, area.height - nodes - 2 * WHAT_HAPPENED_ROWS - 2)
     regions, area = stack_panes(area, [(NODES, nodes), (RAFT, log)])
-    most = max(area.height // 2, min(story, area.height - lower_rows))
-    story = min(most, max(story + STORY_ROWS * is_spacious, (needs.services or 0) + TABLE_EDGES))
+    most = max(area.height // 2, min(what_happened, area.height - lower_rows))
+    what_happened = min(
+        most, max(what_happened + WHAT_HAPPENED_ROWS * is_spacious, (needs.services or 0) + TABLE_EDGES)
+    )
     writes = 0 if is_list_selected else CHART_ROWS
-    if area.height - story - writes < STORY_ROWS:
-        writes = kept or int(bool(writes) and area.height - story > STORY_ROWS)
+    if area.height - what_happened - writes < WHAT_HAPPENED_ROWS:
+        writes = kept or int(bool(writes) and area.height - what_happened > WHAT_HAPPENED_ROWS)
     lower = TASKS if needs.active == TASKS else needs.lower
-    regions |= stack_panes(area, [(WRITES, writes), (STORY, story), (lower, area.height)])[0]
+    regions |= stack_panes(area, [(WRITES, writes), (WHAT_HAPPENED, what_happened), (lower, area.height)])[0]
     if needs.services is not None or needs.active == SERVICES:
-        regions[STORY], regions[SERVICES] = regions[STORY].split_vertical(area.width // 2)
+        regions[WHAT_HAPPENED], regions[SERVICES] = regions[WHAT_HAPPENED].split_vertical(area.width // 2)
     return regions
 
 
 def _arrange_retelling(needs: PaneNeeds, area: Region) -> Regions:
     """Place the steps of an election right below the cards that they are about, and the log if there is room."""
-    nodes = max(1, min(needs.nodes[-1], area.height - STORY_ROWS_MIN))
+    nodes = max(1, min(needs.nodes[-1], area.height - WHAT_HAPPENED_ROWS_MIN))
     log = needs.managers + TABLE_EDGES
-    story = area.height - nodes - log
-    story = min(story, RETELLING_ROWS_MAX) if story >= RETELLING_ROWS_MIN else area.height
-    return stack_panes(area, [(NODES, nodes if nodes >= needs.nodes[0] else 1), (STORY, story), (RAFT, area.height)])[0]
+    what_happened = area.height - nodes - log
+    what_happened = min(what_happened, RETELLING_ROWS_MAX) if what_happened >= RETELLING_ROWS_MIN else area.height
+    return stack_panes(
+        area, [(NODES, nodes if nodes >= needs.nodes[0] else 1), (WHAT_HAPPENED, what_happened), (RAFT, area.height)]
+    )[0]
 
 
 def _arrange_services(needs: PaneNeeds, area: Region) -> Regions:
     """Place the services on the left, and their output or the selected pane on the right."""
-    regions, area = stack_panes(area, [(NODES, int(needs.shows_nodes or needs.is_at_nodes)), (STORY, needs.notice)])
+    regions, area = stack_panes(
+        area, [(NODES, int(needs.shows_nodes or needs.is_at_nodes)), (WHAT_HAPPENED, needs.notice)]
+    )
     if needs.active in (RAFT, TASKS) and area.width < WIDE:
         return regions | {needs.active: area}
     left, right = area.split_vertical(needs.program_list_width)
@@ -185,8 +200,8 @@ def _arrange_services(needs: PaneNeeds, area: Region) -> Regions:
 def _arrange_swarm(needs: PaneNeeds, area: Region) -> Regions:
     services = min(area.height // 5, max(1, needs.services or 0)) + TABLE_EDGES
     nodes = needs.nodes[-1] if area.height - needs.nodes[-1] - services - needs.notice > TABLE_EDGES + 1 else 1
-    nodes += rows_for_tasks(needs, nodes, area.height - nodes - services - STORY_ROWS_MIN - LIST_ROWS_MIN)
-    regions, area = stack_panes(area, [(NODES, nodes), (STORY, needs.notice), (SERVICES, services)])
+    nodes += rows_for_tasks(needs, nodes, area.height - nodes - services - WHAT_HAPPENED_ROWS_MIN - LIST_ROWS_MIN)
+    regions, area = stack_panes(area, [(NODES, nodes), (WHAT_HAPPENED, needs.notice), (SERVICES, services)])
     has_room_for_both = not needs.task_rows or area.height + needs.notice >= 2 * LIST_ROWS_MIN  # cards name the tasks
     if needs.height + 2 >= TALL and has_room_for_both:
         return regions | stack_panes(area, [(TASKS, area.height // 2), (needs.lower, area.height)])[0]

@@ -41,7 +41,7 @@ class Backend(Protocol):
         """Fetch the recent journal of each node and of the host (key ""). Empty if the host does not respond."""
 
     async def complete_names(self, kind: str, prefix: str) -> Sequence[str]:
-        """Fetch completion candidates of a kind that the picture lacks, such as kv keys."""
+        """Fetch completion candidates of a kind that the snapshot lacks, such as kv keys."""
 
     def command_names(self) -> Sequence[str]:
         """Return the names of all commands, for completion."""

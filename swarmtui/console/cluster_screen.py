@@ -15,7 +15,7 @@ from textual.message import Message
 from textual.screen import Screen
 from textual.widgets import Input
 
-from swarmtui.console.arrangement import NODES, STORY, WRITES, PaneNeeds, Regions, arrange
+from swarmtui.console.arrangement import NODES, WHAT_HAPPENED, WRITES, PaneNeeds, Regions, arrange
 from swarmtui.console.drawing.ink import Span
 from swarmtui.console.hints import Hints
 from swarmtui.console.keys.commands import KeyTarget
@@ -40,7 +40,7 @@ from swarmtui.console.panes.status_line import StatusLine, trouble_badge
 from swarmtui.console.panes.task_list import TaskList
 from swarmtui.console.panes.time_bar import TimeBar, frame_title
 from swarmtui.console.panes.too_small import HEIGHT_MIN, WIDTH_MIN, TooSmall
-from swarmtui.console.panes.what_happened import NOTICE_ROWS_MAX, Story
+from swarmtui.console.panes.what_happened import NOTICE_ROWS_MAX, WhatHappenedPane
 from swarmtui.console.panes.write_pane import WritePane
 from swarmtui.console.terminal.textual_internals import remove_empty_toasts
 from swarmtui.console.view import View
@@ -86,7 +86,7 @@ class ClusterScreen(Screen[None]):
         self._hints = Hints()
         self.status = StatusLine(id="status")
         self.nodes = NodeStrip(id="nodes")
-        self.story = Story(id="story")
+        self.what_happened = WhatHappenedPane(id="what-happened")
         self.writes = WritePane(id="writes")
         self.menu = CommandMenu(id="menu")
         self.log_grid = LogGrid(id="raft")
@@ -113,7 +113,12 @@ class ClusterScreen(Screen[None]):
         self._is_show_due = False
         self._wants_nodes = False  # whether the user moved the focus to the nodes
         self._arranged: PaneNeeds | None = None
-        self._placed: dict[int, FramedPane] = {NODES: self.nodes, **self.panes, WRITES: self.writes, STORY: self.story}
+        self._placed: dict[int, FramedPane] = {
+            NODES: self.nodes,
+            **self.panes,
+            WRITES: self.writes,
+            WHAT_HAPPENED: self.what_happened,
+        }
         self._body = _Body(*self._placed.values(), id="panes")
 
     def compose(self) -> ComposeResult:
@@ -123,16 +128,16 @@ class ClusterScreen(Screen[None]):
 
     def show(self, view: View) -> None:
         """Pass the view to every widget. Each one repaints only its changed lines."""
-        self._view, picture = view, view.picture
-        self.set_class(picture.connection is ConnectionState.STALE, "-stale")
+        self._view, snapshot = view, view.snapshot
+        self.set_class(snapshot.connection is ConnectionState.STALE, "-stale")
         current_pane = self.current_pane
         for pane in (self.nodes, *self.panes.values()):
             pane.is_current_pane = pane is current_pane
         self._wants_nodes = current_pane is self.nodes
         self.status.shows_raft = (
-            self.pane_layout is not ScreenLayout.SERVICES or len(picture.managers) > 1 or self.is_swarm
+            self.pane_layout is not ScreenLayout.SERVICES or len(snapshot.managers) > 1 or self.is_swarm
         )
-        self.story.shows_trouble = self.status.shows_raft or not trouble_badge(view, self.size.width)
+        self.what_happened.shows_trouble = self.status.shows_raft or not trouble_badge(view, self.size.width)
         if self.service_list.offers_all and view.held_at is None:
             is_reading = not self.output_view.following or isinstance(self.focused, Input)
             self.service_list.select_new_crash(view, may_move=self._is_list_beside_output and not is_reading)
@@ -140,18 +145,18 @@ class ClusterScreen(Screen[None]):
         service, task = self.service_list.chosen(), self.task_list.chosen()
         if task is None or task.past:
             self._scrolled_to_service = ""
-        self.story.service = service.name if service is not None else ""
-        is_new_service = self.story.service != self._scrolled_to_service
+        self.what_happened.service = service.name if service is not None else ""
+        is_new_service = self.what_happened.service != self._scrolled_to_service
         if is_new_service and current_pane is self.service_list and self.task_list.display:
-            self._scrolled_to_service = self.story.service
+            self._scrolled_to_service = self.what_happened.service
             self.task_list.scroll_to_service(self._scrolled_to_service)
         self._arrange()
         for widget in (self.status, self.nodes, *self.panes.values(), self.writes, self.too_small, self.menu):
             widget.show(view)
-        self.key_bar.offers_replay = self.shows_hint and view.held_at is None and has_fresh_election(picture)
-        self.story.hint = self._hints.hint(view, self.target, self.key_hint) if self.shows_hint else ()
-        self.story.drawn_tasks = self.nodes.drawn_tasks if self.nodes.display else set()
-        self.story.show(view)
+        self.key_bar.offers_replay = self.shows_hint and view.held_at is None and has_fresh_election(snapshot)
+        self.what_happened.hint = self._hints.hint(view, self.target, self.key_hint) if self.shows_hint else ()
+        self.what_happened.drawn_tasks = self.nodes.drawn_tasks if self.nodes.display else set()
+        self.what_happened.show(view)
         self._clear_stale_notifications(view)
         self.key_bar.is_output = current_pane is self.output_view
         self.key_bar.is_at_all_services = self.selected_output == EVERYTHING
@@ -174,7 +179,7 @@ class ClusterScreen(Screen[None]):
 
     def _clear_stale_notifications(self, view: View) -> None:
         """Clear the notifications when a new banner appears, so that they do not cover it."""
-        if (banner := view.picture.banner) is not None and banner.since > self._banner_since:
+        if (banner := view.snapshot.banner) is not None and banner.since > self._banner_since:
             self._banner_since = banner.since
             self.app.clear_notifications()
         remove_empty_toasts(self)
@@ -243,13 +248,13 @@ class ClusterScreen(Screen[None]):
             pane.hidden_tabs, pane.shows_echo = tabs if number == corner else (), number == corner
 
     def _layout_needs(self, view: View) -> PaneNeeds:
-        picture, screen = view.picture, self.app.size
+        snapshot, screen = view.snapshot, self.app.size
         width, height = self._body.size if self._body.size else (screen.width, screen.height - 2)
-        has_notice = self.pane_layout is not ScreenLayout.RAFT or picture.has_warnings
-        is_retold = view.retelling is not None  # then the cards and the story must be in sight
+        has_notice = self.pane_layout is not ScreenLayout.RAFT or snapshot.has_warnings
+        is_retold = view.retelling is not None  # then the cards and "What happened" must be in sight
         self.nodes.screen_height = screen.height
         self.nodes.is_full = self.is_full and not is_retold
-        node_heights, task_rows = self.nodes.heights(picture, width)
+        node_heights, task_rows = self.nodes.heights(snapshot, width)
         return PaneNeeds(
             layout=ScreenLayout.RAFT if is_retold else self.pane_layout,
             width=width,
@@ -259,15 +264,15 @@ class ClusterScreen(Screen[None]):
             is_full=self.is_full and not is_retold,
             nodes=node_heights,
             task_rows=task_rows,
-            has_connections=picture.has_connections,
-            shows_nodes=len(picture.nodes) > 1 and self.status.shows_raft,
+            has_connections=snapshot.has_connections,
+            shows_nodes=len(snapshot.nodes) > 1 and self.status.shows_raft,
             is_at_nodes=self._wants_nodes,
-            managers=len(picture.managers),
+            managers=len(snapshot.managers),
             lists_entries=self.log_grid.shows_list and not is_retold,
-            services=None if self.hides_services or is_retold else len(picture.services),
-            program_list_width=program_list_width(picture, width),
+            services=None if self.hides_services or is_retold else len(snapshot.services),
+            program_list_width=program_list_width(snapshot, width),
             is_retold=is_retold,
-            notice=self.story.notice_height(view, width) if has_notice else 0,
+            notice=self.what_happened.notice_height(view, width) if has_notice else 0,
         )
 
     def show_pane(self, number: int, *, focus: bool = True) -> None:
@@ -286,7 +291,7 @@ class ClusterScreen(Screen[None]):
         if number and self._view is not None:
             self.panes[number].activate(self._view)
             if opens_tasks:
-                self.task_list.open_at(selected, self._view.picture)
+                self.task_list.open_at(selected, self._view.snapshot)
         if focus:  # focus immediately, because the next key may act on this pane's selection
             self.set_focus(self.panes[number] if number else self.nodes)
         self._schedule_repaint()

@@ -7,7 +7,7 @@ from textwrap import TextWrapper
 
 from swarmtui.console.drawing.ink import one_line
 from swarmtui.console.keys.commands import KeyTarget
-from swarmtui.console.model.cluster_snapshot import NodeRow, Picture
+from swarmtui.console.model.cluster_snapshot import ClusterSnapshot, NodeRow
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.console.model.services import ServiceRow, TaskRow, describe_path
 from swarmtui.console.output_follower import EVERYTHING
@@ -20,27 +20,29 @@ from swarmtui.util.durations import clock_text, format_age
 LINE_WIDTH = 70  # in characters; longer text is wrapped
 
 
-def detail_lines(target: KeyTarget, picture: Picture, *, utc: bool = False, is_shared: bool = False) -> list[str]:
+def detail_lines(
+    target: KeyTarget, snapshot: ClusterSnapshot, *, utc: bool = False, is_shared: bool = False
+) -> list[str]:
     """Return the target's detail page, preceded by any fault warnings. A shared screen hides environment values."""
-    warnings = [("warning", f"{fault.text}: {warning}") for fault in picture.faults for warning in fault.warnings]
-    return [*_format_fields(warnings), *[""] * bool(warnings), *_target_lines(target, picture, utc, is_shared)]
+    warnings = [("warning", f"{fault.text}: {warning}") for fault in snapshot.faults for warning in fault.warnings]
+    return [*_format_fields(warnings), *[""] * bool(warnings), *_target_lines(target, snapshot, utc, is_shared)]
 
 
-def _target_lines(target: KeyTarget, picture: Picture, utc: bool, is_shared: bool) -> list[str]:
-    if target.kind == "node" and (node := picture.node(target.name)) is not None:
-        return _node_lines(node, picture)
-    if target.kind == "service" and (service := picture.service(target.name)) is not None:
-        return _service_lines(service, picture, is_shared or not picture.can.is_local)
-    if target.kind == "task" and (task := picture.task(target.id)) is not None:
-        return _format_fields(_task_fields(task, picture, utc))
+def _target_lines(target: KeyTarget, snapshot: ClusterSnapshot, utc: bool, is_shared: bool) -> list[str]:
+    if target.kind == "node" and (node := snapshot.node(target.name)) is not None:
+        return _node_lines(node, snapshot)
+    if target.kind == "service" and (service := snapshot.service(target.name)) is not None:
+        return _service_lines(service, snapshot, is_shared or not snapshot.can.is_local)
+    if target.kind == "task" and (task := snapshot.task(target.id)) is not None:
+        return _format_fields(_task_fields(task, snapshot, utc))
     if target == EVERYTHING:
-        return _format_fields([(service.name, service.text) for service in picture.services])
+        return _format_fields([(service.name, service.text) for service in snapshot.services])
     return [f"{target.name} no longer exists"]
 
 
-def _node_lines(node: NodeRow, picture: Picture) -> list[str]:
+def _node_lines(node: NodeRow, snapshot: ClusterSnapshot) -> list[str]:
     look = LOOKS[node.condition]
-    since = f" for {format_age(picture.now - node.since)}" if node.since is not None else ""
+    since = f" for {format_age(snapshot.now - node.since)}" if node.since is not None else ""
     fields = [
         ("state", f"{look.glyph} {look.word}{since}"),
         ("why", node.reason),
@@ -49,7 +51,7 @@ def _node_lines(node: NodeRow, picture: Picture) -> list[str]:
         ("pid", str(node.pid) if node.pid and node.condition.is_responding else ""),
         ("availability", node.availability.value),
     ]
-    if not picture.can.is_local and (record := node.record) is not None:
+    if not snapshot.can.is_local and (record := node.record) is not None:
         about = record.description
         fields += [
             ("status", f"{record.status.state}: {record.status.message}".removesuffix(": ")),
@@ -59,17 +61,17 @@ def _node_lines(node: NodeRow, picture: Picture) -> list[str]:
     elif node.is_manager:
         log_range = f"{node.first} to {node.last}, committed {node.commit}, applied {node.applied}"
         fields += [("term", str(node.term)), ("log", log_range)]
-        if (standing := picture.facts.standings.get(node.name)) is not None:
+        if (standing := snapshot.facts.standings.get(node.name)) is not None:
             fields.append(("voted for", standing.vote or "nobody in this term"))
             fields.append(("follows", "" if standing.follows == node.name else standing.follows or "nobody"))
         if node.condition in (NodeCondition.LEADER, NodeCondition.DOUBTED):  # a follower only contacts its leader
-            fields.append(("reaches", f"{len(node.reached)}/{picture.quorum.voters} managers, including itself"))
+            fields.append(("reaches", f"{len(node.reached)}/{snapshot.quorum.voters} managers, including itself"))
     lines = [*_format_fields(fields), "", "tasks"]
     return lines + ([f"  {_task_line(task)}" for task in node.tasks] or ["  none"])
 
 
-def _service_lines(service: ServiceRow, picture: Picture, hides_values: bool) -> list[str]:
-    record, tasks = picture.facts.services[service.id], picture.tasks_by_service[service.name]
+def _service_lines(service: ServiceRow, snapshot: ClusterSnapshot, hides_values: bool) -> list[str]:
+    record, tasks = snapshot.facts.services[service.id], snapshot.tasks_by_service[service.name]
     update = record.update_status
     lines = _format_fields(
         [
@@ -82,8 +84,8 @@ def _service_lines(service: ServiceRow, picture: Picture, hides_values: bool) ->
             ("update", (update.message or update.state) if update else ""),
             ("address", service.address),
             ("ports", service.ports),
-            *_usage_fields(tasks, picture),
-            ("restarts", str(service.restarts) if picture.can.is_local else ""),
+            *_usage_fields(tasks, snapshot),
+            ("restarts", str(service.restarts) if snapshot.can.is_local else ""),
             ("id", service.id),
         ]
     )
@@ -108,19 +110,19 @@ def _spec_lines(service: Service, hides_values: bool) -> list[str]:
     return lines
 
 
-def _task_fields(task: TaskRow, picture: Picture, utc: bool) -> list[tuple[str, str]]:
+def _task_fields(task: TaskRow, snapshot: ClusterSnapshot, utc: bool) -> list[tuple[str, str]]:
     glyph, word, _ = task_appearance(task)
     since = ""
     if task.since:
-        since = f" for {format_age(picture.now - task.since)}, since {clock_text(task.since, picture.now, utc=utc)}"
+        since = f" for {format_age(snapshot.now - task.since)}, since {clock_text(task.since, snapshot.now, utc=utc)}"
     return [
         ("state", f"{glyph} {word}{since}"),
         ("desired", task.desired.word.lower()),
         ("why", task.state_reason),
         ("exit code", "" if task.exit_code is None else str(task.exit_code)),
-        ("restarts", str(task.restarts) if picture.can.is_local else ""),
+        ("restarts", str(task.restarts) if snapshot.can.is_local else ""),
         ("version", task.version),
-        *_usage_fields([task], picture),
+        *_usage_fields([task], snapshot),
         ("node", task.node or "none yet"),
         ("pid", str(task.pid) if task.is_running and task.pid else ""),
         ("port", str(task.port) if task.is_running and task.port else ""),
@@ -129,8 +131,8 @@ def _task_fields(task: TaskRow, picture: Picture, utc: bool) -> list[tuple[str, 
     ]
 
 
-def _usage_fields(tasks: Iterable[TaskRow], picture: Picture) -> list[tuple[str, str]]:
-    return [(name, text) for name, (text, _) in format_usage(tasks, picture).items()]
+def _usage_fields(tasks: Iterable[TaskRow], snapshot: ClusterSnapshot) -> list[tuple[str, str]]:
+    return [(name, text) for name, (text, _) in format_usage(tasks, snapshot).items()]
 
 
 def _task_line(task: TaskRow) -> str:

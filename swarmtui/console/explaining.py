@@ -27,7 +27,7 @@ def list_subjects(screen: ClusterScreen, view: View) -> list[Subject]:
     The selected node may be only the default selection. It therefore comes after an event that the user stepped to, and
     after a banner that mentions the node.
     """
-    current_pane, banner = screen.current_pane, view.picture.banner
+    current_pane, banner = screen.current_pane, view.snapshot.banner
     rows: dict[object, Subject] = {
         screen.log_grid: screen.log_grid.selected_index,
         screen.event_stream: screen.event_stream.selected_event,
@@ -45,7 +45,7 @@ def list_subjects(screen: ClusterScreen, view: View) -> list[Subject]:
 def explain_subject(subject: Subject, view: View) -> Explanation:
     # Earlier events arrive grouped by node, so sort them by time.
     events = sorted(view.events, key=lambda event: event.time)
-    facts = attrs.evolve(view.picture.facts, events=events, utc=view.utc)
+    facts = attrs.evolve(view.snapshot.facts, events=events, utc=view.utc)
     if subject is None:
         return explain_cluster(facts)
     if isinstance(subject, Event):

@@ -5,7 +5,7 @@ from __future__ import annotations
 from swarmtui.console.drawing.ink import Line
 from swarmtui.console.keys.commands import KeyTarget
 from swarmtui.console.keys.table import KeyHints
-from swarmtui.console.model.cluster_snapshot import Picture
+from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
 from swarmtui.console.panes.node_cards import has_fresh_election
 from swarmtui.console.view import View
 
@@ -21,28 +21,28 @@ class Hints:
     def hint(self, view: View, target: KeyTarget | None, keys: KeyHints) -> Line:
         if view.retelling is not None:
             self._replay_until = 0.0  # the user has found the key
-        if view.held_at is None and self._suggests_replay(view.picture):
+        if view.held_at is None and self._suggests_replay(view.snapshot):
             return _sentence(" Too fast? Press ", keys.shown["time.election"], " to watch the election again, slowly.")
-        if not view.watch and _is_untouched_leader(target, view.picture):
+        if not view.watch and _is_untouched_leader(target, view.snapshot):
             return _sentence(
                 " Try it: press ", keys.shown["target.kill"], " to kill the leader, and watch the election."
             )
         return ()
 
-    def _suggests_replay(self, picture: Picture) -> bool:
+    def _suggests_replay(self, snapshot: ClusterSnapshot) -> bool:
         """Whether to suggest it now. A user who obeyed before the tasks have moved would miss that."""
-        is_over = not picture.moves and (picture.banner is None or picture.banner.settled)
-        if not (is_over and has_fresh_election(picture)):
+        is_over = not snapshot.moves and (snapshot.banner is None or snapshot.banner.settled)
+        if not (is_over and has_fresh_election(snapshot)):
             return False
         if self._replay_until is None:
-            self._replay_until = picture.now + REPLAY_HINT_S
-        return picture.now < self._replay_until
+            self._replay_until = snapshot.now + REPLAY_HINT_S
+        return snapshot.now < self._replay_until
 
 
-def _is_untouched_leader(target: KeyTarget | None, picture: Picture) -> bool:
-    if picture.faults or picture.earlier or not picture.quorum.held or not picture.quorum.may_fail:
+def _is_untouched_leader(target: KeyTarget | None, snapshot: ClusterSnapshot) -> bool:
+    if snapshot.faults or snapshot.earlier or not snapshot.quorum.held or not snapshot.quorum.may_fail:
         return False
-    return target == KeyTarget("node", picture.leadership.name)
+    return target == KeyTarget("node", snapshot.leadership.name)
 
 
 def _sentence(before: str, key: str, after: str) -> Line:

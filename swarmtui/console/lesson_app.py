@@ -113,16 +113,16 @@ class LessonApp(ConsoleApp):
 
     def view(self) -> View:
         view = super().view()
-        picture = show_timers_to_scale(view.picture)
+        snapshot = show_timers_to_scale(view.snapshot)
         if not self.main_screen.status.shows_health:
-            picture = hide_earlier_votes(hide_health_warnings(picture), self.state.model.incidents.opened_at)
-        return attrs.evolve(view, picture=picture)
+            snapshot = hide_earlier_votes(hide_health_warnings(snapshot), self.state.model.incident_tracker.opened_at)
+        return attrs.evolve(view, snapshot=snapshot)
 
     def _hide_distractions(self) -> None:
         """Hide what is irrelevant to the lesson, until its last page invites the student to experiment."""
         is_over = self.course.page.is_last
         alarms = self.main_screen.status.shows_health = self.course.lesson.alarms or is_over
-        self.main_screen.use_arrangement(partial(arrange_lesson, shows_story=alarms), shows_tabs=is_over)
+        self.main_screen.use_arrangement(partial(arrange_lesson, shows_what_happened=alarms), shows_tabs=is_over)
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
         if action in ("turn_page", "escape") and self.focused is self.panel.answer:

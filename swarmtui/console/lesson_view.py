@@ -10,10 +10,10 @@ from swarmtui.console.arrangement import (
     BRIEF_CHART_ROWS,
     LIST_ROWS_MIN,
     NODES,
-    STORY,
-    STORY_ROWS,
-    STORY_ROWS_MIN,
     TABLE_EDGES,
+    WHAT_HAPPENED,
+    WHAT_HAPPENED_ROWS,
+    WHAT_HAPPENED_ROWS_MIN,
     WRITES,
     PaneNeeds,
     Regions,
@@ -22,14 +22,14 @@ from swarmtui.console.arrangement import (
     stack_panes,
 )
 from swarmtui.console.layouts import RAFT, ScreenLayout
-from swarmtui.console.model.cluster_snapshot import CurrentLeader, Picture
+from swarmtui.console.model.cluster_snapshot import ClusterSnapshot, CurrentLeader
 from swarmtui.console.model.node_condition import NodeCondition
 
 
-def arrange_lesson(needs: PaneNeeds, *, shows_story: bool) -> Regions:
-    """Place the cards and the lesson's pane, plus the log and the story if they fit.
+def arrange_lesson(needs: PaneNeeds, *, shows_what_happened: bool) -> Regions:
+    """Place the cards and the lesson's pane, plus the log and "What happened" if they fit.
 
-    The chart is shown only in a lesson whose service has users, and then comes before the story.
+    The chart is shown only in a lesson whose service has users, and then comes before "What happened".
     """
     if needs.is_full or needs.layout is not ScreenLayout.RAFT:
         return arrange(needs)
@@ -42,46 +42,50 @@ def arrange_lesson(needs: PaneNeeds, *, shows_story: bool) -> Regions:
     if needs.has_connections and needs.height - nodes - pane >= BRIEF_CHART_ROWS:
         chart = BRIEF_CHART_ROWS
     spare = needs.height - nodes - pane - chart
-    story = min(spare, STORY_ROWS) if shows_story and spare >= (STORY_ROWS_MIN if is_figure else STORY_ROWS) else 0
+    what_happened = (
+        min(spare, WHAT_HAPPENED_ROWS)
+        if shows_what_happened and spare >= (WHAT_HAPPENED_ROWS_MIN if is_figure else WHAT_HAPPENED_ROWS)
+        else 0
+    )
     if needs.services:
-        nodes += rows_for_tasks(needs, nodes, spare - story)
+        nodes += rows_for_tasks(needs, nodes, spare - what_happened)
         spare = needs.height - nodes - pane - chart
     spaced_log = log + needs.managers - 1
-    if is_figure and story:
+    if is_figure and what_happened:
         heights = [
-            (RAFT, spaced_log if spaced_log - log <= spare - story else log),
+            (RAFT, spaced_log if spaced_log - log <= spare - what_happened else log),
             (WRITES, chart),
-            (STORY, needs.height),
+            (WHAT_HAPPENED, needs.height),
         ]
     else:
-        above = [(RAFT, spaced_log)] if needs.active != RAFT and spaced_log <= spare - story else []
-        heights = [*above, (WRITES, chart), (STORY, story), (needs.active, needs.height)]
+        above = [(RAFT, spaced_log)] if needs.active != RAFT and spaced_log <= spare - what_happened else []
+        heights = [*above, (WRITES, chart), (WHAT_HAPPENED, what_happened), (needs.active, needs.height)]
     return stack_panes(Region(0, 0, needs.width, needs.height), [(NODES, nodes), *heights])[0]
 
 
-def show_timers_to_scale(picture: Picture) -> Picture:
-    """Return the picture with one scale for all election timers, so that the shortest bar runs out first."""
-    longest_s = max((node.timer[1] for node in picture.nodes if node.timer), default=0.0)
-    nodes = (attrs.evolve(node, timer=(node.timer[0], longest_s)) if node.timer else node for node in picture.nodes)
-    return attrs.evolve(picture, nodes=tuple(nodes))
+def show_timers_to_scale(snapshot: ClusterSnapshot) -> ClusterSnapshot:
+    """Return the snapshot with one scale for all election timers, so that the shortest bar runs out first."""
+    longest_s = max((node.timer[1] for node in snapshot.nodes if node.timer), default=0.0)
+    nodes = (attrs.evolve(node, timer=(node.timer[0], longest_s)) if node.timer else node for node in snapshot.nodes)
+    return attrs.evolve(snapshot, nodes=tuple(nodes))
 
 
-def hide_earlier_votes(picture: Picture, opened_at: float) -> Picture:
-    """Return the picture without the votes of an election that nobody saw. They would read as votes on an entry."""
-    if all(led_at >= opened_at for _, _, led_at in picture.leaders[-1:]):
-        return picture
-    term = picture.leaders[-1][1]
-    nodes = (attrs.evolve(node, votes=frozenset()) if node.term == term else node for node in picture.nodes)
-    return attrs.evolve(picture, nodes=tuple(nodes))
+def hide_earlier_votes(snapshot: ClusterSnapshot, opened_at: float) -> ClusterSnapshot:
+    """Return the snapshot without the votes of an election that nobody saw. They would read as votes on an entry."""
+    if all(led_at >= opened_at for _, _, led_at in snapshot.leaders[-1:]):
+        return snapshot
+    term = snapshot.leaders[-1][1]
+    nodes = (attrs.evolve(node, votes=frozenset()) if node.term == term else node for node in snapshot.nodes)
+    return attrs.evolve(snapshot, nodes=tuple(nodes))
 
 
-def hide_health_warnings(picture: Picture) -> Picture:
-    """Return the picture without warnings: managers show their self-reported roles, and the health is unknown."""
+def hide_health_warnings(snapshot: ClusterSnapshot) -> ClusterSnapshot:
+    """Return the snapshot without warnings: managers show their self-reported roles, and the health is unknown."""
     nodes = tuple(
         attrs.evolve(node, condition=NodeCondition.LEADER) if node.condition is NodeCondition.DOUBTED else node
-        for node in picture.nodes
+        for node in snapshot.nodes
     )
-    leadership = picture.leadership
+    leadership = snapshot.leadership
     if not leadership.name and leadership.claims:
         leadership = CurrentLeader(*max(leadership.claims, key=lambda claim: claim[1]))
-    return attrs.evolve(picture, nodes=nodes, leadership=leadership, quorum=replace(picture.quorum, known=False))
+    return attrs.evolve(snapshot, nodes=nodes, leadership=leadership, quorum=replace(snapshot.quorum, known=False))

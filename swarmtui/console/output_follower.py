@@ -6,9 +6,9 @@ from collections.abc import Sequence
 
 from swarmtui.console.backend import Backend
 from swarmtui.console.keys.commands import KeyTarget
-from swarmtui.console.model.cluster_snapshot import Picture
+from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
 from swarmtui.console.model.exit_marks import marks_of
-from swarmtui.console.model.output_buffer import OutputBook
+from swarmtui.console.model.output_buffer import OutputBuffer
 from swarmtui.console.model.services import TaskRow
 from swarmtui.objects.states import TaskState
 
@@ -20,11 +20,11 @@ EVERYTHING = KeyTarget("all", "all services")
 class OutputFollower:
     """Keeps the backend following the output of the target's current tasks."""
 
-    def __init__(self, backend: Backend, book: OutputBook) -> None:
+    def __init__(self, backend: Backend, output: OutputBuffer) -> None:
         self.target: KeyTarget | None = None
         self._more: tuple[KeyTarget, ...] = ()
         self._backend = backend
-        self._book = book
+        self._output = output
         self._wanted: list[tuple[str, str]] = []  # (node name, task ID)
         self._tasks: Sequence[TaskRow] = ()
 
@@ -32,42 +32,42 @@ class OutputFollower:
     def targets(self) -> tuple[KeyTarget, ...]:
         return () if self.target is None else (self.target, *self._more)
 
-    def follow(self, target: KeyTarget, picture: Picture, *more: KeyTarget) -> None:
+    def follow(self, target: KeyTarget, snapshot: ClusterSnapshot, *more: KeyTarget) -> None:
         self.target, self._more = target, more
-        self._book.reset(" ".join(one.name for one in (target, *more)))
-        self._follow_tasks(picture, restart=True)
+        self._output.reset(" ".join(one.name for one in (target, *more)))
+        self._follow_tasks(snapshot, restart=True)
 
-    def update(self, picture: Picture) -> None:
+    def update(self, snapshot: ClusterSnapshot) -> None:
         """Update the followed tasks, because some may have been replaced."""
-        if self.target is not None and picture.tasks is not self._tasks:
-            self._follow_tasks(picture, restart=False)
+        if self.target is not None and snapshot.tasks is not self._tasks:
+            self._follow_tasks(snapshot, restart=False)
 
-    def _follow_tasks(self, picture: Picture, *, restart: bool) -> None:
-        self._tasks = picture.tasks
-        tasks = meant = output_tasks(self.targets, picture)
-        if not picture.can.is_local:
+    def _follow_tasks(self, snapshot: ClusterSnapshot, *, restart: bool) -> None:
+        self._tasks = snapshot.tasks
+        tasks = meant = output_tasks(self.targets, snapshot)
+        if not snapshot.can.is_local:
             services = list(dict.fromkeys(task.service for task in tasks))[:SWARM_SERVICES_MAX]
             tasks = [task for task in tasks if task.service in services]
         tasks = tasks[:FOLLOWED_TASKS_MAX]
-        self._book.left_out = sum(not task.past for task in meant) - sum(not task.past for task in tasks)
+        self._output.left_out = sum(not task.past for task in meant) - sum(not task.past for task in tasks)
         wanted = [(task.node, task.id) for task in tasks]
         is_changed, self._wanted = wanted != self._wanted or restart, wanted
         for task in tasks if is_changed else ():
-            self._book.set_label(task.id, _label(task, picture), task.ink)
+            self._output.set_label(task.id, _label(task, snapshot), task.ink)
         for mark in marks_of(tasks):  # before any line of a new task can arrive
-            self._book.add_mark(mark)
+            self._output.add_mark(mark)
         if is_changed:
             self._backend.follow_output(wanted, restart=restart)
 
 
-def _label(task: TaskRow, picture: Picture) -> str:
+def _label(task: TaskRow, snapshot: ClusterSnapshot) -> str:
     """Return the label for a task's output lines, omitting the slot or the node if there is only one."""
-    if len(picture.nodes) > 1:
+    if len(snapshot.nodes) > 1:
         return task.name if task.name.endswith(f".{task.node}") else f"{task.name}@{task.node}"
-    return task.name if len({one.name for one in picture.tasks_by_service[task.service]}) > 1 else task.service
+    return task.name if len({one.name for one in snapshot.tasks_by_service[task.service]}) > 1 else task.service
 
 
-def output_tasks(targets: Sequence[KeyTarget], picture: Picture) -> list[TaskRow]:
+def output_tasks(targets: Sequence[KeyTarget], snapshot: ClusterSnapshot) -> list[TaskRow]:
     """Return the targets' started tasks, current ones first.
 
     Past attempts are included: a task can crash before it is seen running, and then its output matters most.
@@ -78,11 +78,11 @@ def output_tasks(targets: Sequence[KeyTarget], picture: Picture) -> list[TaskRow
             return task.id == target.id if target.id else task.name == target.name
         return target == EVERYTHING or target.name == (task.service if target.kind == "service" else task.node)
 
-    started = (task for task in picture.tasks if task.node and task.state >= TaskState.STARTING)
+    started = (task for task in snapshot.tasks if task.node and task.state >= TaskState.STARTING)
     return sorted((task for task in started if any(matches(one, task) for one in targets)), key=lambda task: task.past)
 
 
-def last_exited_task(target: KeyTarget, picture: Picture) -> TaskRow | None:
+def last_exited_task(target: KeyTarget, snapshot: ClusterSnapshot) -> TaskRow | None:
     """Return the last failed, or else last exited, task of a node, a service or a task's slot."""
-    ended = [task for task in output_tasks([KeyTarget(target.kind, target.name)], picture) if task.state.is_terminal]
+    ended = [task for task in output_tasks([KeyTarget(target.kind, target.name)], snapshot) if task.state.is_terminal]
     return max(ended, key=lambda task: (task.state is TaskState.FAILED, task.since), default=None)

@@ -11,7 +11,7 @@ from collections.abc import Callable
 from swarmtui.client.recording_file import RecordingError
 from swarmtui.console.actions.context import KeyContext
 from swarmtui.console.history.recorder import log_tail_requests
-from swarmtui.console.model.cluster_snapshot import ConnectionState, Picture
+from swarmtui.console.model.cluster_snapshot import ClusterSnapshot, ConnectionState
 from swarmtui.console.panes.line_widget import LineWidget
 
 MODAL_TICKS = 10  # ticks between repaints while a dialog is open
@@ -22,11 +22,11 @@ ACTIVE_TICKS = 10  # for how long each tick repaints after a key, a click or a m
 TIMER_VISIBLE_S = 0.15  # an election timer that is reset sooner, as by the default heartbeat, would only flicker
 
 
-def is_steady(picture: Picture) -> bool:
-    """Whether the picture has none of the durations that are counted in fractions of a second."""
-    if picture.connection is ConnectionState.DOWN:
+def is_steady(snapshot: ClusterSnapshot) -> bool:
+    """Whether the snapshot has none of the durations that are counted in fractions of a second."""
+    if snapshot.connection is ConnectionState.DOWN:
         return True
-    return picture.quorum.held and (picture.banner is None or picture.banner.settled)
+    return snapshot.quorum.held and (snapshot.banner is None or snapshot.banner.settled)
 
 
 class Painter:
@@ -84,10 +84,10 @@ class Painter:
         time_key = self._time_key()
         view = self._context.view()
         self._state.news.clear()
-        self._state.output_follower.update(view.picture)
+        self._state.output_follower.update(view.snapshot)
         self._screen.show(view)
         self._request_shown_entries()
-        if view.held_at is None and is_steady(view.picture):
+        if view.held_at is None and is_steady(view.snapshot):
             self._steady_at = time_key
 
     @property

@@ -19,7 +19,7 @@ from swarmtui.console.backend import LazyBackend
 from swarmtui.console.history.replay import Replay
 from swarmtui.console.history.travel import NoSuchMoment
 from swarmtui.console.keys.commands import Invocation
-from swarmtui.console.model.cluster_snapshot import Picture
+from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
 from swarmtui.console.state import ConsoleState
 from swarmtui.console.terminal.running import run_on_terminal
 from swarmtui.console.terminal.screen_files import save_screen, screen_text
@@ -40,8 +40,8 @@ class ReplayDispatcher(CommandDispatcher):
 class ReplayState(ConsoleState):
     """The state of a replay, where the held moment takes the place of the live cluster."""
 
-    def live_picture(self) -> Picture:
-        return self.travel.hold().picture
+    def live_snapshot(self) -> ClusterSnapshot:
+        return self.travel.hold().snapshot
 
     def observe(self, observation: object) -> None:
         """Ignore the observation. The recording is never changed, so a new marker lasts only until the replay ends."""

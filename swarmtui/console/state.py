@@ -13,7 +13,7 @@ from swarmtui.console.feed import Buffer
 from swarmtui.console.history.recorder import Recorder
 from swarmtui.console.history.travel import Travel
 from swarmtui.console.keys.commands import Invocation
-from swarmtui.console.model.cluster_snapshot import Picture
+from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.news import News
 from swarmtui.console.model.observations import LogSeen, Observation
@@ -78,17 +78,17 @@ class ConsoleState:
         if now - since > ECHO_SECONDS:  # after that, a command stays visible only while one is running
             echo = f"{echo} …" if echo and self.pending_commands else ""
         if held is not None:
-            picture, log, events, output = held.picture, held.log, held.model.events.events, self.travel.output
+            snapshot, log, events, output = held.snapshot, held.log, held.model.events.events, self.travel.output
             if held.is_past:
-                output = output_until(output, picture.now)
-            behind, held_at = self.model.events.count - self.travel.count, held.picture.now
-            answers = held.is_past or bool(self.model.situation(now).responding_nodes)
+                output = output_until(output, snapshot.now)
+            behind, held_at = self.model.events.count - self.travel.count, held.snapshot.now
+            answers = held.is_past or bool(self.model.assessment(now).responding_nodes)
         else:
             model = self.model
-            picture, log, events, output = model.picture(now), model.log, model.events.events, model.output
+            snapshot, log, events, output = model.snapshot(now), model.log, model.events.events, model.output
             behind, held_at, answers = 0, None, True
         return View(
-            picture=picture,
+            snapshot=snapshot,
             log=log,
             events=events,
             output=output,
@@ -107,7 +107,7 @@ class ConsoleState:
             retelling=self.election_player.retelling,
         )
 
-    def live_picture(self) -> Picture:
-        """Return the current picture even if the view is held. Commands are always checked against this one."""
+    def live_snapshot(self) -> ClusterSnapshot:
+        """Return the current snapshot even if the view is held. Commands are always checked against this one."""
         self.drain_buffer()
-        return self.model.picture(self.now())
+        return self.model.snapshot(self.now())

@@ -7,11 +7,11 @@ from collections.abc import Sequence
 
 import attrs
 
-from swarmtui.console.model.cluster_snapshot import Picture
+from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
 from swarmtui.console.model.election_steps import ElectionStep
 from swarmtui.console.model.fold import Model
-from swarmtui.console.model.log_cache import LogBook
-from swarmtui.console.model.output_buffer import OutputBook
+from swarmtui.console.model.log_cache import LogCache
+from swarmtui.console.model.output_buffer import OutputBuffer
 from swarmtui.objects.events import Event
 from swarmtui.util.durations import clock_text
 from swarmtui.wire.node_calls import LogLines
@@ -58,10 +58,10 @@ class View:
     view. `echo` is the last command that was run, and the style `echo_ink` shows its outcome.
     """
 
-    picture: Picture
-    log: LogBook
+    snapshot: ClusterSnapshot
+    log: LogCache
     events: deque[Event] | Sequence[Event]
-    output: OutputBook
+    output: OutputBuffer
     now: float
     held_at: float | None = None
     time: TimeView | None = None
@@ -92,8 +92,13 @@ class HeldView:
         self.moment = moment
         self.event = event
         self.is_past = is_past
-        self.picture = model.picture(now)
-        self.log: LogBook = model.log.copy()
+        self.snapshot = model.snapshot(now)
+        self.log: LogCache = model.log.copy()
+
+    @property
+    def picture(self) -> ClusterSnapshot:
+        """An alias of `snapshot`, by which the cluster tests of release 0.9.0 read it."""
+        return self.snapshot
 
     def add_log_entries(self, node: str, answer: LogLines) -> None:
         """Add log entries that were fetched later. A view of the past skips those that were not yet committed then."""
@@ -102,8 +107,8 @@ class HeldView:
             self.log.add_entries(node, attrs.evolve(answer, lines=certain))
 
 
-def output_until(book: OutputBook, now: float) -> OutputBook:
-    earlier = book.copy()
+def output_until(output: OutputBuffer, now: float) -> OutputBuffer:
+    earlier = output.copy()
     while earlier.rows and earlier.rows[-1].time > now:
         earlier.rows.pop()
     return earlier

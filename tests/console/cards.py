@@ -1,7 +1,7 @@
 """Reads the tasks of a node as its card or its line shows them."""
 
 from swarmtui.console.drawing.task_boxes import Row, boxes_on_card, boxes_on_line
-from swarmtui.console.model.cluster_snapshot import Picture
+from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
 from swarmtui.console.panes.node_tasks import NodeTasks
 
 
@@ -9,10 +9,10 @@ def row_text(row: Row) -> str:
     return " ".join("".join(piece.text for piece in row).split())
 
 
-def card_rows(picture: Picture, name: str, width: int, height: int = 2) -> list[str]:
-    boxes = NodeTasks(picture).boxes(picture.node(name))
+def card_rows(snapshot: ClusterSnapshot, name: str, width: int, height: int = 2) -> list[str]:
+    boxes = NodeTasks(snapshot).boxes(snapshot.node(name))
     return [row_text(row) for row in boxes_on_card(boxes, width, height) if row]
 
 
-def task_line(picture: Picture, name: str) -> str:
-    return row_text(boxes_on_line(NodeTasks(picture).boxes(picture.node(name)), 200))
+def task_line(snapshot: ClusterSnapshot, name: str) -> str:
+    return row_text(boxes_on_line(NodeTasks(snapshot).boxes(snapshot.node(name)), 200))

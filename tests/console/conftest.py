@@ -55,8 +55,8 @@ class Observed:
     def now(self) -> float:
         return self.cluster.now
 
-    def picture(self) -> Any:
-        return self.model.picture(self.cluster.now)
+    def snapshot(self) -> Any:
+        return self.model.snapshot(self.cluster.now)
 
 
 @pytest.fixture

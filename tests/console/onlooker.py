@@ -19,7 +19,7 @@ import attrs
 
 from swarmtui.console.drawing.log_boxes import EntryState
 from swarmtui.console.live.cluster_link import best_records_source, should_switch_source
-from swarmtui.console.model.cluster_snapshot import Picture
+from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.observations import (
@@ -210,7 +210,7 @@ class Onlooker:
         for every_s, act in (
             (SAMPLE_S, self._sample),
             (0.25, self._sync_nodes),
-            (CHECK_INTERVAL_S, self.check_picture),
+            (CHECK_INTERVAL_S, self.check_snapshot),
             (LOG_S, self._ask_logs),
             (RECORDS_S, self._records),
             (0.7, self._gap),
@@ -347,25 +347,25 @@ class Onlooker:
         begin = self.cluster.now - seconds - SAMPLE_S
         return list(takewhile(lambda truth: truth.time >= begin, reversed(self.history)))
 
-    def check_picture(self) -> None:
+    def check_snapshot(self) -> None:
         """Take one picture and check it against the true state."""
         self.checks += 1
         self._sample()  # the picture may include changes since the last sample
-        picture = self.model.picture(self.wall)
-        self._check_leader(picture)
-        self._check_nodes(picture)
-        self._check_log(picture)
-        self._check_tasks(picture)
-        self._check_frame(picture)
+        snapshot = self.model.snapshot(self.wall)
+        self._check_leader(snapshot)
+        self._check_nodes(snapshot)
+        self._check_log(snapshot)
+        self._check_tasks(snapshot)
+        self._check_frame(snapshot)
 
-    def fail(self, claim: str, picture: Picture) -> NoReturn:
-        told = {node.name: node.condition.name for node in picture.nodes}
-        raise FalseClaim(f"{claim}; it says {picture.quorum}, {picture.leadership}, {told}; so is {self.history[-1]}")
+    def fail(self, claim: str, snapshot: ClusterSnapshot) -> NoReturn:
+        told = {node.name: node.condition.name for node in snapshot.nodes}
+        raise FalseClaim(f"{claim}; it says {snapshot.quorum}, {snapshot.leadership}, {told}; so is {self.history[-1]}")
 
-    def _check_leader(self, picture: Picture) -> None:
-        lead, quorum = picture.leadership, picture.quorum
+    def _check_leader(self, snapshot: ClusterSnapshot) -> None:
+        lead, quorum = snapshot.leadership, snapshot.quorum
         if lead.name and self.cluster.observer.leaders.get(lead.term) != lead.name:
-            self.fail("never led that term", picture)
+            self.fail("never led that term", snapshot)
         if quorum.held:
             # A paused leader sends nothing, so its loss is noticed only later.
             silent = self.since(SILENCE_S)
@@ -373,11 +373,11 @@ class Onlooker:
             silence_s = self.cluster.parameters.options.silence_s
             window = silent if stands_still else self.since(silence_s + REPORT_DELAY_S + 0.1)
             if not any(lead.name in truth.writes for truth in window):
-                self.fail("it could not write", picture)
-            if not picture.reachable <= frozenset().union(*(truth.reaches.get(lead.name, ()) for truth in window)):
-                self.fail("counts whom the leader does not reach", picture)
-            if quorum.up != len(picture.reachable):
-                self.fail("counts others than it names", picture)
+                self.fail("it could not write", snapshot)
+            if not snapshot.reachable <= frozenset().union(*(truth.reaches.get(lead.name, ()) for truth in window)):
+                self.fail("counts whom the leader does not reach", snapshot)
+            if quorum.up != len(snapshot.reachable):
+                self.fail("counts others than it names", snapshot)
         elif quorum.health.stops_writes:
             window = self.since(2 * REPORT_DELAY_S + HOST_S)
             for name in self.connections:
@@ -385,56 +385,56 @@ class Onlooker:
                 steady = frozenset.intersection(*(truth.reaches.get(name, frozenset()) for truth in window))
                 could_write = all(name in truth.writes - truth.doubts for truth in window)
                 if could_write and len(steady) >= majority(quorum.voters):
-                    self.fail(f"{name} could write all the time", picture)
+                    self.fail(f"{name} could write all the time", snapshot)
 
-    def _check_nodes(self, picture: Picture) -> None:
+    def _check_nodes(self, snapshot: ClusterSnapshot) -> None:
         window = self.since(SILENCE_S)
-        for node in picture.nodes:
+        for node in snapshot.nodes:
             name, condition = node.name, node.condition
             if condition.is_responding and not any(name in truth.runs for truth in window):
-                self.fail(f"{name} does not run", picture)
+                self.fail(f"{name} does not run", snapshot)
             if condition.is_dead and all(name in truth.lives for truth in window):
-                self.fail(f"{name} is not dead", picture)
+                self.fail(f"{name} is not dead", snapshot)
             if condition is NodeCondition.PAUSED and all(
                 name in truth.runs or name not in truth.lives for truth in window
             ):
-                self.fail(f"{name} is not paused", picture)
+                self.fail(f"{name} is not paused", snapshot)
 
-    def _check_log(self, picture: Picture) -> None:
+    def _check_log(self, snapshot: ClusterSnapshot) -> None:
         names, observer = tuple(self.connections), self.cluster.observer
         book = self.model.log
-        for row in book.rows(names, picture.voters, picture.leadership.name, book.last_index, ROWS):
+        for row in book.rows(names, snapshot.voters, snapshot.leadership.name, book.last_index, ROWS):
             if row.committed and row.index > observer.last_committed_index:
-                self.fail(f"{row} is not committed", picture)
+                self.fail(f"{row} is not committed", snapshot)
             if (committed := observer.committed.get(row.index)) is None:
                 continue
             if row.committed and row.term not in (None, committed.term):
-                self.fail(f"{row} is another entry than the committed one", picture)
+                self.fail(f"{row} is another entry than the committed one", snapshot)
             for name, cell in zip(names, row.cells, strict=True):
                 if cell.committed and cell.term not in (None, committed.term):
-                    self.fail(f"{name} holds another entry at {row.index} than {cell}", picture)
+                    self.fail(f"{name} holds another entry at {row.index} than {cell}", snapshot)
 
-    def _check_frame(self, picture: Picture) -> None:
+    def _check_frame(self, snapshot: ClusterSnapshot) -> None:
         """Check that the drawn frame obeys Raft, and that every filled box is really committed."""
-        view = View(picture, self.model.log, (), self.model.output, picture.now)
+        view = View(snapshot, self.model.log, (), self.model.output, snapshot.now)
         figure, committed = log_figure(view, 76, 8), self.cluster.observer.committed
-        for statement in forbidden_statements(frame_of(view), picture.voters):
-            self.fail(statement, picture)
+        for statement in forbidden_statements(frame_of(view), snapshot.voters):
+            self.fail(statement, snapshot)
         for row in figure.rows:
             for index, box in zip(figure.indexes, row.boxes, strict=True):
                 if box.entry is EntryState.COMMITTED and index > self.cluster.observer.last_committed_index:
-                    self.fail(f"entry {index} is not committed", picture)
+                    self.fail(f"entry {index} is not committed", snapshot)
                 is_the_committed_one = index in committed and committed[index].term == box.term
                 if box.entry is EntryState.CONFLICTING and is_the_committed_one:
-                    self.fail(f"entry {index} of term {box.term} will not be overwritten", picture)
+                    self.fail(f"entry {index} of term {box.term} will not be overwritten", snapshot)
 
-    def _check_tasks(self, picture: Picture) -> None:
+    def _check_tasks(self, snapshot: ClusterSnapshot) -> None:
         """Check that no exited task is shown as running, provided that the leader has been stable for TASKS_S."""
-        if self.cluster.now < TASKS_S or not picture.quorum.held:
+        if self.cluster.now < TASKS_S or not snapshot.quorum.held:
             return
-        name, term, window = picture.leadership.name, picture.leadership.term, self.since(TASKS_S)
+        name, term, window = snapshot.leadership.name, snapshot.leadership.term, self.since(TASKS_S)
         if all(truth.leads.get(name) == term and name in truth.writes for truth in window):
             ever = frozenset().union(*(truth.tasks for truth in window))
-            for task in picture.tasks:
+            for task in snapshot.tasks:
                 if task.is_running and task.id not in ever:
-                    self.fail(f"{task.name} on {task.node} does not run", picture)
+                    self.fail(f"{task.name} on {task.node} does not run", snapshot)

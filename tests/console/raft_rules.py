@@ -29,9 +29,9 @@ class Frame(NamedTuple):
 
 
 def frame_of(view: View) -> Frame:
-    picture = view.picture
-    names = [node.name for node in picture.managers]
-    rows = view.log.rows(names, picture.voters, picture.leadership.name, view.log.last_index, LISTED_ENTRIES)
+    snapshot = view.snapshot
+    names = [node.name for node in snapshot.managers]
+    rows = view.log.rows(names, snapshot.voters, snapshot.leadership.name, view.log.last_index, LISTED_ENTRIES)
     panes = StatusLine().draw(view, WIDTH, 1), NodeStrip().draw(view, WIDTH, 7), log_figure(view, 76, 8).lines
     texts = ("\n".join("".join(text for text, _ in line) for line in lines) for lines in panes)
     return Frame(*texts, "\n".join(map(state_text, rows)))

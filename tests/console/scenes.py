@@ -118,5 +118,5 @@ def project_header(observed: Any) -> str:
     """Return the header of a one-manager project on a wide screen."""
     status, model = StatusLine(), observed.model
     status.shows_raft = False
-    view = View(observed.picture(), model.log, (), model.output, observed.now)
+    view = View(observed.snapshot(), model.log, (), model.output, observed.now)
     return "".join(text for text, _ in status.draw(view, 200, 1)[0])

@@ -45,7 +45,7 @@ def test_the_badge_is_green_only_without_faults(observed, add, badge) -> None:
     cluster = observed.cluster
     cluster.faults = list(add(FaultTable(tuple(cluster.nodes)), cluster.now).reports())
     cluster.emit_host_report()
-    assert health_badge(observed.picture()) == badge
+    assert health_badge(observed.snapshot()) == badge
 
 
 def test_the_header_lists_a_paused_task_and_a_cut_between_services(observed) -> None:
@@ -58,15 +58,15 @@ def test_the_header_lists_a_paused_task_and_a_cut_between_services(observed) -> 
 def test_p_pauses_and_resumes_a_task_or_its_service_and_heal_says_that_it_does_not(observed) -> None:
     task_id = pause(observed.cluster, "web.2")
     targets = KeyTarget("task", "web.2", task_id), KeyTarget("service", "web")
-    picture = observed.picture()
-    assert [invocation_for("pause", one, picture).words for one in targets] == [("resume", "web.2"), ("resume", "web")]
-    assert (picture.service("web").running, picture.service("web").text) == (4, "1 of 5 paused")
+    snapshot = observed.snapshot()
+    assert [invocation_for("pause", one, snapshot).words for one in targets] == [("resume", "web.2"), ("resume", "web")]
+    assert (snapshot.service("web").running, snapshot.service("web").text) == (4, "1 of 5 paused")
     advice = NotApplicable("web.2 stays paused; resume it with: swarmtui resume web.2")
-    assert invocation_for("heal", None, picture) == invocation_for("undo", None, picture) == advice
+    assert invocation_for("heal", None, snapshot) == invocation_for("undo", None, snapshot) == advice
     pause(observed.cluster, "web.2", paused=False)
-    picture = observed.picture()
-    assert [invocation_for("pause", one, picture).words for one in targets] == [("pause", "web.2"), ("pause", "web")]
-    assert picture.faults == ()
+    snapshot = observed.snapshot()
+    assert [invocation_for("pause", one, snapshot).words for one in targets] == [("pause", "web.2"), ("pause", "web")]
+    assert snapshot.faults == ()
 
 
 def test_heal_names_a_killed_service_that_stays_down(observed) -> None:
@@ -80,13 +80,13 @@ def test_heal_names_a_killed_service_that_stays_down(observed) -> None:
     cluster.tasks[task.id] = attrs.evolve(task, spec=spec, status=status, desired_state=TaskState.SHUTDOWN)
     cluster.emit_records()
     advice = NotApplicable("web was killed and is still down; start it with: swarmtui start web")
-    assert invocation_for("heal", None, observed.picture()) == advice
+    assert invocation_for("heal", None, observed.snapshot()) == advice
 
 
 def test_a_paused_task_that_died_with_its_node_is_no_fault(observed) -> None:
-    node = observed.picture().task(pause(observed.cluster, "web.2")).node
+    node = observed.snapshot().task(pause(observed.cluster, "web.2")).node
     observed.cluster.apply_command("kill", node)
-    assert [fault.text for fault in observed.picture().faults] == [f"{node} killed"]
+    assert [fault.text for fault in observed.snapshot().faults] == [f"{node} killed"]
 
 
 def test_the_key_bar_says_how_to_resume(ui) -> None:
@@ -105,17 +105,17 @@ def test_the_key_bar_says_how_to_resume(ui) -> None:
 def test_the_partition_dialog_agrees_with_the_confirmation(observed, earlier) -> None:
     if earlier:
         observed.cluster.apply_command(*earlier)
-    picture = observed.picture()
-    usable = {node.name for node in picture.managers} - set(earlier)
-    for side in (side for size in (1, 2, 3) for side in combinations([node.name for node in picture.managers], size)):
-        rest = [node.name for node in picture.nodes if node.name not in side]
-        promises = any("writes continue" in describe_partition_side(one, picture) for one in (side, rest))
-        effect = predict(Invocation(("partition", *side)), observed.model, picture).effect
+    snapshot = observed.snapshot()
+    usable = {node.name for node in snapshot.managers} - set(earlier)
+    for side in (side for size in (1, 2, 3) for side in combinations([node.name for node in snapshot.managers], size)):
+        rest = [node.name for node in snapshot.nodes if node.name not in side]
+        promises = any("writes continue" in describe_partition_side(one, snapshot) for one in (side, rest))
+        effect = predict(Invocation(("partition", *side)), observed.model, snapshot).effect
         assert promises == (not effect.loses_quorum) == any(len(usable & set(one)) >= 3 for one in (side, rest))
 
 
 def header(observed, width: int) -> str:
-    view = View(observed.picture(), observed.model.log, (), observed.model.output, observed.now)
+    view = View(observed.snapshot(), observed.model.log, (), observed.model.output, observed.now)
     return "".join(text for text, _ in StatusLine().draw(view, width, 1)[0])
 
 
@@ -139,7 +139,7 @@ def test_a_leader_whose_links_lose_every_message_takes_no_writes(observed, setti
 
 def test_a_worker_is_not_cut_off_by_loss_because_its_calls_are_sent_again(observed) -> None:
     spoil_links(observed, "n7", loss=1.0)
-    assert not observed.picture().node("n7").cut_off
+    assert not observed.snapshot().node("n7").cut_off
 
 
 @pytest.mark.parametrize("width", [80, 110, 140])

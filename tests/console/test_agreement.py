@@ -28,14 +28,14 @@ def test_a_task_that_is_not_replaced_is_in_the_badge(observed, state, error: str
     if state.is_terminal:
         cluster.end_without_restart("ticker", state, error)
     cluster.emit_records()
-    assert health_badge(observed.picture()) == (f" ✗ ticker {word} ", "bad-fill")
-    assert "exit 1" in observed.picture().service("ticker").text
+    assert health_badge(observed.snapshot()) == (f" ✗ ticker {word} ", "bad-fill")
+    assert "exit 1" in observed.snapshot().service("ticker").text
 
 
 def test_a_port_that_is_taken_is_in_the_badge(observed) -> None:
     port = PublishedPort(port=8080, service="web", listening=False, trouble="Address already in use")
     observed.model.apply_observation(HostSeen(attrs.evolve(observed.model.host, published=(port,))), observed.now)
-    assert health_badge(observed.picture()) == (" ✗ web UNREACHABLE ", "bad-fill")
+    assert health_badge(observed.snapshot()) == (" ✗ web UNREACHABLE ", "bad-fill")
 
 
 @pytest.mark.parametrize("role", ["pre-candidate", "candidate"])
@@ -43,7 +43,7 @@ def test_there_is_no_election_until_a_manager_asks_for_votes(observed, role: str
     for name, now_is, word in (("n1", "follower", "NO LEADER"), ("n2", role, "ELECTING")):
         mark = attrs.evolve(observed.model.nodes[name].mark, raft_role=now_is, holds_quorum=False)
         observed.model.apply_observation(MarkSeen(name, mark), observed.now)
-        assert word in health_badge(observed.picture())[0]
+        assert word in health_badge(observed.snapshot())[0]
 
 
 @pytest.mark.parametrize(
@@ -59,7 +59,7 @@ def test_a_recording_opens_on_what_the_console_showed(tmp_path, acts) -> None:
     stream = [(sent + 0.002, seen) for sent, seen in stream_of(acts)]  # on a real network nothing arrives at once
     now = stream[-1][0] + 0.05
     stream.append((now, HostSeen(folded(stream).host)))
-    live = folded(stream).picture(now)
-    shown = loaded_replay(record(tmp_path / "a.rec", stream, len(stream) - 1)).hold().picture
+    live = folded(stream).snapshot(now)
+    shown = loaded_replay(record(tmp_path / "a.rec", stream, len(stream) - 1)).hold().snapshot
     for field in ("now", "quorum", "leadership", "nodes", "services", "tasks", "faults", "banner"):
         assert getattr(shown, field) == getattr(live, field), field

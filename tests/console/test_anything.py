@@ -12,9 +12,9 @@ from swarmtui.console.actions.risk import predict
 from swarmtui.console.drawing.ink import Pen, fit_to_width
 from swarmtui.console.keys.commands import Invocation
 from swarmtui.console.model.fold import Model
-from swarmtui.console.model.log_cache import LogBook
+from swarmtui.console.model.log_cache import LogCache
 from swarmtui.console.model.node_condition import NodeCondition
-from swarmtui.console.model.role_history import Lane, lane_cells
+from swarmtui.console.model.role_history import RoleHistory, role_cells
 from swarmtui.health.partitions import largest_side_size
 from swarmtui.health.quorum import QuorumHealth, QuorumState
 from swarmtui.objects.membership import majority
@@ -44,14 +44,14 @@ def test_quorum_figures_are_consistent_after_any_faults(script) -> None:
         cluster.apply_command(*act)
         cluster.step(seconds, writes=2)
         cluster.emit_host_report()
-        picture = model.picture(cluster.now)
-        quorum = picture.quorum
+        snapshot = model.snapshot(cluster.now)
+        quorum = snapshot.quorum
         assert 0 <= quorum.up <= quorum.voters == 5
         assert (quorum.health is QuorumHealth.NO_QUORUM) == (quorum.known and quorum.up < majority(5))
-        assert not quorum.held or picture.leadership.name
-        assert all(service.running <= len(picture.tasks) for service in picture.services)
+        assert not quorum.held or snapshot.leadership.name
+        assert all(service.running <= len(snapshot.tasks) for service in snapshot.services)
         for name in NAMES:
-            prediction = predict(Invocation(("kill", name)), model, picture)
+            prediction = predict(Invocation(("kill", name)), model, snapshot)
             assert prediction is not None
             voters = prediction.effect.voters
             assert prediction.effect.loses_quorum == (voters is not None and voters.after < 3)
@@ -88,10 +88,10 @@ def test_the_health_label_agrees_with_the_quorum_sentence(voters: int, up: int, 
     st.floats(150, 300),
 )
 def test_a_lane_has_as_many_cells_as_are_asked_for(changes, width: int, now: float) -> None:
-    lane = Lane()
+    role_history = RoleHistory()
     for moment, condition, term in sorted(changes, key=lambda change: change[0]):
-        lane.record(moment, condition, term)
-    assert len(lane_cells(lane.changes, now, width)) == width
+        role_history.record(moment, condition, term)
+    assert len(role_cells(role_history.changes, now, width)) == width
 
 
 @given(st.text(), st.integers(0, 40))
@@ -106,7 +106,7 @@ def test_fitted_text_has_exactly_the_requested_width(text: str, width: int) -> N
 @pytest.mark.slow
 @given(st.lists(st.tuples(st.integers(1, 60), st.integers(0, 60), st.integers(0, 60), st.integers(0, 60)), max_size=20))
 def test_no_row_shows_an_entry_that_its_node_does_not_have(steps) -> None:
-    book = LogBook()
+    book = LogCache()
     for first, last, commit, truncated in steps:
         book.add_entries(
             "n1", LogLines((LogLine(last, 1, "put", "x", 1, False),) if last else (), first, last, min(commit, last))

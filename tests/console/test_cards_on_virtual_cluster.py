@@ -30,7 +30,7 @@ WEB = "service create --name web --replicas 4 --env V=1 --restart-delay 0s --upd
 
 
 def screen_of(model: Model, now: float) -> str:
-    view = View(model.picture(now), model.log, (), model.output, now)
+    view = View(model.snapshot(now), model.log, (), model.output, now)
     strip = NodeStrip()
     strip.screen_height = 48
     return "\n".join(text_of([*StatusLine().draw(view, WIDTH, 1), *strip.draw(view, WIDTH, 20)]))
@@ -149,24 +149,24 @@ async def test_an_update_its_rollback_and_its_pause_can_be_watched(world: World)
         screen = await steps.run("service update -d --env-add V=2 --update-parallelism 3 --update-delay 60s web")
         check_versions(screen)
         assert "web UPDATING 3/4" in screen
-        assert console.picture.service("web").text == "updating 3/4"
+        assert console.snapshot.service("web").text == "updating 3/4"
 
         screen = await steps.run("service rollback -d web")
         check_versions(screen)
         assert "web ROLLING BACK 2/4" in screen
-        assert console.picture.service("web").text == "rolling back 2/4"
-        await console.until("the end of the rollback", lambda picture: not picture.service("web").update)
+        assert console.snapshot.service("web").text == "rolling back 2/4"
+        await console.until("the end of the rollback", lambda snapshot: not snapshot.service("web").update)
         assert not re.search("old|new", await steps.run("status"))
 
         screen = await steps.run("service update -d --env-add V=3 web")
         assert re.search(r"web UPDATE PAUSED +at 0/4 · ", screen)
         assert re.search(r"↻ web.\d +new, exit 7", screen)
-        assert re.fullmatch(r"update paused at 0/4: web.\d: exit.* 7", console.picture.service("web").text)
+        assert re.fullmatch(r"update paused at 0/4: web.\d: exit.* 7", console.snapshot.service("web").text)
 
         other = "another-service-whose-name-is-too-long-to-fit-into-the-header"
         await world.must(f"service create --name {other} -e V=1 --replicas 2 --update-delay 60s -- sleep infinity")
         await world.must(f"service update -d --env-add V=2 {other}")
-        await console.until("the second update", lambda picture: picture.service(other).update)
+        await console.until("the second update", lambda snapshot: snapshot.service(other).update)
         screen = screen_of(console.model, time.time())
         assert re.search(r"web UPDATE PAUSED +at 0/4 .*n1 leads .* 1 of 1 ", screen)
     steps.check_rewind_and_replay(4)

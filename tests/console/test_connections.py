@@ -9,7 +9,7 @@ import pytest
 
 from swarmtui.console.drawing.connection_graph import connection_legend, connection_row
 from swarmtui.console.drawing.ink import to_ascii
-from swarmtui.console.model.cluster_snapshot import Picture
+from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
 from swarmtui.console.model.connection_history import ConnectionTotals
 from swarmtui.console.model.costs import describe_cost
 from swarmtui.console.model.news import News
@@ -39,8 +39,8 @@ def lose_quorum(cluster: ScriptedCluster) -> None:
     cluster.step(-cluster.now % 1)
 
 
-def costs_of(picture: Picture, cause: str) -> list[str]:
-    row = next(row for row in (picture.banner, *picture.earlier) if row and row.cause.startswith(cause))
+def costs_of(snapshot: ClusterSnapshot, cause: str) -> list[str]:
+    row = next(row for row in (snapshot.banner, *snapshot.earlier) if row and row.cause.startswith(cause))
     return [part for part in row.parts if part.startswith(("web: ", "api: "))]
 
 
@@ -93,15 +93,15 @@ def test_the_cost_of_an_outage_grows_while_it_lasts_and_then_stays(observed) -> 
     pass_seconds(cluster, 5, SERVED)
     lose_quorum(cluster)
     pass_seconds(cluster, 100, SERVED)
-    assert costs_of(observed.picture(), "n5") == ["web: 300 connections, none failed"]
+    assert costs_of(observed.snapshot(), "n5") == ["web: 300 connections, none failed"]
     cluster.apply_command("start", "n3", "n4", "n5")
     cluster.elect(cluster.managers)
     pass_seconds(cluster, 5, SERVED)
-    final = costs_of(observed.picture(), "n5 killed")
+    final = costs_of(observed.snapshot(), "n5 killed")
     pass_seconds(cluster, 5, PortCount(8080, "web", failed=3))
-    assert costs_of(observed.picture(), "n5 killed") == final
+    assert costs_of(observed.snapshot(), "n5 killed") == final
     assert final[0].endswith("none failed")
-    assert costs_of(observed.picture(), "n3 n4 n5 started") == []
+    assert costs_of(observed.snapshot(), "n3 n4 n5 started") == []
 
 
 def test_a_cost_lasts_as_long_as_the_trouble_and_ends_with_the_next_fault(observed) -> None:
@@ -110,8 +110,8 @@ def test_a_cost_lasts_as_long_as_the_trouble_and_ends_with_the_next_fault(observ
     pass_seconds(cluster, 20, PortCount(8080, "web", failed=1))
     cluster.apply_command("kill", "n7")
     pass_seconds(cluster, 10, PortCount(8080, "web", failed=2))
-    assert costs_of(observed.picture(), "n6") == ["web: 20 connections, 20 failed"]
-    assert costs_of(observed.picture(), "n7") == ["web: 20 connections, 20 failed"]
+    assert costs_of(observed.snapshot(), "n6") == ["web: 20 connections, 20 failed"]
+    assert costs_of(observed.snapshot(), "n7") == ["web: 20 connections, 20 failed"]
 
 
 def test_a_port_that_was_closed_before_is_not_blamed_on_a_fault(observed) -> None:
@@ -120,7 +120,7 @@ def test_a_port_that_was_closed_before_is_not_blamed_on_a_fault(observed) -> Non
     pass_seconds(observed.cluster, 3, SERVED, closed)
     observed.cluster.apply_command("kill", "n5")
     pass_seconds(observed.cluster, 3, SERVED, closed)
-    assert costs_of(observed.picture(), "n5") == ["web: 9 connections, none failed"]
+    assert costs_of(observed.snapshot(), "n5") == ["web: 9 connections, none failed"]
 
 
 def test_a_closed_port_stays_with_its_fault_until_it_opens(observed) -> None:
@@ -130,12 +130,12 @@ def test_a_closed_port_stays_with_its_fault_until_it_opens(observed) -> None:
     pass_seconds(cluster, 3, SERVED, closed)
     cluster.apply_command("kill", "n7")
     pass_seconds(cluster, 4, SERVED, closed)
-    assert costs_of(observed.picture(), "n6") == [
+    assert costs_of(observed.snapshot(), "n6") == [
         "api: port closed for 7.0 s so far",
         "web: 9 connections, none failed",
     ]
     pass_seconds(cluster, 1, SERVED, PortCount(9090, "api", closed_s=0.5))
-    assert costs_of(observed.picture(), "n6")[0] == "api: port closed for 7.5 s"
+    assert costs_of(observed.snapshot(), "n6")[0] == "api: port closed for 7.5 s"
 
 
 def test_the_cost_of_a_paused_update_grows_while_it_is_paused(observed) -> None:
@@ -151,11 +151,11 @@ def test_the_cost_of_a_paused_update_grows_while_it_is_paused(observed) -> None:
     pass_seconds(cluster, 1, SERVED)
     set_update(UpdateState.PAUSED)
     pass_seconds(cluster, 19, SERVED)
-    assert costs_of(observed.picture(), "web update") == ["web: 60 connections, none failed"]
+    assert costs_of(observed.snapshot(), "web update") == ["web: 60 connections, none failed"]
     set_update(UpdateState.ROLLBACK_STARTED)
     pass_seconds(cluster, 10, SERVED)
-    assert costs_of(observed.picture(), "web update") == ["web: 60 connections, none failed"]
-    assert observed.picture().banner.parts[1:] == ("web: 30 connections, none failed",)
+    assert costs_of(observed.snapshot(), "web update") == ["web: 60 connections, none failed"]
+    assert observed.snapshot().banner.parts[1:] == ("web: 30 connections, none failed",)
 
 
 def test_a_stop_during_a_fault_is_not_blamed_on_it(observed) -> None:
@@ -166,7 +166,7 @@ def test_a_stop_during_a_fault_is_not_blamed_on_it(observed) -> None:
     stopped = attrs.evolve(web, run_state=RunState.STOPPED)
     cluster.emit(RecordsSeen("n1", RecordsChanged(observed.model.records.index + 1, False, (stopped,))))
     pass_seconds(cluster, 3, PortCount(8080, "web", closed_s=1.0))
-    assert costs_of(observed.picture(), "n6") == ["web: 3 connections, 3 failed"]
+    assert costs_of(observed.snapshot(), "n6") == ["web: 3 connections, 3 failed"]
 
 
 def test_a_report_that_comes_again_is_counted_once(observed) -> None:
@@ -176,17 +176,17 @@ def test_a_report_that_comes_again_is_counted_once(observed) -> None:
     for _ in range(2):
         cluster.emit(ConnectionsSeen(ConnectionCounts(cluster.now, (SERVED,))))
     cluster.step(1.0)
-    assert costs_of(observed.picture(), "n5") == ["web: 3 connections, none failed"]
+    assert costs_of(observed.snapshot(), "n5") == ["web: 3 connections, none failed"]
 
 
 def test_without_traffic_there_is_no_row_and_no_cost(observed) -> None:
     pass_seconds(observed.cluster, 2, SERVED)
-    assert observed.picture().has_connections
+    assert observed.snapshot().has_connections
     observed.cluster.step(62)
     observed.cluster.apply_command("kill", "n1")
     observed.cluster.step(5)
-    assert not observed.picture().has_connections
-    assert costs_of(observed.picture(), "n1") == []
+    assert not observed.snapshot().has_connections
+    assert costs_of(observed.snapshot(), "n1") == []
 
 
 def test_counts_cause_no_repaint_of_their_own() -> None:

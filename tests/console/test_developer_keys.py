@@ -214,7 +214,7 @@ def test_only_a_fault_after_the_console_opened_clears_the_report_of_invalid_bind
         for since, is_kept in ((cluster.now - 60, True), (cluster.now, False)):
             banner = Banner(("n1 killed",), settled=True, ink="good", since=since)
             app.main_screen._clear_stale_notifications(
-                attrs.evolve(view, picture=attrs.evolve(view.picture, banner=banner))
+                attrs.evolve(view, snapshot=attrs.evolve(view.snapshot, banner=banner))
             )
             assert any("view.ful" in one.message for one in app._notifications) == is_kept
 

@@ -12,7 +12,7 @@ import trio
 
 from swarmtui.console.keys.table import ALIASES, KEYS
 from swarmtui.console.live.swarm_link import SwarmLink
-from swarmtui.console.model.swarm_assessment import SwarmSituation
+from swarmtui.console.model.swarm_assessment import SwarmAssessment
 from swarmtui.console.swarm_app import SwarmApp
 from swarmtui.console.terminal.screen_files import screen_text
 from swarmtui.docker_swarm.client import DockerSwarm
@@ -95,8 +95,8 @@ def test_the_table_and_the_cards_show_where_a_task_went(console, fake_swarm, siz
 
 def test_a_task_is_lost_at_the_time_when_its_node_went_down():
     node = Node(id="id4", spec=NodeSpec("n4"), status=NodeStatus(NodeState.DOWN), updated_at=50.0)
-    situation = SwarmSituation({}, [node], SimpleNamespace(managers=()), 60.0)
-    assert situation.outages.died == {"n4": situation.banner.since} == {"n4": 50.0}
+    assessment = SwarmAssessment({}, [node], SimpleNamespace(managers=()), 60.0)
+    assert assessment.outages.died == {"n4": assessment.banner.since} == {"n4": 50.0}
 
 
 @pytest.mark.slow

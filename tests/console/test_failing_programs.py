@@ -10,7 +10,7 @@ import pytest
 import trio
 
 from swarmtui.console.history.timeline import Timeline
-from swarmtui.console.model.cluster_snapshot import Picture
+from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
 from swarmtui.console.panes.node_tasks import CRASHING, OLD_GLYPH, RUNNING, NodeTasks
 from tests.console.cards import task_line
 from tests.console.virtual_console import VirtualConsole, watching
@@ -25,18 +25,18 @@ COVER = list(pairwise_cover())
 CASES_IN_CI = 3
 
 
-def drawn_as_running(picture: Picture) -> set[str]:
-    tasks = NodeTasks(picture)
-    return {box.id for node in picture.nodes for box in tasks.boxes(node) if box.glyph in (RUNNING.glyph, OLD_GLYPH)}
+def drawn_as_running(snapshot: ClusterSnapshot) -> set[str]:
+    tasks = NodeTasks(snapshot)
+    return {box.id for node in snapshot.nodes for box in tasks.boxes(node) if box.glyph in (RUNNING.glyph, OLD_GLYPH)}
 
 
-def rewound(console: VirtualConsole, now: float) -> Picture:
+def rewound(console: VirtualConsole, now: float) -> ClusterSnapshot:
     timeline = Timeline(console.model.manifest)
     for seen_at, observation in itertools.takewhile(lambda seen: seen[0] <= now, console.observed):
         timeline.add(observation, seen_at)
     timeline.flush()
     model, *_ = timeline.state_at(timeline.to_moment(now))
-    return model.picture(now)
+    return model.snapshot(now)
 
 
 async def check_every_frame(console: VirtualConsole) -> None:
@@ -44,7 +44,7 @@ async def check_every_frame(console: VirtualConsole) -> None:
         await trio.sleep(FRAME_S)
         since = trio.current_time() - REPORT_S
         dead = {task.environment["TASK"] for task in console.world.tasks if (task.ended_at or since) < since}
-        assert not drawn_as_running(console.picture) & dead
+        assert not drawn_as_running(console.snapshot) & dead
 
 
 @pytest.mark.parametrize(
@@ -75,18 +75,18 @@ async def test_a_task_that_ends_without_a_quorum_waits_for_a_leader(world: World
     async with watching(world) as console:
         await world.must("kill -y n1 n2")
         await trio.sleep(2)
-        (task,) = (task for task in console.picture.tasks if task.is_running)
+        (task,) = (task for task in console.snapshot.tasks if task.is_running)
         await world.must(f"kill -y {task.name}")
         await trio.sleep(2)
         now = time.time()
-        for picture in (console.picture, rewound(console, now)):
-            assert re.fullmatch(r"✗ web\S* killed", task_line(picture, "n3"))
-            service = picture.service("web")
+        for snapshot in (console.snapshot, rewound(console, now)):
+            assert re.fullmatch(r"✗ web\S* killed", task_line(snapshot, "n3"))
+            service = snapshot.service("web")
             assert (service.running, service.wanted) == (0, 3)
             assert service.text == f"{task.name} waits for a leader"
         await world.must("heal")
-        await console.until("the replacements", lambda picture: len(drawn_as_running(picture)) == 3)
-        assert "✗" not in task_line(console.picture, "n3")
+        await console.until("the replacements", lambda snapshot: len(drawn_as_running(snapshot)) == 3)
+        assert "✗" not in task_line(console.snapshot, "n3")
 
 
 @pytest.mark.slow
@@ -106,11 +106,11 @@ async def test_a_crash_loop_gives_a_steady_picture(world: World, order: str, run
         counts = []
         for _ in range(60):
             await trio.sleep(FRAME_S)
-            picture = console.picture
-            tasks = NodeTasks(picture)
+            snapshot = console.snapshot
+            tasks = NodeTasks(snapshot)
             assert not tasks.arrivals
-            assert picture.service("web").update.summary == "update paused at 0/1"
-            new = [box for node in picture.nodes for box in tasks.boxes(node) if "new" in box.tags]
+            assert snapshot.service("web").update.summary == "update paused at 0/1"
+            new = [box for node in snapshot.nodes for box in tasks.boxes(node) if "new" in box.tags]
             assert all((box.glyph, box.ink) == (CRASHING.glyph, "bad-fill") for box in new)
             counts += [int(box.tags[1].removeprefix("exit 7").lstrip(" ×") or 1) for box in new]
         assert len(counts) >= 55  # a retry is on no card for the moment in which it has no node

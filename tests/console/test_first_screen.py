@@ -201,8 +201,8 @@ def test_cards_label_unknown_and_lost_tasks(observed) -> None:
     cluster.count_down("n2")
     for name in ("n3", "n4", "n1"):
         cluster.apply_command("kill", name)
-    picture = observed.picture()
-    words = {node.name: task_line(picture, node.name) for node in picture.nodes}
+    snapshot = observed.snapshot()
+    words = {node.name: task_line(snapshot, node.name) for node in snapshot.nodes}
     assert re.fullmatch(r"\? web.2 unknown.* \? agent unknown", words["n2"])
     assert re.fullmatch("✗ web.1 lost.* ✗ agent lost", words["n1"])
     assert words["n5"].endswith("● web.5 ● agent")
@@ -211,56 +211,56 @@ def test_cards_label_unknown_and_lost_tasks(observed) -> None:
 def test_tasks_on_a_silent_node_are_unknown(observed) -> None:
     observed.cluster.silent.add("n2")
     observed.cluster.step(10.0)
-    picture = observed.picture()
-    assert task_line(picture, "n2") == "? web.2 unknown ? agent unknown"
+    snapshot = observed.snapshot()
+    assert task_line(snapshot, "n2") == "? web.2 unknown ? agent unknown"
 
 
 def test_a_starting_task_is_not_shown_as_running(observed) -> None:
     observed.cluster.place("flaky", 2, "n2", observed.now, TaskState.READY)
     observed.cluster.emit_records()
-    picture = observed.picture()
-    assert task_line(picture, "n2") == "◐ flaky.2 starting ● web.2 ● agent"
-    assert card_rows(picture, "n2", 18, 3) == ["◐ flaky.2 starting", "● web.2", "● agent"]
-    assert card_rows(picture, "n2", 10) == ["◐ flaky.2", "● web.2 ●"]
+    snapshot = observed.snapshot()
+    assert task_line(snapshot, "n2") == "◐ flaky.2 starting ● web.2 ● agent"
+    assert card_rows(snapshot, "n2", 18, 3) == ["◐ flaky.2 starting", "● web.2", "● agent"]
+    assert card_rows(snapshot, "n2", 10) == ["◐ flaky.2", "● web.2 ●"]
 
 
 def test_a_task_on_a_cut_off_node_still_runs_while_its_process_is_measured(observed) -> None:
     observed.cluster.apply_command("partition", "n2")
     observed.cluster.count_down("n2")
-    tasks = observed.picture().node("n2").tasks
-    assert card_rows(observed.picture(), "n2", 22) == ["? web.2 unknown, to n5", "? agent unknown"]
+    tasks = observed.snapshot().node("n2").tasks
+    assert card_rows(observed.snapshot(), "n2", 22) == ["? web.2 unknown, to n5", "? agent unknown"]
     observed.cluster.emit(UsageSeen(tuple(TaskUsage(task.id, 0.0, 1) for task in tasks)))
-    assert card_rows(observed.picture(), "n2", 11, 5) == ["● web.2", "still runs", "to n5", "● agent", "still runs"]
-    assert card_rows(observed.picture(), "n2", 24) == ["● web.2 still runs to n5", "● agent still runs"]
+    assert card_rows(observed.snapshot(), "n2", 11, 5) == ["● web.2", "still runs", "to n5", "● agent", "still runs"]
+    assert card_rows(observed.snapshot(), "n2", 24) == ["● web.2 still runs to n5", "● agent still runs"]
 
 
 def test_a_dead_node_names_its_lost_tasks_after_they_are_replaced(observed) -> None:
     observed.cluster.apply_command("kill", "n2")
     observed.cluster.step(5.0)
-    assert observed.picture().service("web").running == 5
-    assert card_rows(observed.picture(), "n2", 19) == ["✗ web.2 lost, to n5", "✗ agent lost"]
+    assert observed.snapshot().service("web").running == 5
+    assert card_rows(observed.snapshot(), "n2", 19) == ["✗ web.2 lost, to n5", "✗ agent lost"]
 
 
 def test_a_narrow_card_with_three_tasks_shows_all_of_them(observed) -> None:
     observed.cluster.place("flaky", 2, "n2", observed.now)
     observed.cluster.emit_records()
-    assert card_rows(observed.picture(), "n2", 10) == ["● flaky.2", "● web.2 ●"]
+    assert card_rows(observed.snapshot(), "n2", 10) == ["● flaky.2", "● web.2 ●"]
 
 
 def test_a_global_service_names_every_dead_node(observed) -> None:
     for name in ("n1", "n2", "n3"):
         observed.cluster.apply_command("kill", name)
         observed.cluster.step(2.0)
-    assert observed.picture().service("agent").text == "lost with n1 n2 n3"
+    assert observed.snapshot().service("agent").text == "lost with n1 n2 n3"
 
 
 def test_a_pre_vote_has_one_name_on_every_card_and_being_cut_off_is_a_note(observed) -> None:
     observed.cluster.apply_command("partition", "n2")
-    picture = observed.picture()
-    node = attrs.evolve(picture.node("n2"), condition=NodeCondition.PRE_CANDIDATE)
-    card = build_card(node, picture)
+    snapshot = observed.snapshot()
+    node = attrs.evolve(snapshot.node("n2"), condition=NodeCondition.PRE_CANDIDATE)
+    card = build_card(node, snapshot)
     assert (card.role, card.note) == ("△ pre-vote", ("cut off", "bad"))
-    assert build_card(attrs.evolve(node, cut_off=False), picture).role == "△ pre-vote"
+    assert build_card(attrs.evolve(node, cut_off=False), snapshot).role == "△ pre-vote"
 
 
 def test_the_keys_always_offer_explain_and_no_drain_of_a_dead_node(ui) -> None:
@@ -341,7 +341,7 @@ def test_one_command_is_one_incident_however_long_it_takes(observed, order: str,
         cluster.faults.append(FaultReport(number, "kill", f"kill {name}", cluster.now, None, (name,), order=order))
         cluster.emit_host_report()
         cluster.step(2.0)
-    assert observed.picture().banner.cause == cause
+    assert observed.snapshot().banner.cause == cause
 
 
 def test_unreachable_nodes_are_not_drawn_as_missing_a_committed_entry(observed) -> None:
@@ -353,10 +353,10 @@ def test_unreachable_nodes_are_not_drawn_as_missing_a_committed_entry(observed) 
         cluster.emit(MarkSeen(member.name, cluster.mark(member)))
     for member in cluster.managers:
         cluster.fetch_log(member.name, 100, 149)
-    view = View(observed.picture(), model.log, (), model.output, observed.now)
+    view = View(observed.snapshot(), model.log, (), model.output, observed.now)
     figure = log_figure(view, 76, 8)
     assert [row.boxes[-1].entry.name for row in figure.rows] == ["COMMITTED"] * 2 + ["UNKNOWN"] * 2 + ["MISSING"]
-    assert not list(forbidden_statements(frame_of(view), view.picture.voters))
+    assert not list(forbidden_statements(frame_of(view), view.snapshot.voters))
 
 
 def test_locating_a_hit_gives_up_on_a_slow_pattern() -> None:

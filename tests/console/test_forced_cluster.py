@@ -20,12 +20,12 @@ deploy = { replicas = 4 }
 """
 
 
-def check_story(picture, recipe: str) -> None:
-    assert [node.name for node in picture.nodes if node.condition is NodeCondition.EXCLUDED] == ["n1", "n2"]
-    assert picture.banner.parts[0] == "new cluster forced → n1 n2 are excluded"
-    assert "term and index jump" in picture.banner.parts[1]
-    assert recipe in picture.banner.parts[2]
-    assert not any("could not be started" in row.cause for row in picture.earlier)
+def check_what_happened(snapshot, recipe: str) -> None:
+    assert [node.name for node in snapshot.nodes if node.condition is NodeCondition.EXCLUDED] == ["n1", "n2"]
+    assert snapshot.banner.parts[0] == "new cluster forced → n1 n2 are excluded"
+    assert "term and index jump" in snapshot.banner.parts[1]
+    assert recipe in snapshot.banner.parts[2]
+    assert not any("could not be started" in row.cause for row in snapshot.earlier)
 
 
 @simulated
@@ -37,14 +37,16 @@ async def test_excluded_managers_are_named_with_the_recipe_that_the_commands_giv
         forced = await world.run("swarm init --force-new-cluster --node n3 --force")
         recipe = re.search(r"NOTE: n1: .*?: (swarmtui .*)", (await world.run("status")).out)[1]
         assert recipe in forced.error
-        picture = await console.until("the tasks", lambda picture: picture.service("web").running == 4)
-        check_story(picture, recipe)
+        snapshot = await console.until("the tasks", lambda snapshot: snapshot.service("web").running == 4)
+        check_what_happened(snapshot, recipe)
         async with watching(world) as later:
-            check_story(await later.until("the host", lambda picture: picture.banner and picture.host_answers), recipe)
+            check_what_happened(
+                await later.until("the host", lambda snapshot: snapshot.banner and snapshot.host_answers), recipe
+            )
         demote, *commands = recipe.replace("swarmtui ", "").split(" && ")
         await world.must(demote)
-        await console.until("a worker", lambda picture: not picture.node("n1").is_manager)
+        await console.until("a worker", lambda snapshot: not snapshot.node("n1").is_manager)
         for command in commands:
             await world.must(command)
-        picture = await console.until("a second voter", lambda picture: len(picture.voters) == 2)
-        assert [node.name for node in picture.nodes if node.condition is NodeCondition.EXCLUDED] == ["n2"]
+        snapshot = await console.until("a second voter", lambda snapshot: len(snapshot.voters) == 2)
+        assert [node.name for node in snapshot.nodes if node.condition is NodeCondition.EXCLUDED] == ["n2"]

@@ -5,7 +5,7 @@ import platformdirs
 import pytest
 from textual.driver import Driver
 
-from swarmtui.console.model.output_buffer import OutputBook
+from swarmtui.console.model.output_buffer import OutputBuffer
 from swarmtui.console.model.services import ServiceState
 from swarmtui.console.panes.badge import health_badge
 from swarmtui.health.troubles import Trouble, TroubleKind
@@ -25,13 +25,13 @@ def test_a_service_has_one_colour_in_badge_and_row(ui):
         for state, trouble in cases:
             for running in (0, 1):
                 service = attrs.evolve(
-                    view.picture.services[0], state=state, trouble=trouble, running=running, wanted=2, text="why"
+                    view.snapshot.services[0], state=state, trouble=trouble, running=running, wanted=2, text="why"
                 )
-                picture = attrs.evolve(view.picture, services=(service,))
+                snapshot = attrs.evolve(view.snapshot, services=(service,))
                 pane.view = view
-                pane.load(attrs.evolve(view, picture=picture))
+                pane.load(attrs.evolve(view, snapshot=snapshot))
                 (in_row,) = (ink for text, ink in pane.row(0, 120) if "why" in text)
-                assert health_badge(picture)[1] == f"{in_row}-fill", state
+                assert health_badge(snapshot)[1] == f"{in_row}-fill", state
 
     ui(scene)
 
@@ -53,7 +53,7 @@ def test_ctrl_c_cancels_the_input_line_and_fg_repaints_everything(ui):
 
 @pytest.mark.parametrize(("printed", "shown"), [("10%\r50%\r\x1b[32m100%", "100%"), ("a\tb\r", "a    b")])
 def test_a_progress_bar_shows_its_final_state(printed, shown):
-    book = OutputBook()
+    book = OutputBuffer()
     book.add(OutputLines(task_id="t", lines=(OutputLine(time=1.0, stream="stdout", text=printed),)))
     assert book.rows[0].text == shown
 

@@ -28,14 +28,14 @@ def test_no_hint_is_cut_off(ui, size):
     async def scene(app, cluster, pilot):
         main = app.main_screen
 
-        async def check_story_hint(start):
+        async def check_what_happened_hint(start):
             screen = await press(app, pilot)
-            hint = "".join(text for text, _ in main.story.hint).strip()
+            hint = "".join(text for text, _ in main.what_happened.hint).strip()
             assert hint.startswith(start)
-            assert hint in words_in(screen, main.story), screen
+            assert hint in words_in(screen, main.what_happened), screen
 
         await run_for(app, cluster, 7)
-        await check_story_hint("Try it")
+        await check_what_happened_hint("Try it")
         app.offers_stop = True
         for key in ("X", "ctrl+c"):
             screen = await press(app, pilot, key)
@@ -51,14 +51,14 @@ def test_no_hint_is_cut_off(ui, size):
         cluster.apply_command("kill", "n1")
         await run_for(app, cluster, 12)
         if "Too fast" in await press(app, pilot):  # only where it has room
-            await check_story_hint("Too fast")
+            await check_what_happened_hint("Too fast")
         assert re.match("space live[^…]*$", words_in(await press(app, pilot, "i"), main.time_bar))
 
     ui(scene, size)
 
 
 def view_of(observed, **options) -> View:
-    return View(observed.picture(), observed.model.log, (), observed.model.output, observed.now, **options)
+    return View(observed.snapshot(), observed.model.log, (), observed.model.output, observed.now, **options)
 
 
 @pytest.mark.parametrize("width", [width for width, _ in SIZES])

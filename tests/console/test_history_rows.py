@@ -11,7 +11,7 @@ from swarmtui.console.model.fold import ROLLBACK_SHOWN_S
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.observations import EventSeen, HostSeen, MarkSeen, NodeLost, RecordsSeen
 from swarmtui.console.panes.node_cards import build_card
-from swarmtui.console.panes.what_happened import Story
+from swarmtui.console.panes.what_happened import WhatHappenedPane
 from swarmtui.console.view import View
 from swarmtui.host.fault_events import fault_events
 from swarmtui.host.faults import FaultKind, FaultTable
@@ -24,8 +24,8 @@ from tests.console.test_service_faults import CUT
 from tests.console.test_timeline import stream_of, timeline_of
 
 
-def headings(picture) -> list[str]:
-    return [row.parts[0] for row in sorted([*picture.earlier, picture.banner], key=lambda row: row.since)]
+def headings(snapshot) -> list[str]:
+    return [row.parts[0] for row in sorted([*snapshot.earlier, snapshot.banner], key=lambda row: row.since)]
 
 
 def change_faults(observed, before: FaultTable, after: FaultTable) -> None:
@@ -36,9 +36,9 @@ def change_faults(observed, before: FaultTable, after: FaultTable) -> None:
     observed.cluster.step(1)
 
 
-def story(observed) -> str:
-    view = View(observed.picture(), observed.model.log, (), observed.model.output, observed.now)
-    return "\n".join("".join(text for text, _ in row) for row in Story().draw(view, 100, 12))
+def what_happened(observed) -> str:
+    view = View(observed.snapshot(), observed.model.log, (), observed.model.output, observed.now)
+    return "\n".join("".join(text for text, _ in row) for row in WhatHappenedPane().draw(view, 100, 12))
 
 
 def test_a_report_that_was_in_flight_during_a_kill_is_no_restart_in_the_past() -> None:
@@ -50,9 +50,9 @@ def test_a_report_that_was_in_flight_during_a_kill_is_no_restart_in_the_past() -
         (now + 0.02, HostSeen(before)),
         (now + 0.03, HostSeen(attrs.evolve(before, faults=killed))),
     ]
-    picture = timeline_of(stream).state_at(now + 1)[0].picture(now + 1)
-    assert [row.cause for row in (*picture.earlier, picture.banner)] == ["n1 killed"]
-    assert len(picture.faults) == 1
+    snapshot = timeline_of(stream).state_at(now + 1)[0].snapshot(now + 1)
+    assert [row.cause for row in (*snapshot.earlier, snapshot.banner)] == ["n1 killed"]
+    assert len(snapshot.faults) == 1
 
 
 def test_a_later_election_is_not_blamed_on_a_dead_follower(observed) -> None:
@@ -62,7 +62,7 @@ def test_a_later_election_is_not_blamed_on_a_dead_follower(observed) -> None:
     cluster.nodes["n1"].raft_role = "follower"
     cluster.elect([node for node in cluster.managers if node.lives])
     cluster.step(200)
-    rows = observed.picture().earlier
+    rows = observed.snapshot().earlier
     assert [row.parts[0] for row in rows] == ["n4 paused → n1 still leads term 7", "election → n2 leads term 8"]
 
 
@@ -71,8 +71,8 @@ def test_the_end_of_a_drain_has_its_own_row_and_time(observed) -> None:
     observed.cluster.apply_command("drain", "n2")
     observed.cluster.step(9)
     observed.cluster.apply_command("activate", "n2")
-    picture = observed.picture()
-    rows = [(row.cause, row.since - began) for row in (*picture.earlier, picture.banner)]
+    snapshot = observed.snapshot()
+    rows = [(row.cause, row.since - began) for row in (*snapshot.earlier, snapshot.banner)]
     assert rows == [("n2 drained", 0), ("n2 no longer drained", 9)]
 
 
@@ -80,17 +80,17 @@ def test_a_cut_between_services_is_listed_once_and_stays_after_healing(observed)
     whole = FaultTable(tuple(observed.cluster.nodes))
     cut = whole.add_traffic_fault(CUT, observed.now)
     change_faults(observed, whole, cut)
-    assert story(observed).count("ticker") == 1
+    assert what_happened(observed).count("ticker") == 1
     change_faults(observed, cut, cut.heal())
-    assert headings(observed.picture()) == ["cut web ticker", "healed cut web ticker"]
-    assert story(observed).count("cut web ticker") == 2
+    assert headings(observed.snapshot()) == ["cut web ticker", "healed cut web ticker"]
+    assert what_happened(observed).count("cut web ticker") == 2
 
 
 def test_a_one_way_cut_is_listed_once_with_its_direction(observed) -> None:
     whole = FaultTable(tuple(observed.cluster.nodes))
     change_faults(observed, whole, whole.cut("n4", "n2", observed.now, one_way=True))
-    assert "cut n4 n2 --one-way → n1 still leads" in story(observed)
-    assert story(observed).count("n4") == 1
+    assert "cut n4 n2 --one-way → n1 still leads" in what_happened(observed)
+    assert what_happened(observed).count("n4") == 1
 
 
 @pytest.mark.parametrize("report_comes_first", [False, True])
@@ -106,7 +106,7 @@ def test_healing_does_not_reword_the_row_of_the_fault(observed, report_comes_fir
         cluster.faults = []
         cluster.emit_host_report()
     change_faults(observed, table, table.heal())
-    assert headings(observed.picture()) == ["n1 n2 n3 killed → no quorum"]
+    assert headings(observed.snapshot()) == ["n1 n2 n3 killed → no quorum"]
 
 
 def test_a_paused_task_leaves_rows_after_it_resumes(observed) -> None:
@@ -114,13 +114,13 @@ def test_a_paused_task_leaves_rows_after_it_resumes(observed) -> None:
         data = {"signal": signal, "task": "web.1"}
         observed.cluster.emit(EventSeen(Event(observed.now, "n1", seq, "fault", "", object="task0008", data=data)))
         observed.cluster.step(1)
-    assert headings(observed.picture()) == ["web.1 paused", "web.1 resumed"]
+    assert headings(observed.snapshot()) == ["web.1 paused", "web.1 resumed"]
 
 
 def test_a_node_that_down_has_stopped_has_the_time_of_the_stop(observed) -> None:
     observed.cluster.event("host", "host", "shutting down", what="shutdown")
     observed.cluster.emit(NodeLost("n2", "connection refused", refused=True))
-    node = observed.picture().node("n2")
+    node = observed.snapshot().node("n2")
     assert (node.condition, node.since) == (NodeCondition.STOPPED, observed.now)
 
 
@@ -135,15 +135,15 @@ def test_the_row_of_a_rollback_stays_as_it_was_written(observed) -> None:
     store(update_status=UpdateStatus(UpdateState.ROLLBACK_STARTED, began))
     done = UpdateStatus(UpdateState.ROLLBACK_COMPLETED, began, began)
     store(update_status=done)
-    row = observed.picture().banner
+    row = observed.snapshot().banner
     assert (row.since, row.parts[0][:23]) == (began, "web: rollback completed")
     other_spec = next(one.spec for one in observed.model.records.records_of(Service) if one.name == "ticker")
     changed = attrs.evolve(web.spec, task_template=other_spec.task_template)
     for status in (done, UpdateStatus(UpdateState.UPDATING, began + 1), None):
         store(spec=changed, update_status=status)
-        assert observed.picture().banner == row
+        assert observed.snapshot().banner == row
     observed.cluster.step(ROLLBACK_SHOWN_S + 1)
-    assert observed.picture().earlier == (row,)
+    assert observed.snapshot().earlier == (row,)
 
 
 def test_the_last_words_of_a_killed_leader_do_not_revive_it(observed) -> None:
@@ -153,11 +153,11 @@ def test_the_last_words_of_a_killed_leader_do_not_revive_it(observed) -> None:
     cluster.emit_host_report()  # the host reports a kill before it sends the signal
     cluster.now += 0.01
     cluster.emit(MarkSeen("n1", attrs.evolve(last, time=cluster.now)))
-    assert observed.picture().node("n1").condition is NodeCondition.KILLED
+    assert observed.snapshot().node("n1").condition is NodeCondition.KILLED
     cluster.emit(NodeLost("n1", "connection refused", refused=True))
     cluster.now += 1
     cluster.emit(MarkSeen("n1", attrs.evolve(last, time=cluster.now, raft_role="follower")))
-    assert observed.picture().node("n1").condition is NodeCondition.FOLLOWER
+    assert observed.snapshot().node("n1").condition is NodeCondition.FOLLOWER
 
 
 @pytest.mark.parametrize("voters_now", [("n1", "n2", "n4", "n5"), ("n1", "n2", "n3", "n4", "n5", "n6")])
@@ -167,8 +167,8 @@ def test_the_votes_that_a_leader_won_do_not_change_with_the_voters(observed, vot
         observed.cluster.emit(EventSeen(Event(observed.now, node, 900, "election", "", 7, data=data)))
     for name in ("n3", "n5"):  # a demoted manager reports no vote
         observed.cluster.emit(MarkSeen(name, attrs.evolve(observed.model.nodes[name].mark, vote="")))
-    picture = attrs.evolve(observed.picture(), voters=voters_now)
-    assert build_card(picture.node("n1"), picture).votes == (True, True, True, True, False)
+    snapshot = attrs.evolve(observed.snapshot(), voters=voters_now)
+    assert build_card(snapshot.node("n1"), snapshot).votes == (True, True, True, True, False)
 
 
 @pytest.mark.parametrize(
@@ -180,10 +180,10 @@ def test_the_votes_that_a_leader_won_do_not_change_with_the_voters(observed, vot
     ],
 )
 def test_the_row_of_a_partition_and_the_cards_call_the_same_nodes_cut_off(observed, sides) -> None:
-    picture = partition(observed, sides)
-    cut_off = [node.name for node in picture.nodes if node.cut_off]
-    assert sorted(picture.banner.cause.removesuffix(" cut off").replace("/", "").split()) == cut_off
-    assert not picture.sides[0].intersection(cut_off)
+    snapshot = partition(observed, sides)
+    cut_off = [node.name for node in snapshot.nodes if node.cut_off]
+    assert sorted(snapshot.banner.cause.removesuffix(" cut off").replace("/", "").split()) == cut_off
+    assert not snapshot.sides[0].intersection(cut_off)
 
 
 def partition(observed, sides):
@@ -192,7 +192,7 @@ def partition(observed, sides):
             observed.cluster.nodes[name].side = number
     whole = FaultTable(tuple(observed.cluster.nodes))
     change_faults(observed, whole, whole.partition(sides, observed.now))
-    return observed.picture()
+    return observed.snapshot()
 
 
 def test_a_partition_without_a_majority_needs_healing_and_stops_no_task(observed) -> None:
@@ -216,15 +216,15 @@ def test_every_way_back_to_a_quorum_is_named(observed, killed, advice) -> None:
     observed.cluster.apply_command("partition", "n4", "n5")
     observed.cluster.step(1)
     observed.cluster.apply_command("kill", *killed)
-    assert advice in observed.picture().banner.parts
+    assert advice in observed.snapshot().banner.parts
 
 
 def test_with_every_node_killed_the_lack_of_a_quorum_is_known(observed) -> None:
     for name in observed.cluster.nodes:
         observed.cluster.apply_command("kill", name)
     observed.cluster.step(1)
-    assert str(observed.picture().headline) == "NO QUORUM"
-    assert "killed → no quorum" in story(observed)
+    assert str(observed.snapshot().headline) == "NO QUORUM"
+    assert "killed → no quorum" in what_happened(observed)
 
 
 def test_link_faults_are_listed_once_each_and_the_newest_first(observed) -> None:
@@ -232,4 +232,4 @@ def test_link_faults_are_listed_once_each_and_the_newest_first(observed) -> None
     for peer in ("n2", "n3", "n4"):
         before, table = table, table.add_delay_and_loss("n1", peer, observed.now, delay_ms=50)
         change_faults(observed, before, table)
-    assert re.findall(r"link n1 (n\d)", story(observed)) == ["n4", "n3", "n2"]
+    assert re.findall(r"link n1 (n\d)", what_happened(observed)) == ["n4", "n3", "n2"]

@@ -30,7 +30,7 @@ def test_only_a_job_that_cannot_do_its_work_is_trouble(observed, mode, how, afte
     observed.cluster.services += (jobs.job,)
     observed.cluster.tasks.update({task.id: task for task in jobs.tasks("job")})
     observed.cluster.emit_records()
-    picture = observed.picture()
-    assert text in picture.service("job").text
-    assert word in health_badge(picture)[0]
+    snapshot = observed.snapshot()
+    assert text in snapshot.service("job").text
+    assert word in health_badge(snapshot)[0]
     assert line in project_header(observed)

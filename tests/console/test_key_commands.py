@@ -27,28 +27,28 @@ async def test_env_without_a_value_is_read_from_the_consoles_environment(
 
 def test_a_demotion_that_loses_the_quorum_asks_for_confirmation_with_the_reason(observed) -> None:
     effect = PredictedEffect("2 managers would be left, 2 of them needed, 1 answer: no quorum", loses_quorum=True)
-    question = confirmation_for(Invocation(("node", "demote", "n1")), effect, observed.picture())
+    question = confirmation_for(Invocation(("node", "demote", "n1")), effect, observed.snapshot())
     assert question is not None
     assert question.lines == (effect.text,)
 
 
 def test_a_question_about_a_command_without_arguments_has_no_stray_space(observed) -> None:
-    question = confirmation_for(Invocation(("heal",)), PredictedEffect(""), observed.picture(), held_at="12:00:00")
+    question = confirmation_for(Invocation(("heal",)), PredictedEffect(""), observed.snapshot(), held_at="12:00:00")
     assert question is not None
     assert question.title == "Heal?"
 
 
 @pytest.mark.parametrize("has_records", [True, False])
 def test_a_typed_command_asks_while_its_effect_cannot_be_predicted(observed, has_records: bool) -> None:
-    picture = attrs.evolve(observed.picture(), has_records=has_records)
-    question = confirmation_for(Invocation(("kill", "web")), PredictedEffect(), picture, may_end_tasks=True)
+    snapshot = attrs.evolve(observed.snapshot(), has_records=has_records)
+    question = confirmation_for(Invocation(("kill", "web")), PredictedEffect(), snapshot, may_end_tasks=True)
     assert (question is None) == has_records
     assert question is None or "have not been received" in question.lines[0]
 
 
 def test_the_way_back_names_the_node(observed) -> None:
     demotion, effect = Invocation(("node", "demote", "n5")), PredictedEffect("", loses_quorum=True)
-    question = confirmation_for(demotion, effect, observed.picture(), undo="node promote NODE")
+    question = confirmation_for(demotion, effect, observed.snapshot(), undo="node promote NODE")
     assert question is not None
     assert question.undo == "node promote n5"
 

@@ -392,7 +392,7 @@ def test_the_command_line_runs_commands_and_shows_what_they_print(ui) -> None:
 )
 def test_commands_and_arguments_are_completed(observed, value, meant) -> None:
     assert (
-        asyncio.run(Completer(observed.cluster, observed.picture(), {"theme": ["paper"]}).get_suggestion(value))
+        asyncio.run(Completer(observed.cluster, observed.snapshot(), {"theme": ["paper"]}).get_suggestion(value))
         == meant
     )
 

@@ -46,7 +46,7 @@ def test_a_fault_reported_after_the_election_is_still_measured(observed) -> None
     cluster.emit_host_report = said
     cluster.emit_host_report()
     cluster.step(0.1)
-    assert observed.picture().banner.parts[:2] == (
+    assert observed.snapshot().banner.parts[:2] == (
         "n1 killed → n3 leads term 8 after 83 ms",
         "writes stopped for 96 ms",
     )
@@ -58,10 +58,10 @@ def test_an_outage_of_all_nodes_is_measured_when_they_return(observed) -> None:
     for name in cluster.nodes:
         observed.model.apply_observation(NodeLost(name, "connection refused", refused=True), observed.now)
     cluster.now += 40.0
-    observed.picture()
+    observed.snapshot()
     cluster.nodes["n1"].raft_role = "follower"
     cluster.elect(cluster.managers)
-    assert observed.picture().banner.parts[:2] == (
+    assert observed.snapshot().banner.parts[:2] == (
         "all nodes ended → n2 leads term 8 after 40 s",
         "writes stopped for 40 s",
     )

@@ -7,27 +7,27 @@ import attrs
 from swarmtui.commands.framework.request_log import RequestLog
 from swarmtui.commands.teaching.node_values import NodeValues
 from swarmtui.console.lesson_view import hide_earlier_votes, show_timers_to_scale
-from swarmtui.console.model.log_cache import LogBook
+from swarmtui.console.model.log_cache import LogCache
 from swarmtui.console.panes.client_rows import _values_row
 from swarmtui.wire.node_calls import LogLine, LogLines
 
 
 def test_full_timers_of_different_lengths_are_drawn_differently(observed) -> None:
-    picture = observed.picture()
-    nodes = tuple(attrs.evolve(node, timer=(s, s)) for node, s in zip(picture.nodes, (3.0, 6.0, 4.5), strict=False))
-    scaled = show_timers_to_scale(attrs.evolve(picture, nodes=nodes))
+    snapshot = observed.snapshot()
+    nodes = tuple(attrs.evolve(node, timer=(s, s)) for node, s in zip(snapshot.nodes, (3.0, 6.0, 4.5), strict=False))
+    scaled = show_timers_to_scale(attrs.evolve(snapshot, nodes=nodes))
     assert [left / total for left, total in (node.timer for node in scaled.nodes)] == [0.5, 1.0, 0.75]
 
 
 def test_only_the_votes_of_an_election_during_the_lesson_are_shown(observed) -> None:
     before = observed.now
     observed.cluster.apply_command("kill", "n1")
-    assert hide_earlier_votes(observed.picture(), before).node("n3").votes
-    assert not hide_earlier_votes(observed.picture(), observed.now).node("n3").votes
+    assert hide_earlier_votes(observed.snapshot(), before).node("n3").votes
+    assert not hide_earlier_votes(observed.snapshot(), observed.now).node("n3").votes
 
 
 def test_the_newest_entry_is_not_one_that_only_a_deposed_leader_has() -> None:
-    book = LogBook()
+    book = LogCache()
     for node, term, last, commit in (("n1", 2, 7, 5), ("n2", 3, 6, 6)):
         lines = tuple(LogLine(index, term, "put", node, 1, index <= commit) for index in range(6, last + 1))
         book.add_entries(node, LogLines(lines, 1, last, commit))

@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.teaching.catalogue import find_lesson
 from swarmtui.commands.teaching.player import Player
-from swarmtui.console.arrangement import NODES, STORY, WRITES, PaneNeeds
+from swarmtui.console.arrangement import NODES, WHAT_HAPPENED, WRITES, PaneNeeds
 from swarmtui.console.layouts import EVENTS, PANES, ScreenLayout
 from swarmtui.console.lesson_app import LessonApp
 from swarmtui.console.lesson_view import arrange_lesson
@@ -61,7 +61,9 @@ def test_a_lesson_is_played_to_its_end_with_keys():
 
 
 @given(st.integers(7, 60), st.sampled_from(PANES), st.integers(1, 9), st.booleans(), st.booleans())
-def test_a_lessons_panes_fill_the_screen_without_the_graph(height, active, managers, lists_entries, shows_story):
+def test_a_lessons_panes_fill_the_screen_without_the_graph(
+    height, active, managers, lists_entries, shows_what_happened
+):
     needs = PaneNeeds(
         layout=ScreenLayout.RAFT,
         width=80,
@@ -78,10 +80,10 @@ def test_a_lessons_panes_fill_the_screen_without_the_graph(height, active, manag
         program_list_width=25,
         notice=0,
     )
-    regions = arrange_lesson(needs, shows_story=shows_story)
+    regions = arrange_lesson(needs, shows_what_happened=shows_what_happened)
     assert {NODES, active} <= regions.keys()
     assert WRITES not in regions
-    assert shows_story or STORY not in regions
+    assert shows_what_happened or WHAT_HAPPENED not in regions
     assert sum(region.height for region in regions.values()) == height
 
 

@@ -65,23 +65,23 @@ class Console:
         self.pilot = pilot
 
     @property
-    def picture(self) -> Any:
-        return self.app.state.live_picture()
+    def snapshot(self) -> Any:
+        return self.app.state.live_snapshot()
 
     async def until(self, what: str, holds: Callable[[Any], Any]) -> Any:
         """Wait until `holds(picture)` is truthy, and return its result."""
         deadline = time.monotonic() + PATIENCE_S
         while time.monotonic() < deadline:
-            picture = self.picture
-            if found := holds(picture):
+            snapshot = self.snapshot
+            if found := holds(snapshot):
                 return found
             await asyncio.sleep(0.02)
-        raise AssertionError(f"{what} did not come about; quorum {picture.quorum}, banner {picture.banner}")
+        raise AssertionError(f"{what} did not come about; quorum {snapshot.quorum}, banner {snapshot.banner}")
 
     async def whole(self) -> None:
-        def is_whole(picture: Any) -> bool:
-            is_short = any(service.is_below_desired for service in picture.services)
-            return picture.quorum.health is QuorumHealth.HEALTHY and bool(picture.services) and not is_short
+        def is_whole(snapshot: Any) -> bool:
+            is_short = any(service.is_below_desired for service in snapshot.services)
+            return snapshot.quorum.health is QuorumHealth.HEALTHY and bool(snapshot.services) and not is_short
 
         await self.until("a healthy cluster with all its services", is_whole)
 
@@ -102,20 +102,20 @@ def run_console(live: RealCluster, scene: Callable[[Console], Awaitable[None]], 
 
 def test_a_leader_is_killed_and_brought_back_by_two_keys(live: RealCluster) -> None:
     async def scene(console: Console) -> None:
-        leader, term = console.picture.leadership.name, console.picture.leadership.term
+        leader, term = console.snapshot.leadership.name, console.snapshot.leadership.term
         await console.until("the cursor on the leader", lambda _: console.app.main_screen.nodes.chosen == leader)
         await console.pilot.press("K")
         await console.until("the kill", lambda p: p.faults)
         told = await console.until("the whole story", lambda p: p.banner is not None and p.banner.settled and p.banner)
-        story = " · ".join(told.parts)
-        assert re.match(rf"{leader} killed → n\d leads term \d+ after \d", story), story
-        assert "writes stopped for" in story
-        assert re.search(r"\d tasks? replaced in", story), story
-        assert "one more failure stops writes" in console.picture.quorum.description
-        picture = console.picture
-        assert picture.node(leader).condition is NodeCondition.KILLED
-        assert picture.leadership.term > term
-        assert picture.faults[0].text == f"{leader} killed"
+        what_happened = " · ".join(told.parts)
+        assert re.match(rf"{leader} killed → n\d leads term \d+ after \d", what_happened), what_happened
+        assert "writes stopped for" in what_happened
+        assert re.search(r"\d tasks? replaced in", what_happened), what_happened
+        assert "one more failure stops writes" in console.snapshot.quorum.description
+        snapshot = console.snapshot
+        assert snapshot.node(leader).condition is NodeCondition.KILLED
+        assert snapshot.leadership.term > term
+        assert snapshot.faults[0].text == f"{leader} killed"
         await console.pilot.press("R")
         await console.whole()
         await console.until(
@@ -127,9 +127,9 @@ def test_a_leader_is_killed_and_brought_back_by_two_keys(live: RealCluster) -> N
 
 def test_every_managers_log_is_fetched(live: RealCluster) -> None:
     async def scene(console: Console) -> None:
-        def all_told(picture: Any) -> bool:
+        def all_told(snapshot: Any) -> bool:
             book = console.app.state.model.log
-            rows = book.rows(["n1", "n2", "n3"], ["n1", "n2", "n3"], picture.leadership.name, book.last_index, 5)
+            rows = book.rows(["n1", "n2", "n3"], ["n1", "n2", "n3"], snapshot.leadership.name, book.last_index, 5)
             return all(cell.term for row in rows for cell in row.cells) and all(row.holders == 3 for row in rows)
 
         await console.until("five rows of three columns", all_told)
@@ -175,7 +175,7 @@ def test_an_observer_sees_the_host_but_cannot_kill_a_node(live: RealCluster) -> 
         await console.until("the host", lambda p: p.host_answers)
         answer = await console.app.state.backend.run(("kill", "n1"))
         assert answer.exit_code == 1
-        assert console.picture.quorum.up == 3
+        assert console.snapshot.quorum.up == 3
 
     run_console(live, scene, watch=True)
 
@@ -186,8 +186,8 @@ def test_the_console_stays_live_while_the_host_is_stopped(live: RealCluster) -> 
         os.kill(live.host_pid(), signal.SIGSTOP)
         try:
             await console.until("the host's silence said", lambda p: not p.host_answers)
-            assert console.picture.connection is ConnectionState.LIVE
-            assert console.picture.quorum.health is QuorumHealth.HEALTHY
+            assert console.snapshot.connection is ConnectionState.LIVE
+            assert console.snapshot.quorum.health is QuorumHealth.HEALTHY
         finally:
             os.kill(live.host_pid(), signal.SIGCONT)
         await console.until("the host again", lambda p: p.host_answers)

@@ -14,7 +14,7 @@ import pytest
 from swarmtui.client.recording_file import RecordingReader
 from swarmtui.console.history.journals import prepend_journals
 from swarmtui.console.history.timeline import Timeline
-from swarmtui.console.model.cluster_snapshot import Picture
+from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
 from swarmtui.console.model.connection_history import ConnectionTotals
 from swarmtui.console.model.observations import HostSeen
 from tests.cluster.conftest import RealCluster, ended
@@ -52,9 +52,9 @@ def request(port: int) -> str:
         return response.read().decode().split()[0]
 
 
-def all_connections(picture: Picture) -> ConnectionTotals:
+def all_connections(snapshot: ClusterSnapshot) -> ConnectionTotals:
     result = ConnectionTotals()
-    for services in picture.connections.values():
+    for services in snapshot.connections.values():
         result = result.followed_by(services["web"])
     return result
 
@@ -73,28 +73,28 @@ def test_the_counts_agree_with_a_client_through_an_update_and_a_lost_quorum(site
             await visit(1)
             await asyncio.sleep(0.02)
         await command
-        picture = await console.until(
+        snapshot = await console.until(
             "all counts", lambda now: all_connections(now).accepted == answers.total() and now
         )
-        updating = [services["web"] for services in picture.connections.values()]
+        updating = [services["web"] for services in snapshot.connections.values()]
         updating = [second for second in updating if second.to_old or second.to_new]
         assert updating[0].to_old > updating[0].to_new
         assert updating[-1].to_new / updating[-1].accepted > updating[0].to_new / updating[0].accepted
 
     async def scene(console: Console) -> None:
         state = console.app.state
-        assert not console.picture.has_connections
+        assert not console.snapshot.has_connections
         await update(console)
         state.recorder.start(tmp_path / "outage.rec", time.time())
         await asyncio.to_thread(real.run, "kill", "--yes", "n1", "n2")
-        await console.until("the outage", lambda picture: picture.quorum.health.stops_writes and picture.banner)
+        await console.until("the outage", lambda snapshot: snapshot.quorum.health.stops_writes and snapshot.banner)
         await visit(20)
         cost = ["web: 20 connections, none failed"]
-        await console.until("the cost", lambda picture: costs_of(picture, "n1") == cost)
-        assert all_connections(console.picture).accepted == answers.total()
+        await console.until("the cost", lambda snapshot: costs_of(snapshot, "n1") == cost)
+        assert all_connections(console.snapshot).accepted == answers.total()
 
         await asyncio.to_thread(real.run, "kill", "--yes", "n3")
-        await console.until("the closed port", lambda picture: all_connections(picture).was_closed)
+        await console.until("the closed port", lambda snapshot: all_connections(snapshot).was_closed)
         with pytest.raises(OSError, match="refused"):
             request(port)
         state.recorder.stop()
@@ -105,8 +105,8 @@ def test_the_counts_agree_with_a_client_through_an_update_and_a_lost_quorum(site
         list(prepend_journals(from_journals, state.model.manifest, await state.backend.fetch_journals(), now))
         recorded = loaded_replay(RecordingReader(tmp_path / "outage.rec")).timeline
         for timeline in (from_journals, recorded):
-            picture = timeline.state_at(now - 0.001)[0].picture(now)
-            assert all_connections(picture).accepted == answers.total()
-            assert costs_of(picture, "n1 n2 killed") == cost
+            snapshot = timeline.state_at(now - 0.001)[0].snapshot(now)
+            assert all_connections(snapshot).accepted == answers.total()
+            assert costs_of(snapshot, "n1 n2 killed") == cost
 
     run_console(real, scene)

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from swarmtui.console.feed import BUFFERED_MAX, Buffer
-from swarmtui.console.model.event_buffer import EVENTS_MAX, EventBook, filter_events
+from swarmtui.console.model.event_buffer import EVENTS_MAX, EventBuffer, filter_events
 from swarmtui.console.model.fold import Model
-from swarmtui.console.model.log_cache import LogBook
+from swarmtui.console.model.log_cache import LogCache
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.observations import EventSeen, MarkSeen
-from swarmtui.console.model.output_buffer import OutputBook
-from swarmtui.console.model.role_history import Lane, lane_cells
+from swarmtui.console.model.output_buffer import OutputBuffer
+from swarmtui.console.model.role_history import RoleHistory, role_cells
 from swarmtui.objects.events import Event
 from swarmtui.wire.node_calls import LOG_RANGE_MAX, LogLine, LogLines
 from swarmtui.wire.task_calls import OutputLine, OutputLines
@@ -27,9 +27,9 @@ def lines(first: int, last: int, term: int, commit: int) -> LogLines:
     )
 
 
-def diverged() -> LogBook:
+def diverged() -> LogCache:
     """Return logs in which n1 appended 9 and 10 in term 5 while cut off, and n2 and n3 committed 9 in term 6."""
-    book = LogBook()
+    book = LogCache()
     for name, term, last, commit in (("n1", 5, 10, 8), ("n2", 6, 9, 9), ("n3", 6, 9, 8)):
         book.update_bounds(name, term=term, first=1, last=last, commit=commit)
     book.add_entries("n1", lines(7, 10, 5, 8))
@@ -60,7 +60,7 @@ def test_an_overwritten_tail_is_forgotten() -> None:
 
 def test_uncommitted_entries_are_discarded_when_the_term_changes() -> None:
     """A tail may be overwritten and grow past its old end between two marks."""
-    book = LogBook()
+    book = LogCache()
     book.update_bounds("n1", term=5, first=1, last=10, commit=8)
     book.add_entries("n1", lines(7, 10, 5, 8))
     book.update_bounds("n1", term=5, first=1, last=10, commit=9)
@@ -71,7 +71,7 @@ def test_uncommitted_entries_are_discarded_when_the_term_changes() -> None:
 
 
 def test_a_committed_row_shows_only_a_copy_known_to_be_committed() -> None:
-    book = LogBook()
+    book = LogCache()
     book.update_bounds("n1", term=5, first=1, last=10, commit=8)
     book.update_bounds("n2", term=6, first=1, last=10, commit=10)
     book.add_entries("n1", lines(9, 10, 5, 8))
@@ -84,7 +84,7 @@ def test_a_committed_row_shows_only_a_copy_known_to_be_committed() -> None:
 
 
 def test_only_visible_unknown_entries_are_requested() -> None:
-    book = LogBook()
+    book = LogCache()
     book.update_bounds("n1", term=2, first=50, last=1000, commit=1000)
     book.update_bounds("n2", term=2, first=1, last=995, commit=995)
     assert book.missing_ranges(NODES, 1000, 10) == [("n1", 991, 1000), ("n2", 991, 995)]
@@ -96,7 +96,7 @@ def test_only_visible_unknown_entries_are_requested() -> None:
 
 
 def test_a_fast_growing_log_is_shown_up_to_the_last_fetched_entry() -> None:
-    book = LogBook()
+    book = LogCache()
     for name in NODES:
         book.update_bounds(name, term=2, first=1, last=100, commit=100)
         book.add_entries(name, lines(90, 100, 2, 100))
@@ -116,7 +116,7 @@ def test_a_fast_growing_log_is_shown_up_to_the_last_fetched_entry() -> None:
 
 def test_a_lagging_log_has_its_own_end_fetched_and_does_not_stall_the_view() -> None:
     """n3 was cut off while the log was hidden, so its last entries were never fetched."""
-    book = LogBook()
+    book = LogCache()
     for name in NODES:
         book.update_bounds(name, term=2, first=1, last=100, commit=100)
         book.add_entries(name, lines(90, 100, 2, 100))
@@ -130,7 +130,7 @@ def test_a_lagging_log_has_its_own_end_fetched_and_does_not_stall_the_view() -> 
 
 
 def test_an_entry_in_a_snapshot_is_shown_as_compacted() -> None:
-    book = LogBook()
+    book = LogCache()
     book.update_bounds("n1", term=2, first=50, last=60, commit=60)
     book.update_bounds("n2", term=2, first=1, last=60, commit=60)
     assert [cell.state for cell in book.rows(("n1", "n2"), ("n1", "n2"), "n1", 49, 1)[0].cells] == ["compacted", "held"]
@@ -145,28 +145,28 @@ def test_a_copy_of_the_log_book_is_independent() -> None:
 
 
 def test_a_lane_has_no_gap_while_the_console_connects() -> None:
-    lane = Lane()
-    lane.record(1030.0, NodeCondition.ASKING, 0)
-    lane.backfill(1001.0, NodeCondition.FOLLOWER, 7)
-    lane.record(1033.0, NodeCondition.FOLLOWER, 7)
-    cells = lane_cells(lane.changes, 1060.0, 60)
+    role_history = RoleHistory()
+    role_history.record(1030.0, NodeCondition.ASKING, 0)
+    role_history.backfill(1001.0, NodeCondition.FOLLOWER, 7)
+    role_history.record(1033.0, NodeCondition.FOLLOWER, 7)
+    cells = role_cells(role_history.changes, 1060.0, 60)
     assert {cell.condition for cell in cells[2:]} == {NodeCondition.FOLLOWER}
 
 
 def test_a_death_before_the_console_opened_keeps_its_time() -> None:
-    lane = Lane()
-    lane.record(1050.0, NodeCondition.KILLED, 0)
-    lane.backfill(1010.0, NodeCondition.KILLED, 7)
-    cells = lane_cells(lane.changes, 1059.5, 60)
+    role_history = RoleHistory()
+    role_history.record(1050.0, NodeCondition.KILLED, 0)
+    role_history.backfill(1010.0, NodeCondition.KILLED, 7)
+    cells = role_cells(role_history.changes, 1059.5, 60)
     assert [position for position, cell in enumerate(cells) if cell.begins] == [10]
 
 
 def test_a_candidacy_of_80_ms_is_seen_in_a_lane_of_whole_seconds() -> None:
-    lane = Lane()
-    lane.record(1000.0, NodeCondition.FOLLOWER, 7)
-    lane.record(1030.20, NodeCondition.CANDIDATE, 8)
-    lane.record(1030.28, NodeCondition.LEADER, 8)
-    cells = lane_cells(lane.changes, 1059.5, 60)
+    role_history = RoleHistory()
+    role_history.record(1000.0, NodeCondition.FOLLOWER, 7)
+    role_history.record(1030.20, NodeCondition.CANDIDATE, 8)
+    role_history.record(1030.28, NodeCondition.LEADER, 8)
+    cells = role_cells(role_history.changes, 1059.5, 60)
     assert cells[29].condition is NodeCondition.FOLLOWER
     assert cells[30].condition is NodeCondition.CANDIDATE
     assert [cell.condition for cell in cells[31:]] == [NodeCondition.LEADER] * 29
@@ -174,30 +174,30 @@ def test_a_candidacy_of_80_ms_is_seen_in_a_lane_of_whole_seconds() -> None:
 
 
 def test_a_lane_moves_by_whole_cells() -> None:
-    lane = Lane()
+    role_history = RoleHistory()
     for second in range(0, 60, 7):
-        lane.record(1000.0 + second, NodeCondition.LEADER if second % 2 else NodeCondition.FOLLOWER, second)
-    before = lane_cells(lane.changes, 1060.0, 30)
-    assert lane_cells(lane.changes, 1061.9, 30) == before
-    assert lane_cells(lane.changes, 1062.1, 30)[:-1] == before[1:]
+        role_history.record(1000.0 + second, NodeCondition.LEADER if second % 2 else NodeCondition.FOLLOWER, second)
+    before = role_cells(role_history.changes, 1060.0, 30)
+    assert role_cells(role_history.changes, 1061.9, 30) == before
+    assert role_cells(role_history.changes, 1062.1, 30)[:-1] == before[1:]
 
 
 def test_a_lane_is_backfilled_only_before_the_first_observation() -> None:
-    lane = Lane()
-    lane.backfill(900.0, NodeCondition.LEADER, 1)  # ignored, because the node has not been observed yet
-    lane.record(1000.0, NodeCondition.FOLLOWER, 3)
-    lane.backfill(950.0, NodeCondition.LEADER, 2)
-    lane.backfill(990.0, NodeCondition.FOLLOWER, 3)
-    lane.backfill(1001.0, NodeCondition.LEADER, 9)
-    assert [(moment, term) for moment, _, term in lane.changes] == [(950.0, 2), (990.0, 3), (1000.0, 3)]
+    role_history = RoleHistory()
+    role_history.backfill(900.0, NodeCondition.LEADER, 1)  # ignored, because the node has not been observed yet
+    role_history.record(1000.0, NodeCondition.FOLLOWER, 3)
+    role_history.backfill(950.0, NodeCondition.LEADER, 2)
+    role_history.backfill(990.0, NodeCondition.FOLLOWER, 3)
+    role_history.backfill(1001.0, NodeCondition.LEADER, 9)
+    assert [(moment, term) for moment, _, term in role_history.changes] == [(950.0, 2), (990.0, 3), (1000.0, 3)]
 
 
 def test_a_lane_drops_old_changes() -> None:
-    lane = Lane()
+    role_history = RoleHistory()
     for second in range(5000):
-        lane.record(float(second), NodeCondition.LEADER if second % 2 else NodeCondition.FOLLOWER, second)
-    assert len(lane.changes) < 80
-    assert lane_cells(lane.changes, 4999.0, 60)[0].condition is not None
+        role_history.record(float(second), NodeCondition.LEADER if second % 2 else NodeCondition.FOLLOWER, second)
+    assert len(role_history.changes) < 80
+    assert role_cells(role_history.changes, 4999.0, 60)[0].condition is not None
 
 
 def event(seq: int, time: float, text: str = "x", kind: str = "task") -> Event:
@@ -205,14 +205,14 @@ def event(seq: int, time: float, text: str = "x", kind: str = "task") -> Event:
 
 
 def test_events_are_sorted_by_time() -> None:
-    book = EventBook()
+    book = EventBuffer()
     for seq, time in enumerate((1.0, 3.0, 2.0, 4.0)):
         book.add(event(seq, time))
     assert [e.time for e in book.events] == [1.0, 2.0, 3.0, 4.0]
 
 
 def test_events_are_bounded_and_counted() -> None:
-    book = EventBook()
+    book = EventBuffer()
     for seq in range(EVENTS_MAX + 100):
         book.add(event(seq, 100.0 + seq / 1000))
     assert len(book.events) == EVENTS_MAX
@@ -226,7 +226,7 @@ def test_a_filter_requires_all_words() -> None:
 
 
 def test_output_of_several_tasks_is_merged_by_time() -> None:
-    book = OutputBook()
+    book = OutputBuffer()
     book.reset("web")
     book.set_label("a", "web.1@n1", 0)
     book.add(OutputLines("a", (OutputLine(1.0, "stdout", "one"), OutputLine(3.0, "stderr", "three"))))
@@ -236,7 +236,7 @@ def test_output_of_several_tasks_is_merged_by_time() -> None:
 
 
 def test_a_partial_line_is_marked_and_later_completed() -> None:
-    book = OutputBook()
+    book = OutputBuffer()
     pieces = (OutputLine(1.0, "stdout", "\x1b[36mlong", partial=True), OutputLine(1.0, "stdout", " line"))
     book.add(OutputLines("a", pieces[:1]))
     book.add(OutputLines("b", (OutputLine(2.0, "stdout", "other"),)))
@@ -246,7 +246,7 @@ def test_a_partial_line_is_marked_and_later_completed() -> None:
 
 
 def test_an_endless_line_is_split_without_loss() -> None:
-    book = OutputBook()
+    book = OutputBuffer()
     book.add(OutputLines("a", (OutputLine(1.0, "stdout", "x" * 16384, partial=True),) * 9))
     assert [row.text.count("x") // 16384 for row in book.rows] == [4, 4, 1]
 

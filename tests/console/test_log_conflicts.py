@@ -5,7 +5,7 @@ from __future__ import annotations
 import attrs
 import pytest
 
-from swarmtui.console.model.log_cache import LogBook
+from swarmtui.console.model.log_cache import LogCache
 from swarmtui.console.model.observations import LogSeen, MarkSeen
 from swarmtui.console.panes.log_figure import log_figure
 from swarmtui.console.terminal.screen_files import screen_text
@@ -14,7 +14,7 @@ from swarmtui.wire.node_calls import LogLine, LogLines
 from tests.console.test_log_cache import NODES, diverged, lines
 
 
-def conflicts(book: LogBook) -> list[tuple[int, int | None, str]]:
+def conflicts(book: LogCache) -> list[tuple[int, int | None, str]]:
     return [(row.index, row.term, row.note) for row in book.conflicts(NODES, "n2")]
 
 
@@ -37,7 +37,7 @@ def test_an_entry_that_one_node_deleted_and_a_later_leader_committed_is_not_stru
 
 
 def test_uncommitted_entries_stay_known_during_an_election():
-    book = LogBook()
+    book = LogCache()
     book.update_bounds("n1", term=5, first=1, last=10, commit=8)
     book.add_entries("n1", lines(8, 10, 5, 8))
     book.update_bounds("n1", term=6, first=1, last=10, commit=8, follows=False)
@@ -58,7 +58,7 @@ def test_no_node_is_behind_the_uncommitted_entries_of_a_deposed_leader(observed,
     cluster.emit(MarkSeen(lagging.name, attrs.evolve(cluster.mark(lagging), last=short, commit=short)))
     if not has_leader:
         cluster.emit(MarkSeen(leader.name, attrs.evolve(cluster.mark(leader), raft_role="follower")))
-    view = View(observed.picture(), model.log, (), model.output, observed.now)
+    view = View(observed.snapshot(), model.log, (), model.output, observed.now)
     notes = [text for row in log_figure(view, 76, 8, leader.last + 8).rows for text, _ in row.note]
     assert [note for note in notes if "behind" in note] == ["4 behind"]
     assert ("leader" in notes) is has_leader

@@ -74,33 +74,33 @@ def test_elapsed_times_use_at_most_two_units(seconds: float, text: str) -> None:
 
 
 def test_a_healthy_cluster_says_who_leads_and_that_services_run(observed) -> None:
-    picture = observed.picture()
-    assert picture.quorum.health is QuorumHealth.HEALTHY
-    assert (picture.leadership.name, picture.leadership.term) == ("n1", 7)
-    assert [service.name for service in picture.services] == ["agent", "flaky", "ticker", "web"]
-    assert not any(service.is_below_desired for service in picture.services)
-    assert picture.connection is ConnectionState.LIVE
+    snapshot = observed.snapshot()
+    assert snapshot.quorum.health is QuorumHealth.HEALTHY
+    assert (snapshot.leadership.name, snapshot.leadership.term) == ("n1", 7)
+    assert [service.name for service in snapshot.services] == ["agent", "flaky", "ticker", "web"]
+    assert not any(service.is_below_desired for service in snapshot.services)
+    assert snapshot.connection is ConnectionState.LIVE
 
 
 def test_killing_the_leader_is_summed_up_in_measured_figures(observed) -> None:
     observed.cluster.apply_command("kill", "n1")
     observed.cluster.step(1.0, writes=1)
-    picture = observed.picture()
-    assert picture.node("n1").condition is NodeCondition.KILLED
-    assert (picture.leadership.name, picture.leadership.term) == ("n3", 8)
-    assert picture.banner.parts == (
+    snapshot = observed.snapshot()
+    assert snapshot.node("n1").condition is NodeCondition.KILLED
+    assert (snapshot.leadership.name, snapshot.leadership.term) == ("n3", 8)
+    assert snapshot.banner.parts == (
         "n1 killed → n3 leads term 8 after 83 ms",
         "writes stopped for 96 ms",
         "web.1 moved from n1 to n5",
         "1 task replaced in 0.6 s, agent waits for n1",
     )
-    assert picture.banner.settled
-    assert [fault.text for fault in picture.faults] == ["n1 killed"]
+    assert snapshot.banner.settled
+    assert [fault.text for fault in snapshot.faults] == ["n1 killed"]
 
 
 def test_a_global_service_loses_its_last_replica_with_its_last_node(observed) -> None:
     prediction = predict(
-        Invocation(("kill", *(f"n{number}" for number in range(1, 8)))), observed.model, observed.picture()
+        Invocation(("kill", *(f"n{number}" for number in range(1, 8)))), observed.model, observed.snapshot()
     )
     assert prediction is not None
     assert prediction.effect.last_replicas == ("agent", "flaky", "ticker", "web")
@@ -109,7 +109,7 @@ def test_a_global_service_loses_its_last_replica_with_its_last_node(observed) ->
 def test_a_follower_that_dies_stops_no_writes(observed) -> None:
     observed.cluster.apply_command("kill", "n4")
     observed.cluster.step(1.0, writes=1)
-    assert observed.picture().banner.parts == (
+    assert observed.snapshot().banner.parts == (
         "n4 killed → n1 still leads term 7",
         "writes continued",
         "web.4 moved from n4 to n5",
@@ -121,52 +121,52 @@ def test_losing_the_quorum_says_what_is_needed_and_that_tasks_go_on(observed) ->
     for name in ("n1", "n2", "n3"):
         observed.cluster.apply_command("kill", name)
         observed.cluster.step(2.0)
-    picture = observed.picture()
-    assert picture.quorum.health is QuorumHealth.NO_QUORUM
-    assert picture.quorum.description == "2 of 5 up, 3 needed: no writes"
-    assert "running tasks keep running" in picture.banner.parts
-    assert picture.banner.ink == "bad"
+    snapshot = observed.snapshot()
+    assert snapshot.quorum.health is QuorumHealth.NO_QUORUM
+    assert snapshot.quorum.description == "2 of 5 up, 3 needed: no writes"
+    assert "running tasks keep running" in snapshot.banner.parts
+    assert snapshot.banner.ink == "bad"
 
 
 def test_healing_is_summed_up_too(observed) -> None:
     observed.cluster.apply_command("kill", "n4")
     observed.cluster.step(2.0)
-    observed.picture()
+    observed.snapshot()
     observed.cluster.apply_command("start", "n4")
     observed.cluster.step(0.3)
-    assert observed.picture().banner.parts == ("n4 started → back after 0.3 s",)
+    assert observed.snapshot().banner.parts == ("n4 started → back after 0.3 s",)
     observed.cluster.apply_command("partition", "n5")
     observed.cluster.step(1.0)
     observed.cluster.apply_command("heal")
     observed.cluster.step(0.2)
-    observed.picture()
-    assert observed.picture().banner.parts[0] == "network healed → reconnected after 0.2 s"
+    observed.snapshot()
+    assert observed.snapshot().banner.parts[0] == "network healed → reconnected after 0.2 s"
 
 
 def test_in_a_partition_both_sides_are_seen(observed) -> None:
     observed.cluster.apply_command("partition", "n1", "n2")
     observed.cluster.step(0.5, writes=2)
-    picture = observed.picture()
-    assert (picture.leadership.name, picture.leadership.term) == ("n3", 8)
-    assert picture.leadership.claims == (("n1", 7),)
-    assert picture.node("n1").condition is NodeCondition.DOUBTED
-    assert [node.name for node in picture.nodes if node.cut_off] == ["n1", "n2"]
-    assert picture.quorum.health_label == "AT RISK"
+    snapshot = observed.snapshot()
+    assert (snapshot.leadership.name, snapshot.leadership.term) == ("n3", 8)
+    assert snapshot.leadership.claims == (("n1", 7),)
+    assert snapshot.node("n1").condition is NodeCondition.DOUBTED
+    assert [node.name for node in snapshot.nodes if node.cut_off] == ["n1", "n2"]
+    assert snapshot.quorum.health_label == "AT RISK"
 
 
 def test_a_silent_node_is_not_shown_as_dead(observed) -> None:
     observed.cluster.silent.add("n4")
     for _ in range(6):
         observed.cluster.step(0.6)
-    assert observed.picture().node("n4").condition is NodeCondition.SILENT
+    assert observed.snapshot().node("n4").condition is NodeCondition.SILENT
     observed.model.apply_observation(NodeLost("n4", "timed out"), observed.now)
-    assert observed.picture().node("n4").condition is NodeCondition.SILENT
+    assert observed.snapshot().node("n4").condition is NodeCondition.SILENT
 
 
 def test_a_refused_dial_is_evidence_of_death_without_a_host(observed) -> None:
     observed.model.apply_observation(HostSeen(None, "gone"), observed.now)
     observed.model.apply_observation(NodeLost("n4", "connection refused", refused=True), observed.now)
-    assert observed.picture().node("n4").condition is NodeCondition.DOWN
+    assert observed.snapshot().node("n4").condition is NodeCondition.DOWN
 
 
 def test_a_node_that_was_just_started_is_no_longer_down(observed) -> None:
@@ -175,7 +175,7 @@ def test_a_node_that_was_just_started_is_no_longer_down(observed) -> None:
     observed.cluster.now += 1.0
     member.power, member.power_since = type(member.power).RUNNING, observed.cluster.now
     observed.cluster.emit_host_report()  # the host has started the node, which has not responded yet
-    assert observed.picture().node("n4").condition is NodeCondition.ASKING
+    assert observed.snapshot().node("n4").condition is NodeCondition.ASKING
 
 
 def test_a_node_that_is_heard_again_is_no_longer_called_killed(observed) -> None:
@@ -184,7 +184,7 @@ def test_a_node_that_is_heard_again_is_no_longer_called_killed(observed) -> None
     observed.cluster.now += 1.0
     member.power = type(member.power).RUNNING  # the node responds before the host reports it
     observed.cluster.emit_marks()
-    assert observed.picture().node("n4").condition is NodeCondition.FOLLOWER
+    assert observed.snapshot().node("n4").condition is NodeCondition.FOLLOWER
 
 
 def test_the_picture_is_stale_when_all_nodes_are_silent(observed) -> None:
@@ -192,18 +192,18 @@ def test_the_picture_is_stale_when_all_nodes_are_silent(observed) -> None:
     observed.cluster.silent.update(observed.cluster.nodes)
     for _ in range(10):
         observed.cluster.step(1.0)
-    picture = observed.picture()
-    assert picture.connection is ConnectionState.STALE
-    assert picture.connection_since == pytest.approx(last_heard)
-    assert picture.quorum.health is QuorumHealth.UNKNOWN
-    assert picture.services  # the last known state is still shown
+    snapshot = observed.snapshot()
+    assert snapshot.connection is ConnectionState.STALE
+    assert snapshot.connection_since == pytest.approx(last_heard)
+    assert snapshot.quorum.health is QuorumHealth.UNKNOWN
+    assert snapshot.services  # the last known state is still shown
 
 
 def test_tasks_on_a_dead_node_are_lost_since_its_death(observed) -> None:
     died = observed.now
     observed.cluster.apply_command("kill", "n4")
     observed.cluster.step(3.0)
-    lost = [task for task in observed.picture().tasks if task.node == "n4" and task.is_lost]
+    lost = [task for task in observed.snapshot().tasks if task.node == "n4" and task.is_lost]
     assert {task.service for task in lost} == {"agent", "web"}
     assert {task.since for task in lost} == {died}
 
@@ -213,16 +213,16 @@ def test_replaced_tasks_on_a_paused_node_are_unknown_rather_than_stopping(observ
     observed.cluster.apply_command("pause", "n4")
     observed.cluster.step(4.0)
     observed.cluster.count_down("n4")
-    picture = observed.picture()
-    left = [task for task in picture.tasks if task.node == "n4"]
+    snapshot = observed.snapshot()
+    left = [task for task in snapshot.tasks if task.node == "n4"]
     assert [(task.name, task.is_unknown, task.since) for task in left] == [
         ("agent.n4", True, 0.0),
         ("web.4", True, 0.0),
     ]
-    assert picture.service("web").text == "+1 unreachable on n4"
-    assert [task.name for task in picture.node("n4").tasks] == ["agent.n4", "web.4"]  # still listed on their node
+    assert snapshot.service("web").text == "+1 unreachable on n4"
+    assert [task.name for task in snapshot.node("n4").tasks] == ["agent.n4", "web.4"]  # still listed on their node
     observed.cluster.apply_command("heal")
-    assert observed.picture().service("web").text == "1 stopping"
+    assert observed.snapshot().service("web").text == "1 stopping"
 
 
 def test_an_update_that_was_paused_says_so(observed) -> None:
@@ -231,17 +231,17 @@ def test_an_update_that_was_paused_says_so(observed) -> None:
     paused = attrs.evolve(web, update_status=UpdateStatus(UpdateState.PAUSED, message=message))
     observed.cluster.services = (paused,)
     observed.cluster.emit_records(reset=True)
-    picture = observed.picture()
-    assert str(picture.headline) == "web UPDATE PAUSED"
-    assert picture.service("web").text == "update paused at 5/5: due to failure of task web.1"
+    snapshot = observed.snapshot()
+    assert str(snapshot.headline) == "web UPDATE PAUSED"
+    assert snapshot.service("web").text == "update paused at 5/5: due to failure of task web.1"
 
 
 def test_a_service_whose_tasks_completed_is_complete(observed) -> None:
     observed.cluster.end_without_restart("ticker", TaskState.COMPLETE)
     observed.cluster.emit_records()
-    picture = observed.picture()
-    assert picture.service("ticker").text == "complete"
-    assert not any(service.is_below_desired for service in picture.services)
+    snapshot = observed.snapshot()
+    assert snapshot.service("ticker").text == "complete"
+    assert not any(service.is_below_desired for service in snapshot.services)
     assert "3 running · 1 complete" in project_header(observed)
 
 
@@ -249,7 +249,7 @@ def test_a_task_shut_down_before_assignment_does_not_count_as_stopping(observed)
     task = observed.cluster.place("web", 6, "", observed.now, TaskState.PENDING)
     observed.cluster.tasks[task.id] = attrs.evolve(task, desired_state=TaskState.SHUTDOWN)
     observed.cluster.emit_records()
-    assert observed.picture().service("web").text == "running"
+    assert observed.snapshot().service("web").text == "running"
 
 
 @pytest.mark.parametrize(
@@ -269,5 +269,5 @@ def test_the_banner_says_all_nodes_when_the_last_one_dies(observed) -> None:
     for name in observed.cluster.nodes:
         observed.cluster.now += 0.5  # longer than SAME_STEP_S
         observed.model.apply_observation(NodeLost(name, "connection refused", refused=True), observed.now)
-        observed.picture()
-    assert observed.picture().banner.parts[0].startswith("all nodes ended → ")
+        observed.snapshot()
+    assert observed.snapshot().banner.parts[0].startswith("all nodes ended → ")

@@ -19,9 +19,9 @@ JOINED = NodeEntry(id="joined", name="n9", role=NodeRole.MANAGER, address="127.0
 def test_a_node_that_joins_is_shown_and_one_that_leaves_is_not():
     model = Model(MANIFEST)
     model.apply_observation(NodesSeen((*MANIFEST.nodes, JOINED)), BEGAN)
-    assert [node.name for node in model.picture(BEGAN).nodes] == ["n1", "n2", "n3", "n9", "n4"]
+    assert [node.name for node in model.snapshot(BEGAN).nodes] == ["n1", "n2", "n3", "n9", "n4"]
     model.apply_observation(NodesSeen(MANIFEST.nodes[1:]), BEGAN)
-    assert [node.name for node in model.picture(BEGAN).nodes] == ["n2", "n3", "n4"]
+    assert [node.name for node in model.snapshot(BEGAN).nodes] == ["n2", "n3", "n4"]
     model.apply_observation(NodeLost("n1", "a last word"), BEGAN)  # a late report about a removed node is ignored
 
 
@@ -40,8 +40,8 @@ def test_the_table_shows_killed_nodes_as_down_when_no_leader_can_record_it(obser
     for name in ("n3", "n4", "n5"):
         observed.cluster.nodes[name].power = Power.KILLED
     observed.cluster.emit_host_report()
-    picture = observed.picture()
-    assert {node.record.status.state.value for node in picture.managers} == {"ready"}
-    lines = node_table(picture.managers, picture, 100, "", lambda node, place: ())
+    snapshot = observed.snapshot()
+    assert {node.record.status.state.value for node in snapshot.managers} == {"ready"}
+    lines = node_table(snapshot.managers, snapshot, 100, "", lambda node, place: ())
     _, *rows = ("".join(text for text, _ in line) for line in lines)
     assert [row.split()[4] for row in rows] == ["ready", "ready", "down", "down", "down"]

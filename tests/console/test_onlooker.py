@@ -67,12 +67,12 @@ def test_the_console_makes_no_false_claim_under_random_faults(seed: int) -> None
     while cluster.parameters.services and cluster.scheduling._why_not_converged() and cluster.now < CALM_S:
         cluster.run_until(cluster.now + 0.5)
     cluster.run_until(cluster.now + 2.0)
-    picture = onlooker.model.picture(onlooker.wall)
+    snapshot = onlooker.model.snapshot(onlooker.wall)
     leader = cluster.leader
     assert leader is not None
     assert leader.core is not None
     voters = len(leader.core.members.voters)
-    assert picture.leadership.name == leader.id
-    assert picture.quorum == QuorumState(voters, voters, held=True)
-    assert {task.id for task in picture.tasks if task.is_running} == onlooker.history[-1].tasks
+    assert snapshot.leadership.name == leader.id
+    assert snapshot.quorum == QuorumState(voters, voters, held=True)
+    assert {task.id for task in snapshot.tasks if task.is_running} == onlooker.history[-1].tasks
     assert onlooker.checks > 90

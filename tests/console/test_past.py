@@ -39,6 +39,6 @@ def test_history_keys_step_through_a_past_election(ui) -> None:
         await enter(app, pilot, "m", "[b]calm")
         assert "LIVE" in await press(app, pilot, "space")
         assert "you: [b]calm" in await enter(app, pilot, "@", "calm")
-        assert app.view().picture.leadership.name == "n1"
+        assert app.view().snapshot.leadership.name == "n1"
 
     ui(scene)

@@ -28,7 +28,7 @@ SMALL, NORMAL, LARGE = (80, 24), (120, 36), (160, 48)
 
 
 @pytest.fixture
-def picture(snap_compare: Any) -> Callable[..., None]:
+def snapshot(snap_compare: Any) -> Callable[..., None]:
     """Return a function that runs a scene and compares the screen with its snapshot."""
 
     def compare(scene: Scene, size: tuple[int, int] = SMALL, *, theme: str = "dark", **options: Any) -> None:
@@ -43,88 +43,88 @@ def picture(snap_compare: Any) -> Callable[..., None]:
     return compare
 
 
-def test_calm_80x24(picture) -> None:
-    picture(calm)
+def test_calm_80x24(snapshot) -> None:
+    snapshot(calm)
 
 
 @pytest.mark.slow
-def test_calm_160x48(picture) -> None:
-    picture(calm, LARGE)
+def test_calm_160x48(snapshot) -> None:
+    snapshot(calm, LARGE)
 
 
 @pytest.mark.slow
-def test_leader_killed_80x24(picture) -> None:
-    picture(leader_killed)
+def test_leader_killed_80x24(snapshot) -> None:
+    snapshot(leader_killed)
 
 
 @pytest.mark.slow
-def test_both_sides_of_a_partition_80x24(picture) -> None:
-    picture(leader_cut_off)
+def test_both_sides_of_a_partition_80x24(snapshot) -> None:
+    snapshot(leader_cut_off)
 
 
 @pytest.mark.slow
-def test_both_sides_of_a_partition_160x48(picture) -> None:
-    picture(leader_cut_off, LARGE)
+def test_both_sides_of_a_partition_160x48(snapshot) -> None:
+    snapshot(leader_cut_off, LARGE)
 
 
-def test_no_quorum_80x24(picture) -> None:
-    picture(quorum_lost)
-
-
-@pytest.mark.slow
-def test_disconnected_80x24(picture) -> None:
-    picture(everything_lost)
-
-
-def test_connecting_80x24(picture) -> None:
-    picture(not_yet_connected)
+def test_no_quorum_80x24(snapshot) -> None:
+    snapshot(quorum_lost)
 
 
 @pytest.mark.slow
-def test_services_in_trouble_80x24(picture) -> None:
-    picture(pressing(troubled, "2"))
+def test_disconnected_80x24(snapshot) -> None:
+    snapshot(everything_lost)
+
+
+def test_connecting_80x24(snapshot) -> None:
+    snapshot(not_yet_connected)
 
 
 @pytest.mark.slow
-def test_tasks_in_trouble_120x36(picture) -> None:
-    picture(pressing(troubled, "3"), NORMAL)
+def test_services_in_trouble_80x24(snapshot) -> None:
+    snapshot(pressing(troubled, "2"))
 
 
 @pytest.mark.slow
-def test_the_layout_for_services_120x35(picture) -> None:
-    picture(pressing(troubled, "v", "end"), (120, 35))
+def test_tasks_in_trouble_120x36(snapshot) -> None:
+    snapshot(pressing(troubled, "3"), NORMAL)
 
 
 @pytest.mark.slow
-def test_output_of_a_node_80x24_on_paper(picture) -> None:
-    picture(pressing(calm, "l"), theme="paper")
+def test_the_layout_for_services_120x35(snapshot) -> None:
+    snapshot(pressing(troubled, "v", "end"), (120, 35))
 
 
 @pytest.mark.slow
-def test_a_question_before_the_quorum_is_lost_80x24(picture) -> None:
+def test_output_of_a_node_80x24_on_paper(snapshot) -> None:
+    snapshot(pressing(calm, "l"), theme="paper")
+
+
+@pytest.mark.slow
+def test_a_question_before_the_quorum_is_lost_80x24(snapshot) -> None:
     async def two_dead(app: ConsoleApp, cluster: ScriptedCluster, pilot: Any) -> None:
         await calm(app, cluster, pilot)
         for name in ("n4", "n5"):
             cluster.apply_command("kill", name)
             await run_for(app, cluster, 1)
 
-    picture(pressing(two_dead, "K"))
+    snapshot(pressing(two_dead, "K"))
 
 
 @pytest.mark.slow
-def test_held_and_monochrome_80x24(picture) -> None:
+def test_held_and_monochrome_80x24(snapshot) -> None:
     async def held(app: ConsoleApp, cluster: ScriptedCluster, pilot: Any) -> None:
         await pressing(leader_killed, "5", "space")(app, cluster, pilot)
         cluster.apply_command("start", "n1")
         await run_for(app, cluster, 3)
 
-    picture(held, theme="mono")
+    snapshot(held, theme="mono")
 
 
 @pytest.mark.slow
-def test_ascii_80x24(picture) -> None:
-    picture(leader_killed, ascii_only=True)
+def test_ascii_80x24(snapshot) -> None:
+    snapshot(leader_killed, ascii_only=True)
 
 
-def test_too_small_50x12(picture) -> None:
-    picture(calm, (50, 12))
+def test_too_small_50x12(snapshot) -> None:
+    snapshot(calm, (50, 12))

@@ -216,10 +216,10 @@ def test_a_read_only_console_refuses_typed_changes_and_runs_reads(ui) -> None:
 
 def test_a_name_shared_by_a_node_and_a_service_gets_a_prefix(observed) -> None:
     add_service(observed.cluster, "n1")
-    picture = observed.picture()
-    assert invocation_for("kill", KeyTarget("service", "n1", "n1id"), picture).words == ("kill", "service/n1")
-    assert invocation_for("kill", KeyTarget("node", "n1"), picture).words == ("kill", "node/n1")
-    assert invocation_for("kill", KeyTarget("service", "web", "webid"), picture).words == ("kill", "web")
+    snapshot = observed.snapshot()
+    assert invocation_for("kill", KeyTarget("service", "n1", "n1id"), snapshot).words == ("kill", "service/n1")
+    assert invocation_for("kill", KeyTarget("node", "n1"), snapshot).words == ("kill", "node/n1")
+    assert invocation_for("kill", KeyTarget("service", "web", "webid"), snapshot).words == ("kill", "web")
 
 
 def test_a_key_on_an_exited_task_does_not_hit_its_replacement(observed) -> None:
@@ -227,13 +227,13 @@ def test_a_key_on_an_exited_task_does_not_hit_its_replacement(observed) -> None:
     observed.cluster.change(flaky, TaskState.FAILED, "task: non-zero exit (1)")
     observed.cluster.place("flaky", 1, "n3", observed.now)
     observed.cluster.emit_records()
-    refused = invocation_for("kill", KeyTarget("task", "flaky.1", flaky.id), observed.picture())
+    refused = invocation_for("kill", KeyTarget("task", "flaky.1", flaky.id), observed.snapshot())
     assert refused.reason == "this attempt of flaky.1 has exited; select the current one in Tasks (3)"
 
 
 def test_a_harmless_effect_has_no_question(observed) -> None:
-    order = invocation_for("kill", KeyTarget("node", "n4"), observed.picture())
-    assert confirmation_for(order, PredictedEffect(), observed.picture()) is None
+    order = invocation_for("kill", KeyTarget("node", "n4"), observed.snapshot())
+    assert confirmation_for(order, PredictedEffect(), observed.snapshot()) is None
 
 
 def test_the_key_bar_names_the_automatically_selected_leader(ui) -> None:

@@ -6,7 +6,7 @@ import pytest
 from swarmtui.console.keys.commands import KeyTarget
 from swarmtui.console.model.exit_marks import ExitMark, marks_of
 from swarmtui.console.model.observations import EventSeen, NodeLost, TaskUsage, UsageSeen
-from swarmtui.console.model.output_buffer import OUTPUT_LINES_MAX, OutputBook
+from swarmtui.console.model.output_buffer import OUTPUT_LINES_MAX, OutputBuffer
 from swarmtui.console.model.services import Override, ServiceState
 from swarmtui.console.panes.key_bar import key_label
 from swarmtui.console.panes.program_list import state_text
@@ -104,19 +104,19 @@ def test_standard_error_is_not_drawn_as_a_failure(ui):
     ],
 )
 def test_every_end_of_a_task_has_a_mark(observed, changes, text):
-    task = attrs.evolve(observed.picture().tasks[0], **changes)
+    task = attrs.evolve(observed.snapshot().tasks[0], **changes)
     assert [mark.text for mark in marks_of([task])] == ([text] if text else [])
 
 
 def test_a_loss_at_an_unknown_time_shows_no_time(observed):
-    task = attrs.evolve(observed.picture().tasks[0], override=Override.LOST, since=0.0)
+    task = attrs.evolve(observed.snapshot().tasks[0], override=Override.LOST, since=0.0)
     assert [mark.has_time for mark in marks_of([task])] == [False]
 
 
 def test_a_restart_is_marked_above_the_first_line_of_the_new_task(observed):
-    old = attrs.evolve(observed.picture().tasks[0], state=TaskState.FAILED, exit_code=1, since=2.0, past=True)
+    old = attrs.evolve(observed.snapshot().tasks[0], state=TaskState.FAILED, exit_code=1, since=2.0, past=True)
     new = attrs.evolve(old, id="new", state=TaskState.RUNNING, exit_code=None, since=5.0, started_at=5.0, past=False)
-    book = OutputBook()
+    book = OutputBuffer()
     for mark in marks_of([new, old]) * 2:
         book.add_mark(mark)
     book.add(OutputLines("new", (OutputLine(4.0, "stdout", "hello"), OutputLine(4.5, "stdout", "again"))))
@@ -125,7 +125,7 @@ def test_a_restart_is_marked_above_the_first_line_of_the_new_task(observed):
 
 
 def test_a_task_that_starts_before_the_old_one_stops_is_not_marked_as_restarted(observed):
-    old = attrs.evolve(observed.picture().tasks[0], state=TaskState.RUNNING, since=1.0)
+    old = attrs.evolve(observed.snapshot().tasks[0], state=TaskState.RUNNING, since=1.0)
     new = attrs.evolve(old, id="new", since=5.0, started_at=5.0)
     before, after = (attrs.evolve(old, state=TaskState.SHUTDOWN, since=time) for time in (4.0, 9.0))
     texts = [marks_of([new, one])[0].text for one in (old, after, before)]
@@ -133,7 +133,7 @@ def test_a_task_that_starts_before_the_old_one_stops_is_not_marked_as_restarted(
 
 
 def test_cleared_lines_and_marks_stay_away_when_they_are_read_again():
-    book, old = OutputBook(), OutputLine(1.0, "stdout", "old")
+    book, old = OutputBuffer(), OutputLine(1.0, "stdout", "old")
     for lines in ((old,), (old, OutputLine(3.0, "stdout", "new"))):
         book.clear()
         book.reset("web")
@@ -145,29 +145,29 @@ def test_cleared_lines_and_marks_stay_away_when_they_are_read_again():
 
 @pytest.mark.parametrize(("is_closed", "text"), [(None, "running"), (True, "running"), (False, ":5000")])
 def test_a_procfile_port_is_shown_only_if_something_listens_on_it(observed, is_closed, text):
-    service = attrs.evolve(observed.picture().service("ticker"), ports=":5000", is_port_assigned=True)
-    (task,) = observed.picture().tasks_by_service["ticker"]
+    service = attrs.evolve(observed.snapshot().service("ticker"), ports=":5000", is_port_assigned=True)
+    (task,) = observed.snapshot().tasks_by_service["ticker"]
     if is_closed is not None:
         observed.cluster.emit(UsageSeen((TaskUsage(task.id, 0.0, 0, is_closed),)))
-    assert state_text(service, observed.picture()) == text
+    assert state_text(service, observed.snapshot()) == text
 
 
 @pytest.mark.parametrize("power", [Power.KILLED, Power.PAUSED])
 def test_a_service_whose_only_task_is_on_a_broken_node_is_not_starting(observed, power):
-    (task,) = observed.picture().tasks_by_service["ticker"]
+    (task,) = observed.snapshot().tasks_by_service["ticker"]
     observed.cluster.nodes[task.node].power = power
     observed.cluster.emit_host_report()
-    picture = observed.picture()
-    assert state_text(picture.service("ticker"), picture) == "0/1"
+    snapshot = observed.snapshot()
+    assert state_text(snapshot.service("ticker"), snapshot) == "0/1"
 
 
 def test_a_service_is_not_stopping_while_its_replaced_task_is_unreachable(observed):
     observed.cluster.apply_command("pause", "n4")
     observed.cluster.step(4.0)
     observed.cluster.count_down("n4")
-    assert state_text(observed.picture().service("web"), observed.picture()) == "5/5"
+    assert state_text(observed.snapshot().service("web"), observed.snapshot()) == "5/5"
     observed.cluster.apply_command("heal")
-    assert state_text(observed.picture().service("web"), observed.picture()) == "stopping"
+    assert state_text(observed.snapshot().service("web"), observed.snapshot()) == "stopping"
 
 
 def test_a_restart_has_the_time_of_the_start_or_none(ui):
@@ -177,7 +177,7 @@ def test_a_restart_has_the_time_of_the_start_or_none(ui):
             cluster.tasks[task.id] = attrs.evolve(task, restarts=1)
         cluster.step(30)
         cluster.change(cluster.tasks[ended.id], TaskState.FAILED, exit_code=1)
-        cluster.apply_command("kill", app.state.live_picture().task(lost.id).node)
+        cluster.apply_command("kill", app.state.live_snapshot().task(lost.id).node)
         await press(app, pilot, "v")
         output, started = app.main_screen.output_view, clock_text(lost.status.timestamp, cluster.now, utc=app.state.utc)
         rows = [output.row_fields(position) for position in range(output.count)]
@@ -240,10 +240,10 @@ def test_after_down_the_key_bar_offers_to_start_the_cluster(ui):
 
 
 def test_a_partition_is_not_offered_for_a_service_without_a_task(observed):
-    picture, target = observed.picture(), KeyTarget("service", "ticker")
+    snapshot, target = observed.snapshot(), KeyTarget("service", "ticker")
     for running, label in ((1, "partition"), (0, "")):
-        services = (attrs.evolve(picture.service("ticker"), running=running),)
-        view = View(attrs.evolve(picture, services=services), observed.model.log, (), OutputBook(), observed.now)
+        services = (attrs.evolve(snapshot.service("ticker"), running=running),)
+        view = View(attrs.evolve(snapshot, services=services), observed.model.log, (), OutputBuffer(), observed.now)
         assert key_label("node.partition", "partition", target, view) == label
 
 
@@ -251,9 +251,9 @@ def test_the_list_counts_the_failing_services_that_are_out_of_sight(ui):
     async def scene(app, cluster, pilot):
         await press(app, pilot, "v")
         view, pane = app.view(), app.main_screen.service_list
-        good, trouble = view.picture.service("ticker"), Trouble("ticker", TroubleKind.FAILED, "why", "")
+        good, trouble = view.snapshot.service("ticker"), Trouble("ticker", TroubleKind.FAILED, "why", "")
         services = (*[good] * 40, attrs.evolve(good, trouble=trouble, state=ServiceState.IN_TROUBLE))
-        pane.count = pane.load(attrs.evolve(view, picture=attrs.evolve(view.picture, services=services)))
+        pane.count = pane.load(attrs.evolve(view, snapshot=attrs.evolve(view.snapshot, services=services)))
         assert pane.title_detail()[0] == (" ✗ 1 more ", "bad")
 
     ui(scene)
@@ -271,6 +271,6 @@ def test_the_log_counts_the_managers_that_do_not_fit(ui):
 
 def test_a_task_that_has_ended_is_not_offered_to_be_killed(observed):
     crash(observed.cluster, "ticker")
-    (task,) = observed.picture().tasks_by_service["ticker"]
-    view = View(observed.picture(), observed.model.log, (), OutputBook(), observed.now)
+    (task,) = observed.snapshot().tasks_by_service["ticker"]
+    view = View(observed.snapshot(), observed.model.log, (), OutputBuffer(), observed.now)
     assert key_label("target.kill", "kill", KeyTarget("task", task.name, task.id), view) == ""

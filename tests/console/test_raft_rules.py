@@ -30,9 +30,9 @@ def test_a_false_statement_is_found(observed, part: str, true: str, false: str, 
     cluster.step(0.1, writes=3)
     for member in cluster.managers:
         cluster.fetch_log(member.name, 100, member.last)
-    picture = observed.picture()
-    frame = frame_of(View(picture, model.log, (), model.output, observed.now))
+    snapshot = observed.snapshot()
+    frame = frame_of(View(snapshot, model.log, (), model.output, observed.now))
     frame = frame._replace(log=frame.log.replace("[8]  ", "[8]\t"))  # marks the newest box of each row
-    assert not list(forbidden_statements(frame, picture.voters))
+    assert not list(forbidden_statements(frame, snapshot.voters))
     wrong = frame._replace(**{part: getattr(frame, part).replace(true, false, times)})
-    assert found in "\n".join(forbidden_statements(wrong, picture.voters))
+    assert found in "\n".join(forbidden_statements(wrong, snapshot.voters))

@@ -68,11 +68,11 @@ def test_a_replay_shows_what_the_console_showed(tmp_path_factory, acts) -> None:
 
 def test_a_recording_that_starts_late_opens_with_the_current_state(tmp_path: Path) -> None:
     stream = stream_of([("kill", "n1", 1.0), ("silence", "n4", 40.0)])
-    shown = loaded_replay(record(tmp_path / "a.rec", stream, len(stream) - 1)).hold().picture
-    live = folded(stream).picture(stream[-1][0])
+    shown = loaded_replay(record(tmp_path / "a.rec", stream, len(stream) - 1)).hold().snapshot
+    live = folded(stream).snapshot(stream[-1][0])
     assert (shown.quorum, shown.faults, shown.services) == (live.quorum, live.faults, live.services)
     assert [(n.condition, n.last) for n in shown.nodes] == [(n.condition, n.last) for n in live.nodes]
-    assert NodeCondition.SILENT not in [condition for _, condition, _ in shown.node("n2").lane]
+    assert NodeCondition.SILENT not in [condition for _, condition, _ in shown.node("n2").role_history]
 
 
 def test_a_recording_opens_with_a_pause_although_a_report_was_in_flight(tmp_path: Path) -> None:
@@ -86,7 +86,7 @@ def test_a_recording_opens_with_a_pause_although_a_report_was_in_flight(tmp_path
         (now + 0.5, HostSeen(attrs.evolve(host, nodes=nodes, faults=faults))),
         timed_event(now + 0.6, "the recording begins"),
     ]
-    shown = loaded_replay(record(tmp_path / "a.rec", stream, len(stream) - 1)).hold().picture
+    shown = loaded_replay(record(tmp_path / "a.rec", stream, len(stream) - 1)).hold().snapshot
     assert shown.node("n1").condition is NodeCondition.PAUSED
 
 

@@ -6,7 +6,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from swarmtui.console.live.cluster_link import best_records_source, should_switch_source
-from swarmtui.console.model.record_cache import RecordBook
+from swarmtui.console.model.record_cache import RecordCache
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.wire.node_calls import Mark, RecordsChanged
@@ -30,7 +30,7 @@ def state_at(history: list[tuple[str, bool]], index: int) -> dict[str, int]:
 @given(st.lists(st.tuples(st.sampled_from("abcd"), st.booleans()), max_size=12), st.data())
 def test_a_lagging_manager_does_not_roll_records_back(history: list[tuple[str, bool]], data) -> None:
     """Each manager in turn sends its full state at a random index, and then some changes."""
-    book, newest = RecordBook(), 0
+    book, newest = RecordCache(), 0
     for _ in range(data.draw(st.integers(1, 4))):
         at = data.draw(st.integers(0, len(history)))
         records = tuple(service(name, version) for name, version in state_at(history, at).items())
@@ -50,7 +50,7 @@ def test_a_lagging_manager_does_not_roll_records_back(history: list[tuple[str, b
 
 
 def test_records_are_not_deleted_until_a_reset_is_complete() -> None:
-    book = RecordBook()
+    book = RecordCache()
     book.apply(RecordsChanged(5, True, (service("a", 1), service("b", 2))))
     book.apply(RecordsChanged(6, True, (service("a", 1),), more=True))
     assert len(book.records_of(Service)) == 2

@@ -30,8 +30,8 @@ def inject(cluster, *rules: TrafficRule, **findings) -> None:
 
 
 def marks(observed) -> dict[str, str]:
-    picture = observed.picture()
-    return {task.name: word for task in picture.tasks if (word := picture.traffic_summary([task]))}
+    snapshot = observed.snapshot()
+    return {task.name: word for task in snapshot.tasks if (word := snapshot.traffic_summary([task]))}
 
 
 @pytest.mark.parametrize(
@@ -47,21 +47,21 @@ def marks(observed) -> dict[str, str]:
 def test_the_tasks_that_a_fault_names_are_marked_and_the_cluster_is_not(observed, rules, expected) -> None:
     inject(observed.cluster, *rules)
     assert marks(observed) == expected
-    (text, *_), picture = (fault.text for fault in observed.cluster.faults), observed.picture()
-    assert len(picture.sides) == 1
-    assert [row.steps for row in (*picture.earlier, picture.banner)] == [()] * len(rules)
+    (text, *_), snapshot = (fault.text for fault in observed.cluster.faults), observed.snapshot()
+    assert len(snapshot.sides) == 1
+    assert [row.steps for row in (*snapshot.earlier, snapshot.banner)] == [()] * len(rules)
     observed.cluster.step(1)
     inject(observed.cluster)
-    picture = observed.picture()
+    snapshot = observed.snapshot()
     assert marks(observed) == {}
-    assert {text, f"healed {text}"} <= {row.cause for row in (*picture.earlier, picture.banner)}
+    assert {text, f"healed {text}"} <= {row.cause for row in (*snapshot.earlier, snapshot.banner)}
 
 
 def test_a_partition_of_nodes_marks_the_tasks_on_its_smaller_side(observed) -> None:
     cluster = observed.cluster
     cluster.faults = list(FaultTable(tuple(cluster.nodes)).partition([["n2"]], cluster.now).reports())
     cluster.emit_host_report()
-    assert marks(observed) == {task.name: "cut" for task in observed.picture().node("n2").tasks} != {}
+    assert marks(observed) == {task.name: "cut" for task in observed.snapshot().node("n2").tasks} != {}
 
 
 @pytest.mark.slow
@@ -84,8 +84,8 @@ def test_cards_services_and_tasks_show_the_fault(ui) -> None:
         inject(cluster, SLOW)
         await pilot.press("3", "end")
         await lines_after(app, cluster, pilot)
-        picture = app.state.live_picture()
-        assert task_line(picture, "n2") == "● web.2 +100ms ● agent"
+        snapshot = app.state.live_snapshot()
+        assert task_line(snapshot, "n2") == "● web.2 +100ms ● agent"
         assert re.search(r"web .* 1 of 5 \+100ms", shown(app))
         assert re.search(r"web\.2 .* \+100ms", shown(app))
         assert "~ link web.2 flaky delay=100ms" in shown(app)

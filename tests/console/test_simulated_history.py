@@ -10,7 +10,7 @@ import pytest
 
 from swarmtui.console.history.timeline import Timeline
 from swarmtui.console.model.banner_history import ROWS_MAX
-from swarmtui.console.model.cluster_snapshot import Banner, Picture
+from swarmtui.console.model.cluster_snapshot import Banner, ClusterSnapshot
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.incident import SAME_STEP_S
 from swarmtui.console.model.observations import EventSeen, MarkSeen
@@ -22,8 +22,8 @@ LEADS = re.compile(r"(n\d) (?:still )?leads term (\d+)")
 SUBJECTS = re.compile(r"((?:n\d |web\.1 |all nodes )*)(.*)")
 
 
-def rows_of(picture: Picture) -> list[Banner]:
-    return [*picture.earlier, *filter(None, [picture.banner])]
+def rows_of(snapshot: ClusterSnapshot) -> list[Banner]:
+    return [*snapshot.earlier, *filter(None, [snapshot.banner])]
 
 
 def claims_of(run: SimulatedRun, row: Banner) -> Iterator[tuple[str, str]]:
@@ -80,11 +80,11 @@ def check_live_view(run: SimulatedRun) -> None:
     for number, (now, observation) in enumerate(run.stream):
         model.apply_observation(observation, now)
         if number % 10 == 0 or (isinstance(observation, EventSeen) and observation.event.kind != "election"):
-            before, rows = rows, rows_of(model.picture(now))
+            before, rows = rows, rows_of(model.snapshot(now))
             check_rows_stay(before, rows)
             for row in set(rows) - set(before):
                 check_row_is_true(run, row, now)
-    check_nothing_is_missing(run, rows_of(model.picture(now)), now)
+    check_nothing_is_missing(run, rows_of(model.snapshot(now)), now)
 
 
 def check_rewinding(run: SimulatedRun) -> None:
@@ -95,15 +95,15 @@ def check_rewinding(run: SimulatedRun) -> None:
     moments = [run.dice.uniform(timeline.begins, timeline.ends) for _ in range(8)]
     pictures = {}
     for moment in sorted([*moments, *(mark.moment for mark in timeline.landmarks), timeline.ends]):
-        picture = pictures[moment] = timeline.state_at(moment)[0].picture(moment)
-        before, rows = rows, rows_of(picture)
+        snapshot = pictures[moment] = timeline.state_at(moment)[0].snapshot(moment)
+        before, rows = rows, rows_of(snapshot)
         check_rows_stay(before, rows)
         check_nothing_is_missing(run, rows, moment)
         for row in rows:
             check_row_is_true(run, row, moment)
-        check_faults(run, {fault.id for fault in picture.faults}, moment)
-        check_terms(run, picture, moment)
-    assert timeline.state_at(moments[0])[0].picture(moments[0]) == pictures[moments[0]]  # also when going back
+        check_faults(run, {fault.id for fault in snapshot.faults}, moment)
+        check_terms(run, snapshot, moment)
+    assert timeline.state_at(moments[0])[0].snapshot(moments[0]) == pictures[moments[0]]  # also when going back
 
 
 def check_faults(run: SimulatedRun, shown: set[int], moment: float) -> None:
@@ -115,10 +115,10 @@ def check_faults(run: SimulatedRun, shown: set[int], moment: float) -> None:
             assert moment < began + slack_s or (ended and ended[0] <= moment)
 
 
-def check_terms(run: SimulatedRun, picture: Picture, moment: float) -> None:
+def check_terms(run: SimulatedRun, snapshot: ClusterSnapshot, moment: float) -> None:
     """Check that each node has a term from between the last one that had arrived and the last one that it had."""
     marks = [(arrived, seen) for arrived, seen in run.stream if isinstance(seen, MarkSeen) and seen.mark.time <= moment]
-    for node in picture.nodes:
+    for node in snapshot.nodes:
         own = [(arrived, seen.mark.term) for arrived, seen in marks if seen.node == node.name]
         known = max((term for arrived, term in own if arrived <= moment), default=0)
         assert known <= node.term <= max((term for _, term in own), default=0)

@@ -86,7 +86,7 @@ def test_each_state_has_its_own_sign_also_in_ascii(observed) -> None:
     leaving = cluster.place("web", 8, "n2", cluster.now)
     cluster.tasks[leaving.id] = attrs.evolve(leaving, desired_state=TaskState.SHUTDOWN)
     cluster.emit_records()
-    rows = card_rows(observed.picture(), "n2", 20, 5)
+    rows = card_rows(observed.snapshot(), "n2", 20, 5)
     assert rows == ["● web.2", "◐ web.6 starting", "! web.7 unhealthy", "▽ web.8 stopping", "● agent"]
     assert "".join(to_ascii(row[0]) for row in rows) == "*%!_*"
 
@@ -102,8 +102,8 @@ def test_an_update_of_a_hidden_value_still_has_old_and_new_tasks(observed, varia
     status = UpdateStatus(UpdateState.UPDATING, since=fourth.spec_version)
     cluster.services = (attrs.evolve(web, spec=spec, previous_spec=spec, update_status=status),)
     cluster.emit_records()
-    assert observed.picture().service("web").text == progress
-    assert sum(task.generation == "old" for task in observed.picture().tasks) == old
+    assert observed.snapshot().service("web").text == progress
+    assert sum(task.generation == "old" for task in observed.snapshot().tasks) == old
 
 
 @pytest.mark.parametrize(
@@ -115,10 +115,10 @@ def test_an_update_of_a_hidden_value_still_has_old_and_new_tasks(observed, varia
     ],
 )
 def test_a_waiting_task_names_its_constraint_if_that_is_the_reason(observed, reason, width, told) -> None:
-    picture = observed.picture()
-    task = next(task for task in picture.tasks if task.name == "web.1")
+    snapshot = observed.snapshot()
+    task = next(task for task in snapshot.tasks if task.name == "web.1")
     task = attrs.evolve(task, state=TaskState.PENDING, error=f"no node fits: {reason}", constraints="disk==ssd")
-    (row,) = WaitingRows().rows(attrs.evolve(picture, tasks=(task,)), "", width, 1)
+    (row,) = WaitingRows().rows(attrs.evolve(snapshot, tasks=(task,)), "", width, 1)
     assert row_text(row) == f"waiting web.1 {told}"
 
 
@@ -127,20 +127,20 @@ def test_a_restart_on_the_same_node_shows_on_a_narrow_card(observed) -> None:
     task = cluster.place("web", 6, "n2", cluster.now)
     cluster.tasks[task.id] = attrs.evolve(task, restarts=1)
     cluster.emit_records()
-    assert card_rows(observed.picture(), "n2", 11, 4) == ["● web.2", "● web.6", "restarted", "● agent"]
-    assert card_rows(observed.picture(), "n2", 11, 3) == ["● web.2", "● web.6", "● agent"]
+    assert card_rows(observed.snapshot(), "n2", 11, 4) == ["● web.2", "● web.6", "restarted", "● agent"]
+    assert card_rows(observed.snapshot(), "n2", 11, 3) == ["● web.2", "● web.6", "● agent"]
 
 
 def test_a_node_that_is_only_cut_off_is_not_said_to_be_down(observed) -> None:
     observed.cluster.apply_command("partition", "n2")
     observed.cluster.count_down("n2")
-    picture = observed.picture()
-    assert [why_moved(move, picture) for move in picture.moves] == ["n2 is cut off"]
+    snapshot = observed.snapshot()
+    assert [why_moved(move, snapshot) for move in snapshot.moves] == ["n2 is cut off"]
 
 
 def test_tasks_does_not_scroll_away_when_the_selected_task_ends(observed) -> None:
     def rows() -> list[tuple[str, str]]:
-        view = pane.view = View(observed.picture(), observed.model.log, (), observed.model.output, observed.now)
+        view = pane.view = View(observed.snapshot(), observed.model.log, (), observed.model.output, observed.now)
         return re.findall(r"(▸?agent.n\d) +n\d +. (\w+)", "\n".join(text_of(pane.draw(view, 100, 6))))
 
     cluster, pane = observed.cluster, TaskList()

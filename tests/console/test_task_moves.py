@@ -26,12 +26,12 @@ async def test_a_move_has_both_nodes_and_keeps_its_reason(world: World, command,
     await world.must("service create --name agent --mode global -- sleep infinity")
     source = world.running("web")[0].node
     async with watching(world) as console:
-        assert not console.picture.moves
+        assert not console.snapshot.moves
         await world.must(command.format(source))
-        await console.until("the arrival", lambda picture: picture.moves and picture.moves[0].settled_at)
+        await console.until("the arrival", lambda snapshot: snapshot.moves and snapshot.moves[0].settled_at)
         await world.must(undo.format(source))
         (move,) = console.model.moves.moves
         target = world.running("web")[-1].node
         assert (move.name, move.source, move.target, move.reason) == ("web.1", source, target, reason)
-        assert console.model.cluster_snapshot(move.settled_at + MOVE_SHOWN_S - 1).moves == (move,)
-        assert not console.model.cluster_snapshot(move.settled_at + MOVE_SHOWN_S + 1).moves
+        assert console.model.snapshot(move.settled_at + MOVE_SHOWN_S - 1).moves == (move,)
+        assert not console.model.snapshot(move.settled_at + MOVE_SHOWN_S + 1).moves

@@ -64,7 +64,7 @@ def folded(stream: Iterable[TimedObservation], until: float = math.inf) -> Model
 
 
 def state_of(model: Model, now: float) -> tuple[object, ...]:
-    return model.picture(now), model.log.nodes, list(model.events.events)
+    return model.snapshot(now), model.log.nodes, list(model.events.events)
 
 
 def timed_event(moment: float, text: str, arrived: float | None = None) -> TimedObservation:
@@ -98,7 +98,7 @@ def test_seeking_in_any_order_gives_the_state_folded_from_the_start(acts, chunk_
 def test_taking_pictures_does_not_change_the_model(acts) -> None:
     stream, watched = stream_of(acts), Model(MANIFEST)
     for now, observation in stream:
-        watched.picture(now)
+        watched.snapshot(now)
         watched.apply_observation(observation, now)
     assert state_of(watched, now) == state_of(folded(stream), now)
 
@@ -151,7 +151,7 @@ def test_a_picture_is_incomplete_while_a_follower_is_ahead_of_its_leader() -> No
     stream = stream_of([])
     model, now = folded(stream), stream[-1][0]
     for name, is_complete in (("n2", False), ("n1", True)):
-        model.apply_observation(MarkSeen(name, attrs.evolve(model.situation(now).nodes[name].mark, last=9999)), now)
+        model.apply_observation(MarkSeen(name, attrs.evolve(model.assessment(now).nodes[name].mark, last=9999)), now)
         assert timeline_module._has_all_reports(model, now) == is_complete
 
 

@@ -33,12 +33,12 @@ def test_a_leader_cut_off_with_a_minority_is_doubted_at_once(observed) -> None:
         observed.cluster.nodes[name].timer = left
     observed.cluster.emit_marks()
     cut_off(observed, "n1", "n2")
-    picture = observed.picture()
-    assert picture.quorum.health is QuorumHealth.NO_LEADER
-    assert picture.leadership.name == ""
-    assert picture.leadership.claims == (("n1", 7),)
-    assert picture.node("n1").condition is NodeCondition.DOUBTED
-    assert picture.banner.parts[:2] == (
+    snapshot = observed.snapshot()
+    assert snapshot.quorum.health is QuorumHealth.NO_LEADER
+    assert snapshot.leadership.name == ""
+    assert snapshot.leadership.claims == (("n1", 7),)
+    assert snapshot.node("n1").condition is NodeCondition.DOUBTED
+    assert snapshot.banner.parts[:2] == (
         "n1 n2 cut off → n1 is in the minority: it cannot commit",
         "election expected in 2 to 4 s",
     )
@@ -50,33 +50,33 @@ def test_a_follower_that_is_heard_again_counts_before_the_host_reports_the_heale
     for heard in (("n1id", "n2id", "n3id"), ("n1id", "n2id", "n4id")):
         cluster.now += 0.1
         cluster.emit(MarkSeen("n1", attrs.evolve(cluster.mark(cluster.nodes["n1"]), heard=heard)))
-    assert observed.picture().node("n1").condition is NodeCondition.LEADER
+    assert observed.snapshot().node("n1").condition is NodeCondition.LEADER
     cluster.now += 0.1
     cluster.emit_host_report()  # the link was cut again
-    assert observed.picture().node("n1").condition is NodeCondition.DOUBTED
+    assert observed.snapshot().node("n1").condition is NodeCondition.DOUBTED
 
 
 def test_a_follower_in_a_pre_vote_still_counts(observed) -> None:
     cluster = observed.cluster
     cluster.now += 0.1
     cluster.emit(MarkSeen("n2", attrs.evolve(cluster.mark(cluster.nodes["n2"]), raft_role="pre-candidate")))
-    assert observed.picture().node("n2").condition is NodeCondition.PRE_CANDIDATE
-    assert observed.picture().quorum.health is QuorumHealth.HEALTHY
+    assert observed.snapshot().node("n2").condition is NodeCondition.PRE_CANDIDATE
+    assert observed.snapshot().quorum.health is QuorumHealth.HEALTHY
 
 
 def test_a_leader_that_reports_no_quorum_is_not_shown_as_leader(observed) -> None:
     cluster = observed.cluster
     mark = attrs.evolve(cluster.mark(cluster.nodes["n1"]), heard=("n1id", "n2id"), holds_quorum=False)
     observed.model.apply_observation(MarkSeen("n1", mark), observed.now)
-    minority_leader = observed.model.situation(observed.now).minority_leader
+    minority_leader = observed.model.assessment(observed.now).minority_leader
     assert minority_leader.description == "n1 reaches 2 of 5 managers: it cannot commit"
-    assert observed.picture().quorum.health is QuorumHealth.NO_LEADER
+    assert observed.snapshot().quorum.health is QuorumHealth.NO_LEADER
 
 
 def test_a_leader_with_a_full_disk_is_not_shown_as_healthy(observed) -> None:
     mark = observed.cluster.mark(observed.cluster.nodes["n1"])
     observed.cluster.emit(MarkSeen("n1", attrs.evolve(mark, refuses_writes=True)))
-    assert health_badge(observed.picture()) == (" ✗ WRITES REFUSED ", "bad-fill")
+    assert health_badge(observed.snapshot()) == (" ✗ WRITES REFUSED ", "bad-fill")
 
 
 def test_a_manager_promoted_again_is_counted_under_its_new_member_id(observed) -> None:
@@ -84,7 +84,7 @@ def test_a_manager_promoted_again_is_counted_under_its_new_member_id(observed) -
     cluster = observed.cluster
     mark = attrs.evolve(cluster.mark(cluster.nodes["n1"]), heard=("n1id", "n2id.1", "n3id", "n4id", "n5id"))
     observed.model.apply_observation(MarkSeen("n1", mark), observed.now)
-    assert observed.picture().quorum.up == 5
+    assert observed.snapshot().quorum.up == 5
 
 
 def test_a_crash_loop_is_reported_even_while_the_task_runs(observed) -> None:
@@ -101,38 +101,38 @@ def test_a_crash_loop_is_reported_even_while_the_task_runs(observed) -> None:
         for ended in [t for t in observed.cluster.tasks.values() if t.status.state is TaskState.FAILED][:-3]:
             del observed.cluster.tasks[ended.id]  # the managers keep only the last few
     observed.cluster.step(4.0)
-    picture = observed.picture()
-    ticker = picture.service("ticker")
+    snapshot = observed.snapshot()
+    ticker = snapshot.service("ticker")
     assert (ticker.running, ticker.wanted, ticker.state) == (1, 1, ServiceState.IN_TROUBLE)
     assert ticker.text == "crashing: 4 restarts in 16 s: KeyError: 'database'"
-    assert ticker.text in str(explain_service(picture.facts.services[ticker.id], picture.facts))
-    assert health_badge(picture) == (" ✗ ticker CRASHING ", "bad-fill")
+    assert ticker.text in str(explain_service(snapshot.facts.services[ticker.id], snapshot.facts))
+    assert health_badge(snapshot) == (" ✗ ticker CRASHING ", "bad-fill")
     observed.cluster.step(61.0)
-    assert health_badge(observed.picture()) == (" ● HEALTHY ", "good-fill")
+    assert health_badge(observed.snapshot()) == (" ● HEALTHY ", "good-fill")
 
 
 def test_the_badge_is_not_healthy_while_a_service_lacks_tasks(observed) -> None:
     observed.cluster.scale("ticker", 2)
     observed.cluster.emit_records()
-    assert health_badge(observed.picture()) == (" ◐ ticker 1/2 ", "warn-fill")
+    assert health_badge(observed.snapshot()) == (" ◐ ticker 1/2 ", "warn-fill")
     observed.cluster.scale("web", 9)
     observed.cluster.emit_records()
-    assert health_badge(observed.picture()) == (" ◐ 2 SERVICES INCOMPLETE ", "warn-fill")
+    assert health_badge(observed.snapshot()) == (" ◐ 2 SERVICES INCOMPLETE ", "warn-fill")
 
 
 def test_a_lost_quorum_is_worse_than_a_crashing_service(observed) -> None:
     for name in ("n1", "n2", "n3"):
         observed.cluster.apply_command("kill", name)
-    assert health_badge(observed.picture())[0] == " ✗ NO QUORUM "
+    assert health_badge(observed.snapshot())[0] == " ✗ NO QUORUM "
 
 
 def test_service_colours_do_not_change_when_services_are_added(observed) -> None:
-    before = {service.name: service.ink for service in observed.picture().services}
+    before = {service.name: service.ink for service in observed.snapshot().services}
     cluster, model = observed.cluster, observed.cluster.services[1]
     for name in ("aaa", "fff", "www"):
         cluster.services = (*cluster.services, attrs.evolve(model, id=name, spec=attrs.evolve(model.spec, name=name)))
         cluster.emit_records()
-    after = {service.name: service.ink for service in observed.picture().services}
+    after = {service.name: service.ink for service in observed.snapshot().services}
     assert before.items() <= after.items()
     assert len(set(after.values())) == 7
 
@@ -148,18 +148,18 @@ def test_services_stopped_with_down_are_neither_lost_nor_starting(observed, is_n
     for name in cluster.nodes:
         observed.model.apply_observation(NodeLost(name, "connection refused", refused=True), observed.now)
     observed.model.apply_observation(HostSeen(None, "nobody listens"), observed.now)
-    picture = observed.picture()
-    assert picture.connection is ConnectionState.DOWN
-    assert {service.text for service in picture.services} == {"stopped with swarmtui down"}
-    assert not any(task.is_lost or task.is_running for task in picture.tasks)
-    assert {node.condition for node in picture.nodes} == {NodeCondition.STOPPED}
+    snapshot = observed.snapshot()
+    assert snapshot.connection is ConnectionState.DOWN
+    assert {service.text for service in snapshot.services} == {"stopped with swarmtui down"}
+    assert not any(task.is_lost or task.is_running for task in snapshot.tasks)
+    assert {node.condition for node in snapshot.nodes} == {NodeCondition.STOPPED}
 
 
 def test_a_task_on_a_paused_node_does_not_count_as_running(observed) -> None:
     observed.cluster.apply_command("pause", "n4")
-    picture = observed.picture()
-    assert picture.service("web").text == "paused with n4"
-    assert (picture.service("web").running, picture.service("web").wanted) == (4, 5)
+    snapshot = observed.snapshot()
+    assert snapshot.service("web").text == "paused with n4"
+    assert (snapshot.service("web").running, snapshot.service("web").wanted) == (4, 5)
 
 
 def test_a_task_that_waits_for_its_turn_is_not_stuck(observed) -> None:
@@ -168,15 +168,15 @@ def test_a_task_that_waits_for_its_turn_is_not_stuck(observed) -> None:
     observed.cluster.tasks[task.id] = attrs.evolve(task, status=status)
     observed.cluster.scale("web", 6)
     observed.cluster.emit_records()
-    assert observed.picture().service("web").state is ServiceState.STARTING
+    assert observed.snapshot().service("web").state is ServiceState.STARTING
 
 
 def test_the_tasks_of_a_dead_node_wait_for_a_leader_or_for_their_node(observed) -> None:
     for name in ("n1", "n2"):
         observed.cluster.apply_command("kill", name)
         observed.cluster.step(2.0)
-        observed.picture()
+        observed.snapshot()
     observed.cluster.apply_command("kill", "n3")
-    parts = observed.picture().banner.parts
+    parts = observed.snapshot().banner.parts
     assert "1 task waits for a leader, agent waits for n3" in parts
-    assert len([task for task in observed.picture().node("n3").tasks if task.is_lost]) == 2
+    assert len([task for task in observed.snapshot().node("n3").tasks if task.is_lost]) == 2

@@ -6,7 +6,7 @@ import pytest
 import trio
 
 from swarmtui.console.history.timeline import Timeline
-from swarmtui.console.model.cluster_snapshot import Picture
+from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
 from swarmtui.console.model.election_steps import Act, election_steps
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.panes.node_cards import build_card
@@ -35,22 +35,22 @@ async def start(world: World, managers: int = 3) -> None:
     await world.lead("n1")
 
 
-def story(picture: Picture) -> str:
-    rows = [*picture.earlier, picture.banner]
+def what_happened(snapshot: ClusterSnapshot) -> str:
+    rows = [*snapshot.earlier, snapshot.banner]
     return "\n".join("; ".join(row.parts) for row in rows if row is not None and row.settled)
 
 
 async def told(console: VirtualConsole, pattern: str) -> re.Match:
     try:
-        picture = await console.until(pattern, lambda picture: re.search(pattern, story(picture)))
+        snapshot = await console.until(pattern, lambda snapshot: re.search(pattern, what_happened(snapshot)))
     except AssertionError as error:
-        error.add_note(f"{story(console.picture)}\n{console.picture.banner}")
+        error.add_note(f"{what_happened(console.snapshot)}\n{console.snapshot.banner}")
         raise
-    return re.search(pattern, story(picture))
+    return re.search(pattern, what_happened(snapshot))
 
 
 def places(console: VirtualConsole) -> dict[str, str]:
-    return {task.name: task.node for task in console.picture.tasks if task.is_running}
+    return {task.name: task.node for task in console.snapshot.tasks if task.is_running}
 
 
 @simulated
@@ -68,8 +68,8 @@ async def test_each_move_is_told_once_with_its_cause(world: World):
             name, node = (await told(console, pattern)).groups()
             assert places(console)[name] == node
         await trio.sleep(2)
-        assert story(console.picture).count("moved") == 4
-        assert "marked down" not in story(console.picture)
+        assert what_happened(console.snapshot).count("moved") == 4
+        assert "marked down" not in what_happened(console.snapshot)
 
 
 @simulated
@@ -91,7 +91,7 @@ async def test_scaling_and_updates_are_told_with_their_outcome(world: World):
         # This program runs for a moment. An update that is rolled back within one batch of records gets no row.
         await world.run("service update --update-failure-action rollback --args 'sleep 0.3' web")
         await told(console, r"web update \(command, .*failure_action\) → rolled back")
-        assert story(console.picture).count("web update (") == 3
+        assert what_happened(console.snapshot).count("web update (") == 3
 
 
 @simulated
@@ -108,7 +108,7 @@ async def test_a_change_of_members_is_told_with_the_new_quorum(world: World):
         ):
             await world.must(command)
             await told(console, pattern)
-        assert "marked down" not in story(console.picture)
+        assert "marked down" not in what_happened(console.snapshot)
 
 
 @simulated
@@ -136,7 +136,7 @@ async def test_catching_up_is_told_by_log_by_snapshot_and_with_what_was_overwrit
         assert int(snapshot[2]) == int(snapshot[1]) - 4
         await world.must("partition n1")
         await world.must("offer n1 colour red")
-        await console.until("a new leader", lambda picture: picture.leadership.name not in ("", "n1"))
+        await console.until("a new leader", lambda snapshot: snapshot.leadership.name not in ("", "n1"))
         await world.must("heal")
         await told(console, "network healed.*overwritten on n1: .*put colour = red")
 
@@ -153,7 +153,7 @@ async def test_a_replay_shows_the_timer_run_out_and_agrees_with_the_cards(world:
         timeline.add(observation, moment)
     timeline.flush()
     steps = election_steps(console.model.events.events)
-    pictures = {step: timeline.state_at(step.moment)[0].picture(step.moment) for step in steps}
+    pictures = {step: timeline.state_at(step.moment)[0].snapshot(step.moment) for step in steps}
     wait = steps[2]
     assert wait.act is Act.WAIT
     assert pictures[wait].node(wait.nodes[0]).timer[0] < 0.05
@@ -164,7 +164,7 @@ async def test_a_replay_shows_the_timer_run_out_and_agrees_with_the_cards(world:
     assert pictures[win].quorum.health is QuorumHealth.MAY_FAIL
     linked = {node.name for node in pictures[win].nodes if build_card(node, pictures[win]).link_label}
     assert linked == winner.votes - {winner.name}
-    before_win = timeline.state_at(win.moment - 1e-5)[0].picture(win.moment)
+    before_win = timeline.state_at(win.moment - 1e-5)[0].snapshot(win.moment)
     assert build_card(before_win.node(winner.name), before_win).note == ("votes sent", "")
 
 
@@ -176,7 +176,7 @@ async def test_creating_and_removing_a_service_are_told(world: World):
         await told(console, "service api created")
         await world.must("service rm api")
         await told(console, "service api removed")
-        assert "web" not in story(console.picture)
+        assert "web" not in what_happened(console.snapshot)
 
 
 @simulated
@@ -185,5 +185,5 @@ async def test_a_split_vote_is_named_while_it_lasts(world: World):
     async with watching(world) as console:
         for command in ("pace stop", "kill n1", "timeout n2 n3"):
             await world.must(command)
-        picture = await console.until("a split", lambda picture: "split" in picture.banner.parts[0])
-        assert picture.banner.parts[0] == f"n1 killed → split vote in term {picture.leadership.term}: n2 n3"
+        snapshot = await console.until("a split", lambda snapshot: "split" in snapshot.banner.parts[0])
+        assert snapshot.banner.parts[0] == f"n1 killed → split vote in term {snapshot.leadership.term}: n2 n3"

@@ -8,7 +8,7 @@ import pytest
 def test_the_banner_says_who_won_and_why_a_task_has_not_moved(observed):
     observed.cluster.step(1)
     observed.cluster.apply_command("pause", "n1")
-    won, waits = observed.picture().banner.why
+    won, waits = observed.snapshot().banner.why
     assert won == "n3 won: its 0.8 s timer ran out first; n2, n4 and n5 voted for it"
     assert waits.endswith("not replaced yet: a new leader gives n1 6 s to report")
 
@@ -20,36 +20,36 @@ def test_the_banner_names_entries_discarded_just_before_the_healing_was_reported
     cluster.event("n4", "raft", "truncated", what="truncated", after=40, last=41)
     cluster.step(0.2)
     cluster.apply_command("heal")
-    assert observed.picture().banner.why == ("n4 discarded entry 41: never committed",)
+    assert observed.snapshot().banner.why == ("n4 discarded entry 41: never committed",)
 
 
 def test_an_election_without_a_fault_has_its_banner(observed):
     observed.cluster.elect(observed.cluster.managers)
-    assert observed.picture().banner.why[0].startswith("n2 won")
+    assert observed.snapshot().banner.why[0].startswith("n2 won")
 
 
 def test_an_election_banner_waits_briefly_for_the_hosts_report_of_a_death(observed):
     cluster = observed.cluster
     cluster.event("n1", "election", "", term=cluster.leader.term, role="leader", rule="dial-refused", operands={})
-    assert observed.picture().banner is None
+    assert observed.snapshot().banner is None
     cluster.step(1.5)
-    assert observed.picture().banner.why == ("n1 won: it found the leader's port closed",)
+    assert observed.snapshot().banner.why == ("n1 won: it found the leader's port closed",)
 
 
 def test_a_drain_is_summed_up_as_its_tasks_move(observed):
     cluster = observed.cluster
     cluster.apply_command("drain", "n2")
-    banner = observed.picture().banner
+    banner = observed.snapshot().banner
     assert banner.parts[0].startswith("n2 drained → 0 of")
     assert not banner.settled
     cluster.step(1)
     cluster._move(["n2"])
-    banner = observed.picture().banner
+    banner = observed.snapshot().banner
     assert banner.parts[0].endswith("in 1.0 s")
     assert banner.parts[1:] == ("web.2 moved from n2 to n5", "1 global task stops", "n2 still votes")
     assert (banner.settled, banner.why) == (True, ())
     cluster.apply_command("activate", "n2")
-    assert observed.picture().banner.parts[0].startswith("n2 no longer drained")
+    assert observed.snapshot().banner.parts[0].startswith("n2 no longer drained")
 
 
 @pytest.mark.slow

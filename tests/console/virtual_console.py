@@ -10,7 +10,7 @@ import trio
 
 from swarmtui.client.discovery import read_manifest
 from swarmtui.console.live.cluster_link import ClusterLink
-from swarmtui.console.model.cluster_snapshot import Picture
+from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.observations import Observation
 from tests.virtual.world import World
@@ -29,12 +29,12 @@ class VirtualConsole:
         self.model.apply_observation(observation, time.time())
 
     @property
-    def picture(self) -> Picture:
-        return self.model.picture(time.time())
+    def snapshot(self) -> ClusterSnapshot:
+        return self.model.snapshot(time.time())
 
-    async def until(self, what: str, condition: Callable[[Picture], object]) -> Picture:
-        await self.world.until(lambda: condition(self.picture), PATIENCE_S, what)
-        return self.picture
+    async def until(self, what: str, condition: Callable[[ClusterSnapshot], object]) -> ClusterSnapshot:
+        await self.world.until(lambda: condition(self.snapshot), PATIENCE_S, what)
+        return self.snapshot
 
 
 @asynccontextmanager
@@ -42,6 +42,6 @@ async def watching(world: World) -> AsyncIterator[VirtualConsole]:
     console = VirtualConsole(world)
     async with trio.open_nursery() as nursery:
         nursery.start_soon(ClusterLink(world.cluster_directory).observe, console.take)
-        await console.until("the records", lambda picture: picture.has_records)
+        await console.until("the records", lambda snapshot: snapshot.has_records)
         yield console
         nursery.cancel_scope.cancel()

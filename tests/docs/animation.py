@@ -13,7 +13,7 @@ from itertools import pairwise
 from PIL import Image
 from textual.strip import Strip
 
-from swarmtui.console.model.cluster_snapshot import NodeRow, Picture
+from swarmtui.console.model.cluster_snapshot import ClusterSnapshot, NodeRow
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.terminal.textual_internals import render_screen_strips
 from tests.cluster.conftest import RealCluster
@@ -36,11 +36,11 @@ Frame = tuple[float, list[Strip]]
 async def play(console: Console) -> None:
     """Kill the leader, wait for the election and for its task to move, drain a follower, and lose the quorum."""
     await asyncio.sleep(1)
-    leader = console.picture.leadership.name
+    leader = console.snapshot.leadership.name
     await console.pilot.press("K")
     await until_moved(console, leader)
     await asyncio.sleep(1.5)
-    follower = next(node.name for node in console.picture.managers if is_plain_follower(node))
+    follower = next(node.name for node in console.snapshot.managers if is_plain_follower(node))
     console.app.main_screen.nodes.choose(follower)
     await asyncio.sleep(0.7)
     await console.pilot.press("D")
@@ -55,7 +55,7 @@ async def lose_quorum(console: Console, drained: str) -> None:
     await console.pilot.press("K")
     await console.until("the kill", lambda picture: picture.node(drained).condition.is_dead)
     await asyncio.sleep(1)
-    follower = next(node.name for node in console.picture.managers if node.condition is NodeCondition.FOLLOWER)
+    follower = next(node.name for node in console.snapshot.managers if node.condition is NodeCondition.FOLLOWER)
     console.app.main_screen.nodes.choose(follower)
     await asyncio.sleep(0.7)
     await console.pilot.press("K")
@@ -70,7 +70,7 @@ def is_plain_follower(node: NodeRow) -> bool:
 
 
 async def until_moved(console: Console, node: str) -> None:
-    def has_moved(picture: Picture) -> bool:
+    def has_moved(picture: ClusterSnapshot) -> bool:
         return any(move.source == node and move.settled_at for move in picture.moves)
 
     await console.until(f"a task to leave {node}", has_moved)

@@ -75,8 +75,8 @@ async def draw_partition(real: RealCluster) -> None:
     """Draw the console after the leader and a follower were cut off and the majority elected a new leader."""
     async with console_of(real, (160, 48)) as console:
         await asyncio.sleep(HISTORY_S)
-        leader = console.picture.leadership.name
-        follower = next(name for name in console.picture.voters if name != leader)
+        leader = console.snapshot.leadership.name
+        follower = next(name for name in console.snapshot.voters if name != leader)
         await asyncio.to_thread(real.run, "partition", leader, follower)
         await console.until("the recovery", lambda picture: picture.banner and picture.banner.settled)
         await console.pilot.pause(0.3)

@@ -35,7 +35,7 @@ async def draw(real: RealSwarm, swarm: DockerSwarm) -> None:
         await asyncio.to_thread(real.nodes[2].kill)
         await pilot.press("down")
         async with asyncio.timeout(PATIENCE_S):
-            while not any(move.settled_at for move in app.state.live_picture().moves):
+            while not any(move.settled_at for move in app.state.live_snapshot().moves):
                 await pilot.pause(0.5)
         await pilot.pause(2)
         screenshot(app).save(IMAGES / "docker-swarm.png", optimize=True)

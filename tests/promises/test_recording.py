@@ -21,7 +21,7 @@ def test_the_recording_replays_its_partition_and_failover() -> None:
     replay = Replay(RecordingReader(KEPT), lambda: 0.0)
     replay.continue_reading(math.inf)
     assert not replay.reader.damage
-    first = replay.hold().picture
+    first = replay.hold().snapshot
     assert (first.quorum.health, len(first.nodes), first.service("web").running) == (QuorumHealth.HEALTHY, 6, 3)
     old = first.leadership.name
 
@@ -29,12 +29,12 @@ def test_the_recording_replays_its_partition_and_failover() -> None:
     assert replay.hold().event.text == "before the cut"
     assert "put colour = green" in str(replay.hold().log.nodes[old].lines)
     replay.jump_to_landmark(1)
-    assert replay.hold().picture.node(old).condition is NodeCondition.DOUBTED
+    assert replay.hold().snapshot.node(old).condition is NodeCondition.DOUBTED
     replay.go_to("lost contact")
-    assert replay.hold().picture.node(old).condition is NodeCondition.FOLLOWER
+    assert replay.hold().snapshot.node(old).condition is NodeCondition.FOLLOWER
     replay.go_to("fault kill")
-    assert replay.hold().picture.quorum.health is QuorumHealth.NO_LEADER
-    assert replay.show(replay.ends).picture.quorum.health is QuorumHealth.HEALTHY
+    assert replay.hold().snapshot.quorum.health is QuorumHealth.NO_LEADER
+    assert replay.show(replay.ends).snapshot.quorum.health is QuorumHealth.HEALTHY
 
 
 @pytest.mark.slow

@@ -9,7 +9,7 @@ from textual.suggester import Suggester
 from swarmtui.commands.index import INDEX
 from swarmtui.console.backend import Backend
 from swarmtui.console.keys.commands import SHORT_FORMS, expand_short_form
-from swarmtui.console.model.cluster_snapshot import Picture
+from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
 from swarmtui.interpreter.completion import completions
 from swarmtui.interpreter.completion_names import ROLES, Completion
 
@@ -36,12 +36,12 @@ def command_summaries(commands: Iterable[str], *, is_read_only: bool) -> dict[st
 class Completer(Suggester):
     """Suggests completions for the `:` line. `own` gives the possible arguments of each console-only command."""
 
-    def __init__(self, backend: Backend, picture: Picture, own: Mapping[str, Sequence[str]]) -> None:
+    def __init__(self, backend: Backend, snapshot: ClusterSnapshot, own: Mapping[str, Sequence[str]]) -> None:
         super().__init__(use_cache=False, case_sensitive=True)
         self._backend = backend
         self._own = own
-        nodes, services = [node.name for node in picture.nodes], [service.name for service in picture.services]
-        tasks = [task.name for task in picture.tasks if not task.past]
+        nodes, services = [node.name for node in snapshot.nodes], [service.name for service in snapshot.services]
+        tasks = [task.name for task in snapshot.tasks if not task.past]
         self._names = {"node": [*nodes, *ROLES], "service": services, "target": [*nodes, *services, *tasks, *ROLES]}
 
     async def get_suggestion(self, value: str) -> str | None:

@@ -12,7 +12,7 @@ from swarmtui.console.keys.commands import Invocation, KeyTarget, target_argumen
 from swarmtui.console.keys.remedies import service_to_roll_back
 from swarmtui.console.keys.user_keys import CustomKey
 from swarmtui.console.layouts import OUTPUT, ScreenLayout, remember_layout
-from swarmtui.console.model.cluster_snapshot import Picture
+from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
 from swarmtui.console.model.services import ServiceRow
 from swarmtui.console.output_follower import last_exited_task
 from swarmtui.console.panes.stream_pane import StreamPane
@@ -22,17 +22,17 @@ HINT_SECONDS = 30.0
 SHELL = ("sh", "-c", 'exec "${SHELL:-$(command -v bash || echo sh)}"')  # fall back to bash or sh if $SHELL is unset
 
 
-def target_variables(target: KeyTarget | None, picture: Picture) -> dict[str, str]:
+def target_variables(target: KeyTarget | None, snapshot: ClusterSnapshot) -> dict[str, str]:
     """Return the variables, such as $NAME and $PID, that keys in `keys.toml` can use for this target."""
     if target is None:
         return {}
     found: dict[str, object] = {}
-    if target.kind == "node" and (node := picture.node(target.name)):
+    if target.kind == "node" and (node := snapshot.node(target.name)):
         found = {"NAME": node.name, "NODE": node.name, "PID": node.condition.is_responding and node.pid}
-    elif target.kind == "task" and (task := picture.task(target.id)):
+    elif target.kind == "task" and (task := snapshot.task(target.id)):
         found = {"NAME": task.name, "SERVICE": task.service, "NODE": task.node}
         found |= {"PID": task.pid, "ADDRESS": task.address} if task.is_running else {}
-    elif target.kind == "service" and (service := picture.service(target.name)):
+    elif target.kind == "service" and (service := snapshot.service(target.name)):
         found = {"NAME": service.name, "SERVICE": service.name, "ADDRESS": service.address}
     return {name: str(value) for name, value in found.items() if value}
 
@@ -72,11 +72,11 @@ class DeveloperKeys:
         }
 
     def _target_variables(self) -> dict[str, str]:
-        return target_variables(self._screen.target, self._state.live_picture())
+        return target_variables(self._screen.target, self._state.live_snapshot())
 
     def _selected_service(self) -> ServiceRow | None:
         """Return the selected service or the selected task's service. Notify the user if there is none."""
-        service = self._state.live_picture().service(self._target_variables().get("SERVICE", ""))
+        service = self._state.live_snapshot().service(self._target_variables().get("SERVICE", ""))
         if service is None:
             self._app.notify("select a service or task first (pane 2 or 3)")
         return service
@@ -87,7 +87,7 @@ class DeveloperKeys:
         self._dispatcher.submit(Invocation(("up",)))
 
     def rollback(self) -> None:
-        service = service_to_roll_back(self._state.live_picture(), self._screen.target) or self._selected_service()
+        service = service_to_roll_back(self._state.live_snapshot(), self._screen.target) or self._selected_service()
         if service is not None:
             self._dispatcher.submit(Invocation(("service", "rollback", service.name)))
 
@@ -100,13 +100,13 @@ class DeveloperKeys:
             self._prompt(f"scale {service.name}=")
 
     def open_shell(self) -> None:
-        target, picture = self._screen.target, self._state.live_picture()
+        target, snapshot = self._screen.target, self._state.live_snapshot()
         if not self._selected_service() or target is None:
             return
-        word = target_argument(target, picture)
-        tasks = (task for task in picture.tasks if task.id == target.id or task.service == target.name)
+        word = target_argument(target, snapshot)
+        tasks = (task for task in snapshot.tasks if task.id == target.id or task.service == target.name)
         alive = [task for task in tasks if task.is_alive]
-        if not picture.can.is_local:
+        if not snapshot.can.is_local:
             hints = (f"on {task.node}, run: docker exec -it $(docker ps -qf name={task.id}) sh" for task in alive)
             self._app.notify(next(hints, f"{target.name} is not running"), timeout=HINT_SECONDS)
         elif word and alive:
@@ -116,12 +116,12 @@ class DeveloperKeys:
             self._app.notify(f"{target.name} is not running; :run {service} sh opens a shell with its environment")
 
     def attach(self) -> None:
-        target, picture = self._screen.target, self._state.live_picture()
+        target, snapshot = self._screen.target, self._state.live_snapshot()
         if not (service := self._selected_service()) or target is None:
             return
-        if not any(task.is_alive for task in picture.tasks_by_service[service.name]):
+        if not any(task.is_alive for task in snapshot.tasks_by_service[service.name]):
             self._app.notify(f"{service.name} is not running" + self._context.hint("target.restart", "; {} starts it"))
-        elif word := target_argument(target, picture):
+        elif word := target_argument(target, snapshot):
             self._dispatcher.submit(Invocation(("attach", word)))
 
     def scale_shell_or_follow(self) -> None:
@@ -174,7 +174,7 @@ class DeveloperKeys:
         target = self._screen.target
         if target is None:
             self._app.notify(self._screen.why_no_target)
-        elif task := last_exited_task(target, self._state.live_picture()):
+        elif task := last_exited_task(target, self._state.live_snapshot()):
             self._show_output(KeyTarget("task", task.name, task.id))
         else:
             self._app.notify(f"{target.name} has no previous attempt")

@@ -95,10 +95,10 @@ class CommandDispatcher:
     def _would_wait_for_leader(self, invocation: Invocation) -> bool:
         from swarmtui.console.actions.risk import predict  # keeps start-up fast
 
-        picture = self._state.live_picture()
-        if invocation.words[0] not in THROUGH_LEADER or (picture.leadership.name and picture.quorum.held):
+        snapshot = self._state.live_snapshot()
+        if invocation.words[0] not in THROUGH_LEADER or (snapshot.leadership.name and snapshot.quorum.held):
             return False
-        prediction = predict(invocation, self._state.model, picture)
+        prediction = predict(invocation, self._state.model, snapshot)
         return prediction is not None and prediction.changes_cluster
 
     async def _run(self, invocation: Invocation, typed: bool) -> Answer:
@@ -127,7 +127,7 @@ class CommandDispatcher:
         """
         from swarmtui.console.actions.risk import predict  # keeps start-up fast
 
-        prediction = predict(invocation, self._state.model, self._state.live_picture())
+        prediction = predict(invocation, self._state.model, self._state.live_snapshot())
         if prediction is None or not prediction.changes_cluster:
             return True
         if self.refuse_if_read_only(prediction.command.words):
@@ -146,16 +146,16 @@ class CommandDispatcher:
     def _question(self, invocation: Invocation, typed: bool, *, is_open: bool = False) -> Question | None:
         from swarmtui.console.actions.risk import predict  # keeps start-up fast
 
-        picture, held = self._state.live_picture(), self._state.held_view
-        prediction = predict(invocation, self._state.model, picture)
+        snapshot, held = self._state.live_snapshot(), self._state.held_view
+        prediction = predict(invocation, self._state.model, snapshot)
         assert prediction is not None
         return confirmation_for(
             invocation,
             prediction.effect,
-            picture,
+            snapshot,
             verb=prediction.command.name[-1],
             undo=prediction.command.undo,
-            held_at="" if held is None else clock_text(held.picture.now, picture.now, utc=self._state.utc),
+            held_at="" if held is None else clock_text(held.snapshot.now, snapshot.now, utc=self._state.utc),
             roles=prediction.roles,
             typed=typed,
             is_open=is_open,
@@ -180,7 +180,7 @@ class CommandDispatcher:
         elif answer.error and (typed or invocation.words[0] != "partition"):  # a partition's warnings go to a pane
             self._notify(invocation, " · ".join([*lines, *answer.error.splitlines()]), "warning")
         elif lines and (typed or is_deployment):
-            banner = self._state.live_picture().banner
+            banner = self._state.live_snapshot().banner
             if is_deployment or banner is None or banner.since < began:  # a new banner already shows the result
                 self._notify(invocation, " · ".join(lines), "information")
 

@@ -27,7 +27,7 @@ class InputLine:
         self._typed_from = self._screen.current_pane
         local = ("up", *ON_TERMINAL) if self._state.model.can.is_local else ()
         own = dict.fromkeys((*local, "save", "record", "help", "quit"), ())
-        completer = Completer(self._state.backend, self._state.live_picture(), {**own, "theme": self._themes.names})
+        completer = Completer(self._state.backend, self._state.live_snapshot(), {**own, "theme": self._themes.names})
         self._screen.menu.commands = command_summaries(
             [*self._state.backend.command_names(), *own], is_read_only=self._state.read_only
         )

@@ -28,13 +28,13 @@ class OrderKeys:
         target = self._screen.target
         if target is not None and target.kind == "node":
             self._screen.nodes.choose(target.name)
-        invocation = invocation_for(action, target, self._state.live_picture(), self._hint)
+        invocation = invocation_for(action, target, self._state.live_snapshot(), self._hint)
         if isinstance(invocation, NotApplicable):
             self._app.notify(invocation.reason or self._screen.why_no_target)
             return
         self._dispatcher.submit(invocation)
         is_followed = target == self._screen.output_target
-        task = self._state.live_picture().task(target.id) if target is not None and is_followed else None
+        task = self._state.live_snapshot().task(target.id) if target is not None and is_followed else None
         if action == "restart" and task is not None:  # a new task will replace this one, so follow the service
             open_output(KeyTarget("service", task.service))
 
@@ -46,7 +46,7 @@ class OrderKeys:
             self._app.notify(self._screen.why_no_target)
             return
 
-        self._app.push_screen(Partition(self._state.live_picture(), target), self._submit_split)
+        self._app.push_screen(Partition(self._state.live_snapshot(), target), self._submit_split)
 
     def _submit_split(self, split: Split | None) -> None:
         if split is None:
@@ -63,7 +63,7 @@ class OrderKeys:
         If the console ends meanwhile, the host starts the timers again.
         """
         run = self._dispatcher.run_and_wait
-        before = self._state.model.situation(self._state.now())
+        before = self._state.model.assessment(self._state.now())
         if before.timers_run and not await run(Invocation(("pace", "stop"))):
             return
         if await run(partition):

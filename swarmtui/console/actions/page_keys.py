@@ -30,7 +30,7 @@ class PageKeys:
         is_shared = self._app.share is not None
         page = TextPage(
             f"{target.kind} {target.name}" if self._screen.target else target.name,
-            lambda: detail_lines(target, self._view().picture, utc=self._state.utc, is_shared=is_shared) + last_lines,
+            lambda: detail_lines(target, self._view().snapshot, utc=self._state.utc, is_shared=is_shared) + last_lines,
             ascii_only=self._state.ascii_only,
         )
 

@@ -1,6 +1,6 @@
 """Predicts a command's effect before it runs, with the same rules as the command line.
 
-The rules need the cluster's status. It is built from the console's picture, so a key press needs no request.
+The rules need the cluster's status. It is built from the console's snapshot, so a key press needs no request.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from swarmtui.commands.logs.sources import with_stacks_expanded
 from swarmtui.commands.query.target_effects import predict_effect
 from swarmtui.commands.query.targets import resolve
 from swarmtui.console.keys.commands import Invocation, KeyTarget
-from swarmtui.console.model.cluster_snapshot import NodeRow, Picture
+from swarmtui.console.model.cluster_snapshot import ClusterSnapshot, NodeRow
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.health.assessment import Quorum
@@ -52,7 +52,7 @@ class RiskPrediction:
         return self.command.risk is not Risk.READ
 
 
-def predict(invocation: Invocation, model: Model, picture: Picture) -> RiskPrediction | None:
+def predict(invocation: Invocation, model: Model, snapshot: ClusterSnapshot) -> RiskPrediction | None:
     """Predict the command's effect. Return None for a help request or an invalid command, which is harmless to run."""
     try:
         parsed = parse(invocation.words)
@@ -61,7 +61,7 @@ def predict(invocation: Invocation, model: Model, picture: Picture) -> RiskPredi
     command = parsed.command
     if command is None or parsed.help is not None:
         return None
-    view, roles = view_for_prediction(model, picture), {}
+    view, roles = view_for_prediction(model, snapshot), {}
     for word in invocation.words[1:]:
         with suppress(CommandFailed):
             if command.effect is not None and word in NODE_ROLES and (name := resolve(word, view).name) != word:
@@ -70,20 +70,20 @@ def predict(invocation: Invocation, model: Model, picture: Picture) -> RiskPredi
     return RiskPrediction(command, predict_effect(command, view, parsed.arguments), roles, may_ask)
 
 
-def resolve_log_targets(words: Sequence[str], model: Model, picture: Picture) -> list[KeyTarget]:
+def resolve_log_targets(words: Sequence[str], model: Model, snapshot: ClusterSnapshot) -> list[KeyTarget]:
     """Resolve the arguments of `logs` to targets, expanding each stack to its services. Raises CommandFailed."""
-    view = view_for_prediction(model, picture)
+    view = view_for_prediction(model, snapshot)
     found = (resolve(word, view) for word in with_stacks_expanded(words, view))
     return [KeyTarget(str(one.kind), one.name, one.id) for one in found]
 
 
-def view_for_prediction(model: Model, picture: Picture) -> TargetView:
+def view_for_prediction(model: Model, snapshot: ClusterSnapshot) -> TargetView:
     """Convert the console's state to the `TargetView` that the commands use to predict their effect."""
-    quorum, leadership, live_voters = picture.quorum, picture.leadership, picture.connectivity.live
+    quorum, leadership, live_voters = snapshot.quorum, snapshot.leadership, snapshot.connectivity.live
 
     def node_status(node: NodeRow) -> NodeStatus:
         state = _STATES.get(node.condition, "down" if node.condition.is_dead else "unknown")
-        if node.name in picture.voters and node.condition.is_responding and node.name not in live_voters:
+        if node.name in snapshot.voters and node.condition.is_responding and node.name not in live_voters:
             state = "unknown"
         role = "manager" if node.is_manager else "worker"
         return NodeStatus(
@@ -103,16 +103,16 @@ def view_for_prediction(model: Model, picture: Picture) -> TargetView:
 
     status = ClusterStatus(
         cluster=model.manifest.id,
-        name=picture.name,
+        name=snapshot.name,
         term=leadership.term,
         leader=leadership.name or None,
         quorum=Quorum(quorum.voters, quorum.needed, quorum.up, quorum.held),
         stale=not quorum.held,
-        nodes=tuple(map(node_status, picture.nodes)),
+        nodes=tuple(map(node_status, snapshot.nodes)),
         services=(),
         tasks={},
         faults=(),
-        cuts=sorted_pairs(picture.connectivity.cuts),
+        cuts=sorted_pairs(snapshot.connectivity.cuts),
     )
     stored = model.records.records_of
-    return TargetView(status, stored(Node), stored(Service), stored(Task), stale=not quorum.held, now=picture.now)
+    return TargetView(status, stored(Node), stored(Service), stored(Task), stale=not quorum.held, now=snapshot.now)

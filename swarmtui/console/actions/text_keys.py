@@ -93,7 +93,7 @@ class TextKeys:
     def _summary_by_node(self) -> dict[str, str]:
         return {
             node.name: one_line(f"{node.name}  {LOOKS[node.condition].word}  {node.availability}  {node.address}")
-            for node in self._view().picture.nodes
+            for node in self._view().snapshot.nodes
         }
 
     def _copy(self, lines: list[str]) -> None:

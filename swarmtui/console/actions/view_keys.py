@@ -49,5 +49,5 @@ def handle_escape(context: KeyContext) -> None:
     elif screen.is_log_replaced and screen.current_pane is screen.nodes:  # Esc never changes what K would kill
         screen.use_layout(screen.pane_layout)
     else:
-        screen.story.dismiss()
+        screen.what_happened.dismiss()
     context.paint()

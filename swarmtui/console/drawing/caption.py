@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from swarmtui.console.drawing.frame import FRAME_CELLS, framed
 from swarmtui.console.drawing.ink import PLAIN, Line, Pen, Span, line_width, one_line
 
-CAPTION_ROWS_MIN = 3  # a minimum height keeps the picture from jumping between pages
+CAPTION_ROWS_MIN = 3  # a minimum height keeps the drawing from jumping between pages
 TEXT_WIDTH_MAX = 110
 LABEL_WIDTH = 6
 

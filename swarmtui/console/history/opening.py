@@ -63,11 +63,11 @@ def _node_and_host_observations(model: Model, latest: Latest) -> Iterator[TimedO
 
 
 def _history_so_far(model: Model, now: float) -> observations.OpeningSeen:
-    picture, recorded = model.picture(now), None
-    if (banner := picture.banner) is not None:
+    snapshot, recorded = model.snapshot(now), None
+    if (banner := snapshot.banner) is not None:
         until = banner.since + SHOWN_FOR_S if banner.settled else now + UNSETTLED_BANNER_S
         recorded = observations.RecordedBanner(
             banner.parts, banner.settled, banner.ink, banner.since, banner.why, now, until
         )
     nodes = tuple(node.history() for node in model.nodes.values())
-    return observations.OpeningSeen(nodes, {task.id: task.path for task in picture.tasks}, recorded)
+    return observations.OpeningSeen(nodes, {task.id: task.path for task in snapshot.tasks}, recorded)

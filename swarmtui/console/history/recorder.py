@@ -101,7 +101,7 @@ def _split_change(change: RecordsChanged) -> Iterator[RecordsChanged]:
 
 def log_tail_requests(model: Model, now: float) -> list[tuple[str, int, int]]:
     """Return the (node, first, last) requests that fetch the newest entries before they can be overwritten."""
-    return model.log.tail_ranges(sorted(model.situation(now).responding_nodes), LOG_END_ROWS)
+    return model.log.tail_ranges(sorted(model.assessment(now).responding_nodes), LOG_END_ROWS)
 
 
 def read_observations(reader: RecordingReader) -> Iterator[TimedObservation]:

@@ -28,7 +28,7 @@ READ_S = 0.05  # the time spent reading in each tick
 class Replay(Travel):
     """Moves the view through a recording. There is no live view to return to.
 
-    It starts at the first complete picture, or at the time or event text given in `at`. Raises NoSuchMoment if `at` is
+    It starts at the first complete snapshot, or at the time or event text given in `at`. Raises NoSuchMoment if `at` is
     not found.
     """
 

@@ -26,7 +26,7 @@ TIMELINE_BYTES_MAX = 12_000_000  # a full timeline costs two to three times this
 REWOUND_BYTES_FACTOR = 5  # the limit is this much higher while the user looks at the past, to fit the journals
 CHUNK_WEIGHT = 2_000
 CHUNK_FOLD_S = 0.03  # a chunk is sealed once it takes this long to apply, so that a jump takes under 0.1 s
-COMPLETE_AFTER_S = 5.0  # the picture counts as complete after this long, even if some nodes have not responded
+COMPLETE_AFTER_S = 5.0  # the snapshot counts as complete after this long, even if some nodes have not responded
 LANDMARKS_MAX = 5_000
 MARKER = "marker"  # the event kind of the user's markers
 
@@ -212,10 +212,10 @@ def _has_all_reports(model: Model, now: float) -> bool:
         return bool(model.records.index or model.swarm.failure)
     if model.host is None or not model.records.index:
         return False
-    situation = model.situation(now)
-    if situation.leader is not None and (leader := situation.leader.mark) is not None:
-        marks = (node.mark for node in situation.nodes.values() if node.mark is not None)
+    assessment = model.assessment(now)
+    if assessment.leader is not None and (leader := assessment.leader.mark) is not None:
+        marks = (node.mark for node in assessment.nodes.values() if node.mark is not None)
         if any(mark.term == leader.term and mark.last > leader.last for mark in marks):
             return False
-    logs = (log for name, log in model.log.nodes.items() if name in situation.responding_nodes)
-    return NodeCondition.ASKING not in situation.direct_conditions.values() and all(log.last_fetched for log in logs)
+    logs = (log for name, log in model.log.nodes.items() if name in assessment.responding_nodes)
+    return NodeCondition.ASKING not in assessment.direct_conditions.values() and all(log.last_fetched for log in logs)

@@ -87,7 +87,7 @@ class Travel:
         """Move to a typed time, or else to the nearest event that matches the text."""
         held = self.hold()
         try:
-            seconds = parse_time_offset(text, held.picture.now, utc=self._utc)
+            seconds = parse_time_offset(text, held.snapshot.now, utc=self._utc)
         except ValueError as error:
             raise NoSuchMoment(str(error)) from error
         if seconds is None:

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 import attrs
 
 from swarmtui.console.keys.table import DEFAULT_HINTS, KeyHints
-from swarmtui.console.model.cluster_snapshot import NodeRow, Picture
+from swarmtui.console.model.cluster_snapshot import ClusterSnapshot, NodeRow
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.console.model.services import ServiceState, TaskRow
 from swarmtui.health.connectivity import WriteAvailability
@@ -75,77 +75,79 @@ def expand_short_form(words: Sequence[str]) -> tuple[str, ...]:
 
 
 def invocation_for(
-    action: str, target: KeyTarget | None, picture: Picture, hint: KeyHints = DEFAULT_HINTS
+    action: str, target: KeyTarget | None, snapshot: ClusterSnapshot, hint: KeyHints = DEFAULT_HINTS
 ) -> Invocation | NotApplicable:
     """Return the command that a key such as K or R runs, given the target's current state."""
     if action in ("undo", "heal"):
-        if picture.can_heal or not picture.host_answers:
+        if snapshot.can_heal or not snapshot.host_answers:
             return Invocation((action,))
-        return NotApplicable(_describe_remaining_faults(picture) or "no faults to heal")
+        return NotApplicable(_describe_remaining_faults(snapshot) or "no faults to heal")
     if target is None:
         return NotApplicable("")
-    word = target_argument(target, picture)
+    word = target_argument(target, snapshot)
     if word is None:
         return NotApplicable(f"{target.name} no longer exists: select something else")
-    if not picture.can.injects_faults:
+    if not snapshot.can.injects_faults:
         if action == "restart" and target.kind != "service":
             return NotApplicable("on a Docker swarm, only a service can be restarted")
         word = target.name  # a Docker command takes only one kind of target, so no prefix is needed
-    if target.kind == "node" and (node := picture.node(target.name)) is not None:
+    if target.kind == "node" and (node := snapshot.node(target.name)) is not None:
         return _node_invocation(action, node, word, hint)
     if action == "drain":
         return NotApplicable("only a node can be drained")
     if action == "role":
         return NotApplicable("only a node can be promoted or demoted")
-    if action == "pause" and is_paused_alone(target, picture):
+    if action == "pause" and is_paused_alone(target, snapshot):
         return Invocation(("resume", word))
-    service = picture.service(target.name) if target.kind == "service" else None
+    service = snapshot.service(target.name) if target.kind == "service" else None
     if action == "restart" and service is not None and service.state is ServiceState.STOPPED:
         return Invocation(("start", word))
-    task = picture.task(target.id) if target.kind == "task" else None
+    task = snapshot.task(target.id) if target.kind == "task" else None
     if task is not None and task.state.is_terminal:
-        return _exited_task_invocation(action, task, picture, hint)
+        return _exited_task_invocation(action, task, snapshot, hint)
     return Invocation((action, word))
 
 
-def _describe_remaining_faults(picture: Picture) -> str:
+def _describe_remaining_faults(snapshot: ClusterSnapshot) -> str:
     """Name the paused tasks and the killed services, which `heal` leaves as they are."""
     sentences = []
-    if paused := paused_tasks(picture.faults):
+    if paused := paused_tasks(snapshot.faults):
         sentences.append(resume_advice(paused))
-    services = [record for record in picture.facts.records if isinstance(record, Service)]
-    tasks = [record for record in picture.facts.records if isinstance(record, Task)]
-    if killed := services_left_down(services, tasks, list(picture.facts.nodes.values())):
+    services = [record for record in snapshot.facts.records if isinstance(record, Service)]
+    tasks = [record for record in snapshot.facts.records if isinstance(record, Task)]
+    if killed := services_left_down(services, tasks, list(snapshot.facts.nodes.values())):
         sentences.append(start_advice(killed))
     return "; ".join(sentences)
 
 
-def is_paused_alone(target: KeyTarget, picture: Picture) -> bool:
+def is_paused_alone(target: KeyTarget, snapshot: ClusterSnapshot) -> bool:
     """Whether the target is a task that was paused without its node, or a service that has such a task."""
     if target.kind == "service":
-        return any(task.is_paused_alone for task in picture.tasks_by_service.get(target.name, ()))
-    task = picture.task(target.id) if target.kind == "task" else None
+        return any(task.is_paused_alone for task in snapshot.tasks_by_service.get(target.name, ()))
+    task = snapshot.task(target.id) if target.kind == "task" else None
     return task is not None and task.is_paused_alone
 
 
-def _exited_task_invocation(action: str, task: TaskRow, picture: Picture, hint: KeyHints) -> Invocation | NotApplicable:
-    if any(other.name == task.name and not other.past for other in picture.tasks):
+def _exited_task_invocation(
+    action: str, task: TaskRow, snapshot: ClusterSnapshot, hint: KeyHints
+) -> Invocation | NotApplicable:
+    if any(other.name == task.name and not other.past for other in snapshot.tasks):
         return NotApplicable(f"this attempt of {task.name} has exited; select the current one in Tasks (3)")
-    service = target_argument(KeyTarget("service", task.service), picture)
-    if service is None or not picture.can.injects_faults:
+    service = target_argument(KeyTarget("service", task.service), snapshot)
+    if service is None or not snapshot.can.injects_faults:
         return NotApplicable(f"{task.name} has exited")
     if action == "restart":
         return Invocation(("start", service))
     return NotApplicable(f"{task.name} has exited" + hint("target.restart", ": {} starts it"))
 
 
-def target_argument(target: KeyTarget, picture: Picture) -> str | None:
+def target_argument(target: KeyTarget, snapshot: ClusterSnapshot) -> str | None:
     """Return an unambiguous command-line argument for the target, or None if it no longer exists.
 
     That is its name, `kind/name` if the name is ambiguous, or the ID for a task that has been replaced.
     """
-    node, service = picture.node(target.name), picture.service(target.name)
-    task = picture.task(target.id) if target.kind == "task" else None
+    node, service = snapshot.node(target.name), snapshot.service(target.name)
+    task = snapshot.task(target.id) if target.kind == "task" else None
     found = {"node": node, "service": service, "task": task}[target.kind]
     if found is None or (target.id and found.id != target.id):
         return None
@@ -191,7 +193,7 @@ def parse_sides(words: Sequence[str]) -> tuple[tuple[str, ...], ...]:
 def confirmation_for(
     invocation: Invocation,
     effect: PredictedEffect,
-    picture: Picture,
+    snapshot: ClusterSnapshot,
     *,
     verb: str = "",
     undo: str = "",
@@ -209,7 +211,7 @@ def confirmation_for(
     that `is_open` stays, even if the risk has passed. A command that `may_end_tasks` also needs confirmation until
     the tasks are known.
     """
-    is_unknown = may_end_tasks and not picture.has_records
+    is_unknown = may_end_tasks and not snapshot.has_records
     if not (effect.needs_confirmation or held_at or is_open or is_unknown):
         return None
     verb = verb or invocation.words[0]
@@ -218,15 +220,15 @@ def confirmation_for(
     lines: list[str] = []
     if held_at:
         lines.append(f"The view shows {held_at}; this returns to the live view and acts on the current cluster.")
-        named = (node for node in picture.nodes if node.name in arguments)
+        named = (node for node in snapshot.nodes if node.name in arguments)
         lines.extend(f"{node.name} is now {LOOKS[node.condition].word}." for node in named)
     if effect.loses_quorum and (voters := effect.voters) is not None:
-        lead = picture.leadership.name
+        lead = snapshot.leadership.name
         if lead and lead in arguments:
-            lines.append(f"{lead} leads term {picture.leadership.term}.")
+            lines.append(f"{lead} leads term {snapshot.leadership.term}.")
         change = f"{voters.before} of {voters.voters} becomes {voters.after} of {voters.voters}"
         cuts_links = verb in ("partition", "cut")
-        state = "connected" if cuts_links or picture.connectivity.has_cuts else "up"
+        state = "connected" if cuts_links or snapshot.connectivity.has_cuts else "up"
         lines.append(f"Managers {state}: {change}; {voters.needed} are needed.")
         lines.append("Quorum will be lost: no writes until it is restored.")
         lines.append("Tasks keep running." if cuts_links else "Tasks on other nodes keep running.")
@@ -234,29 +236,31 @@ def confirmation_for(
         lines.append(effect.text)
     elif effect.may_stop_writes:
         lines.append("Writes may stop: the cut links can prevent an election.")
-    if verb == "partition" and any(map(picture.node, arguments)):
-        sides = complete_sides(parse_sides(arguments), [node.name for node in picture.nodes])
-        lines.extend(describe_partition_side(side, picture) for side in sides)
+    if verb == "partition" and any(map(snapshot.node, arguments)):
+        sides = complete_sides(parse_sides(arguments), [node.name for node in snapshot.nodes])
+        lines.extend(describe_partition_side(side, snapshot) for side in sides)
     lines.extend(_describe_last_replica_losses(effect))
     if is_unknown:
         lines.append("The tasks have not been received yet, so this may end a service's last replica.")
     elif not effect.needs_confirmation and not held_at:
         lines.append("This no longer risks the quorum or a last replica.")
-    way_back = _describe_way_back(invocation.words[0], arguments, picture, hint, typed=typed) or undo or "not possible"
-    if nodes := [word for word in arguments if picture.node(word)]:
+    way_back = _describe_way_back(invocation.words[0], arguments, snapshot, hint, typed=typed) or undo or "not possible"
+    if nodes := [word for word in arguments if snapshot.node(word)]:
         way_back = way_back.replace("NODE", " ".join(nodes))
     return Question(f"{title}?", verb, tuple(lines), way_back, invocation)
 
 
-def _describe_way_back(verb: str, arguments: Sequence[str], picture: Picture, hint: KeyHints, *, typed: bool) -> str:
+def _describe_way_back(
+    verb: str, arguments: Sequence[str], snapshot: ClusterSnapshot, hint: KeyHints, *, typed: bool
+) -> str:
     """Name the key that reverts a command. Some act on the selection, which a typed command does not move."""
     if verb == "restart":
         return "it restarts automatically"
     if verb not in UNDO_ON_SELECTION:
         return hint("fault.undo", UNDO.get(verb, ""))
-    if typed and verb != "drain" and arguments and all(map(picture.node, arguments)):
+    if typed and verb != "drain" and arguments and all(map(snapshot.node, arguments)):
         return hint("fault.undo", f"{{}} {'resumes' if verb == 'pause' else 'starts'} {' '.join(arguments)} again")
-    is_service_stop = verb == "stop" and all(map(picture.service, arguments))
+    is_service_stop = verb == "stop" and all(map(snapshot.service, arguments))
     key_id, text = UNDO_ON_SELECTION[verb]
     return hint(key_id, "select it, then " * typed + ("{} starts it again" if is_service_stop else text))
 
@@ -286,13 +290,13 @@ UNDO = {
 }
 
 
-def describe_partition_side(side: Sequence[str], picture: Picture) -> str:
+def describe_partition_side(side: Sequence[str], snapshot: ClusterSnapshot) -> str:
     """Describe one side of a partition: `n1 n2: 2 of 5 managers, 3 needed: no writes`."""
-    alone = picture.connectivity.within(side)
+    alone = snapshot.connectivity.within(side)
     verdict = {
         WriteAvailability.CONTINUE: "writes continue",
         WriteAvailability.MAY_STOP: "writes may stop",
         WriteAvailability.STOP: "no writes",
     }
-    count = f"{alone.reach} of {picture.quorum.voters} managers, {alone.needed} needed"
+    count = f"{alone.reach} of {snapshot.quorum.voters} managers, {alone.needed} needed"
     return f"{' '.join(side)}: {count}: {verdict[alone.writes]}"

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from swarmtui.console.keys.commands import KeyTarget, is_paused_alone
-from swarmtui.console.model.cluster_snapshot import Picture
+from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
 from swarmtui.console.model.services import ServiceRow
 from swarmtui.health.faults import paused_tasks
 from swarmtui.health.troubles import TroubleKind
@@ -23,54 +23,54 @@ class Remedy(NamedTuple):
     subject: str = ""
 
 
-def remedies(picture: Picture, target: KeyTarget | None) -> Iterator[Remedy]:
+def remedies(snapshot: ClusterSnapshot, target: KeyTarget | None) -> Iterator[Remedy]:
     """Yield the remedies, the most urgent first. Where a key would act on another `target`, a command is offered."""
-    if paused := paused_tasks(picture.faults):
-        if target is not None and is_paused_alone(target, picture):
+    if paused := paused_tasks(snapshot.faults):
+        if target is not None and is_paused_alone(target, snapshot):
             yield Remedy("target.pause", "resume", target.name)
         else:
             yield Remedy(COMMAND, "resume", paused[0])
-    if picture.quorum.health.takes_writes:
-        yield from _rollback_remedy(picture, target)
-        yield from _start_remedy(picture, target)
-    if picture.can_heal:
+    if snapshot.quorum.health.takes_writes:
+        yield from _rollback_remedy(snapshot, target)
+        yield from _start_remedy(snapshot, target)
+    if snapshot.can_heal:
         yield Remedy("fault.heal", "heal all")
 
 
-def service_to_roll_back(picture: Picture, target: KeyTarget | None) -> ServiceRow | None:
+def service_to_roll_back(snapshot: ClusterSnapshot, target: KeyTarget | None) -> ServiceRow | None:
     """Return the selected service or, if none is selected, the only one whose update is paused."""
     if target is not None and target.kind == "service":
-        return picture.service(target.name)
+        return snapshot.service(target.name)
     if target is not None and target.kind == "task":
-        task = picture.task(target.id)
-        return None if task is None else picture.service(task.service)
-    paused = _paused_updates(picture)
+        task = snapshot.task(target.id)
+        return None if task is None else snapshot.service(task.service)
+    paused = _paused_updates(snapshot)
     return paused[0] if len(paused) == 1 else None
 
 
-def _paused_updates(picture: Picture) -> list[ServiceRow]:
+def _paused_updates(snapshot: ClusterSnapshot) -> list[ServiceRow]:
     """Return the services that a rollback would repair. Rolling back a paused rollback restores the bad version."""
     return [
         service
-        for service in picture.services
+        for service in snapshot.services
         if service.update is not None and service.update.state is UpdateState.PAUSED and service.version_before
     ]
 
 
-def _rollback_remedy(picture: Picture, target: KeyTarget | None) -> Iterator[Remedy]:
-    paused = _paused_updates(picture)
-    service = service_to_roll_back(picture, target)
+def _rollback_remedy(snapshot: ClusterSnapshot, target: KeyTarget | None) -> Iterator[Remedy]:
+    paused = _paused_updates(snapshot)
+    service = service_to_roll_back(snapshot, target)
     if service is not None and service in paused:
         yield Remedy("service.rollback", "roll back", service.name)
     elif paused:
         yield Remedy(COMMAND, "rollback", paused[0].name)
 
 
-def _start_remedy(picture: Picture, target: KeyTarget | None) -> Iterator[Remedy]:
+def _start_remedy(snapshot: ClusterSnapshot, target: KeyTarget | None) -> Iterator[Remedy]:
     failed = [
-        service.name for service in picture.services if service.trouble and service.trouble.kind is TroubleKind.FAILED
+        service.name for service in snapshot.services if service.trouble and service.trouble.kind is TroubleKind.FAILED
     ]
     if target is not None and target.kind == "service" and target.name in failed:
         yield Remedy("target.restart", "restart", target.name)
-    elif failed and picture.can.is_local:
+    elif failed and snapshot.can.is_local:
         yield Remedy(COMMAND, "start", failed[0])

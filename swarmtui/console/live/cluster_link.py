@@ -42,7 +42,7 @@ from swarmtui.console.model.observations import (
     Observation,
     RecordsSeen,
 )
-from swarmtui.console.model.record_cache import RecordBook
+from swarmtui.console.model.record_cache import RecordCache
 from swarmtui.explain.event_fields import event_subtype
 from swarmtui.interpreter.answer import Answer
 from swarmtui.interpreter.captured_run import console_command_names, run_captured
@@ -78,7 +78,7 @@ class ClusterLink:
         self, directory: Path, *, role: str = "admin", starting: Callable[[], Awaitable[None]] | None = None
     ) -> None:
         self._starting = starting
-        self._records = RecordBook()
+        self._records = RecordCache()
         self._directory = directory
         self._role = role
         self._trio = TrioHost(self._on_trio_exit)

@@ -12,7 +12,7 @@ from swarmtui.client.silent_tasks import closed_slot_ports
 from swarmtui.commands.verbs.stats import usage_of_tasks
 from swarmtui.console.backend import Sink
 from swarmtui.console.model.observations import TaskUsage, UsageSeen
-from swarmtui.console.model.record_cache import RecordBook
+from swarmtui.console.model.record_cache import RecordCache
 from swarmtui.objects.records import Node, Task
 from swarmtui.objects.states import TaskState
 
@@ -27,7 +27,7 @@ PAUSE_FACTOR = 30  # sleep this many times the duration of a measurement, to lim
 IDLE_PAUSES = 2  # further pauses while no task uses the CPU and no record changes
 
 
-async def report_usage(machine: Machine, cluster: Cluster, records: RecordBook, sink: Sink, is_admin: bool) -> None:
+async def report_usage(machine: Machine, cluster: Cluster, records: RecordCache, sink: Sink, is_admin: bool) -> None:
     """Report task usage until cancelled. Containers are measured only if `is_admin`."""
     before: Mapping[str, Usage] = {}
     while True:

@@ -13,7 +13,7 @@ from textual.widgets import Button, Label
 from swarmtui.client.targets import argument_for
 from swarmtui.console.keys.commands import Invocation, KeyTarget, describe_partition_side
 from swarmtui.console.modals.dialog import Dialog
-from swarmtui.console.model.cluster_snapshot import Picture
+from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
 from swarmtui.console.model.traffic_marks import task_place
 from swarmtui.health.connectivity import WriteAvailability
 from swarmtui.objects.traffic import End, EndKind
@@ -46,11 +46,11 @@ class Partition(Dialog[Split | None]):
         Binding("escape,n,q", "leave", "leave", show=False, priority=True),
     ]
 
-    def __init__(self, picture: Picture, chosen: KeyTarget) -> None:
+    def __init__(self, snapshot: ClusterSnapshot, chosen: KeyTarget) -> None:
         super().__init__()
-        self.picture = picture
+        self.snapshot = snapshot
         self.kind = chosen.kind
-        self.ends = _endpoints(picture, chosen.kind)
+        self.ends = _endpoints(snapshot, chosen.kind)
         self.names = list(self.ends)
         self.left = {chosen.name}
         self.at = self.names.index(chosen.name) if chosen.name in self.names else 0
@@ -84,12 +84,12 @@ class Partition(Dialog[Split | None]):
     @property
     def _cut_off_leader(self) -> str:
         """The leader, if only the other side could write after the partition. Otherwise ""."""
-        leader = self.picture.leadership.name
+        leader = self.snapshot.leadership.name
         if self.kind != "node" or not leader:
             return ""
         others = [name for name in self.names if (name in self.left) != (leader in self.left)]
         return (
-            leader if others and self.picture.connectivity.within(others).writes is not WriteAvailability.STOP else ""
+            leader if others and self.snapshot.connectivity.within(others).writes is not WriteAvailability.STOP else ""
         )
 
     def _update_labels(self) -> None:
@@ -100,7 +100,7 @@ class Partition(Dialog[Split | None]):
         two = [name for name in self.names if name not in self.left]
         self.query_one("#sides", Label).update(f"{side_markup(one)}  [b]╳[/b]  {side_markup(two)}")
         sentences = (
-            [describe_partition_side(side, self.picture) if side else "" for side in (one, two)]
+            [describe_partition_side(side, self.snapshot) if side else "" for side in (one, two)]
             if self.kind == "node"
             else FOR_TASKS
         )
@@ -145,12 +145,12 @@ class Partition(Dialog[Split | None]):
         self.dismiss(None)
 
 
-def _endpoints(picture: Picture, kind: str) -> dict[str, End]:
+def _endpoints(snapshot: ClusterSnapshot, kind: str) -> dict[str, End]:
     """Return all nodes, services or current tasks as partition endpoints, by name."""
     if kind == "node":
-        return {node.name: End(EndKind.NODE, node.name) for node in picture.nodes}
+        return {node.name: End(EndKind.NODE, node.name) for node in snapshot.nodes}
     if kind == "service":
-        return {service.name: End(EndKind.SERVICE, service.name) for service in picture.services}
+        return {service.name: End(EndKind.SERVICE, service.name) for service in snapshot.services}
     return {
-        task.name: End(EndKind.SERVICE, task.service, task_place(task).slot) for task in picture.tasks if not task.past
+        task.name: End(EndKind.SERVICE, task.service, task_place(task).slot) for task in snapshot.tasks if not task.past
     }

@@ -9,7 +9,7 @@ from swarmtui.console.model.cluster_snapshot import Banner
 ROWS_MAX = 12
 
 
-class StoryBook:
+class BannerHistory:
     def __init__(self) -> None:
         self._rows: dict[Hashable, Banner] = {}
         self._in_progress: set[float] = set()

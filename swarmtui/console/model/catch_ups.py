@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import attrs
 
-from swarmtui.console.model.cluster_assessment import Situation
+from swarmtui.console.model.cluster_assessment import ClusterAssessment
 from swarmtui.console.model.task_places import first_few
 from swarmtui.explain.entries import is_truncation
 from swarmtui.objects.events import Event
@@ -61,29 +61,29 @@ class CatchUps:
         elif is_truncation(event) and (catch_up := self._unfinished(event.node)):
             catch_up.overwritten += tuple(without_condition(text) for _, _, text in event.data.get("entries", ()))
 
-    def update(self, situation: Situation) -> None:
-        away = _away(situation)
-        for name in away.intersection(situation.voters):
-            mark = situation.nodes[name].mark
+    def update(self, assessment: ClusterAssessment) -> None:
+        away = _away(assessment)
+        for name in away.intersection(assessment.voters):
+            mark = assessment.nodes[name].mark
             self.expect(name, mark.commit if mark else 0)
             self._latest[name].goal = 0
-        leader = situation.leader
+        leader = assessment.leader
         if leader is None or leader.mark is None:
             return
-        for name in self.under_way(situation):
+        for name in self.under_way(assessment):
             catch_up = self._latest[name]
-            node = situation.nodes[name]
+            node = assessment.nodes[name]
             if node is leader:
                 del self._latest[name]
-            elif node.mark is not None and name in situation.responding_nodes:
+            elif node.mark is not None and name in assessment.responding_nodes:
                 catch_up.goal = catch_up.goal or leader.mark.commit
                 if node.mark.commit >= catch_up.goal:
-                    catch_up.record_arrival(situation.now)
+                    catch_up.record_arrival(assessment.now)
 
-    def under_way(self, situation: Situation) -> list[str]:
+    def under_way(self, assessment: ClusterAssessment) -> list[str]:
         """Return the voters that are back, and have not caught up yet."""
-        behind = (name for name in situation.voters if self._unfinished(name) and name in situation.nodes)
-        return [name for name in behind if name not in _away(situation)]
+        behind = (name for name in assessment.voters if self._unfinished(name) and name in assessment.nodes)
+        return [name for name in behind if name not in _away(assessment)]
 
     def steps_since(self, moment: float) -> dict[str, list[str]]:
         """Describe, by node, the catching up that has ended since `moment`."""
@@ -91,5 +91,5 @@ class CatchUps:
         return {name: catch_up.steps(name) for name, catch_up in latest if (catch_up.done_at or 0.0) >= moment}
 
 
-def _away(situation: Situation) -> frozenset[str]:
-    return situation.dead_or_paused_nodes | situation.cut_off_nodes
+def _away(assessment: ClusterAssessment) -> frozenset[str]:
+    return assessment.dead_or_paused_nodes | assessment.cut_off_nodes

@@ -11,8 +11,8 @@ import attrs
 
 from swarmtui.console.model.catch_ups import CatchUps
 from swarmtui.console.model.cluster_snapshot import Banner
-from swarmtui.console.model.incident_tracker import ClusterState, Incidents
-from swarmtui.console.model.record_cache import RecordBook
+from swarmtui.console.model.incident_tracker import ClusterState, IncidentTracker
+from swarmtui.console.model.record_cache import RecordCache
 from swarmtui.console.model.task_moves import MoveReason
 from swarmtui.console.model.task_places import describe_moves, first_few
 from swarmtui.objects.records import Cluster, Node, Service, Task
@@ -91,12 +91,12 @@ class RoleChange:
     def row(self, state: ClusterState, latest: Node | None, catch_ups: CatchUps) -> Banner:
         name = self.node.name
         heading = f"{name} {self.verb}"
-        situation = state.situation
-        votes = name in situation.voters
+        assessment = state.assessment
+        votes = name in assessment.voters
         if votes == (self.node.spec.role is NodeRole.MANAGER):
-            quorum = f"the quorum is now {situation.quorum.needed} of {situation.quorum.voters}"
+            quorum = f"the quorum is now {assessment.quorum.needed} of {assessment.quorum.voters}"
             steps = [quorum, *catch_ups.steps_since(self.began).get(name, ())]
-            return _row(heading, steps, self.began, is_settled=name not in catch_ups.under_way(situation))
+            return _row(heading, steps, self.began, is_settled=name not in catch_ups.under_way(assessment))
         if latest is not None and latest.spec.role is not self.node.spec.role:
             return _row(heading, ["undone"], self.began)
         if votes:
@@ -110,8 +110,8 @@ Change = Scaling | Rollout | RoleChange
 class Changes:
     """Finds the changes in the records, and keeps their rows up to date until they are settled."""
 
-    def __init__(self, incidents: Incidents) -> None:
-        self._incidents = incidents
+    def __init__(self, incident_tracker: IncidentTracker) -> None:
+        self._incident_tracker = incident_tracker
         self._services: dict[str, Service] = {}
         self._nodes: dict[str, Node] = {}
         self._tasks: tuple[Task, ...] = ()
@@ -119,7 +119,7 @@ class Changes:
         self._open: dict[int, Change] = {}
         self._count = 0
 
-    def apply_records(self, records: RecordBook, state: Callable[[], ClusterState], now: float) -> None:
+    def apply_records(self, records: RecordCache, state: Callable[[], ClusterState], now: float) -> None:
         """Begin a row for each change since the last call. Few records have one, so `state` is computed only then."""
         services = {service.id: service for service in records.records_of(Service)}
         nodes = {node.id: node for node in records.records_of(Node)}
@@ -131,7 +131,7 @@ class Changes:
             for node in nodes.values():
                 found += self._node_changes(self._nodes.get(node.id), node, now)
             for node_id in sorted(self._nodes.keys() - nodes.keys()):
-                self._incidents.write_note(now, f"{self._nodes[node_id].name} left the swarm", "good")
+                self._incident_tracker.write_note(now, f"{self._nodes[node_id].name} left the swarm", "good")
         self._services = services
         self._nodes = nodes
         self._tasks = records.records_of(Task)
@@ -152,9 +152,11 @@ class Changes:
         ]
         removed = [service for service in self._services.values() if service.id not in services]
         if created:
-            self._incidents.write_note(created[0].created_at or now, f"{_service_names(created)} created", "good")
+            self._incident_tracker.write_note(
+                created[0].created_at or now, f"{_service_names(created)} created", "good"
+            )
         if removed:
-            self._incidents.write_note(now, f"{_service_names(removed)} removed", "good")
+            self._incident_tracker.write_note(now, f"{_service_names(removed)} removed", "good")
 
     def _service_changes(self, before: Service, service: Service, now: float) -> Iterator[Change]:
         moment = service.updated_at or now
@@ -173,27 +175,31 @@ class Changes:
         moment = node.updated_at or now
         is_manager = node.spec.role is NodeRole.MANAGER
         if before is None and not is_manager:
-            self._incidents.write_note(moment, f"{node.name} joined as a worker → the quorum is unchanged", "good")
+            self._incident_tracker.write_note(
+                moment, f"{node.name} joined as a worker → the quorum is unchanged", "good"
+            )
         elif before is None or before.spec.role is not node.spec.role:
             if is_manager:
-                self._incidents.catch_ups.expect(node.name)
+                self._incident_tracker.catch_ups.expect(node.name)
                 yield RoleChange(moment, node, "joined as a manager" if before is None else "promoted to a manager")
             else:
                 yield RoleChange(moment, node, "demoted to a worker")
         if before is not None and before.status.state is not node.status.state:
             if node.status.state is NodeState.DOWN:
-                self._incidents.record_down(node.name, node.status.message, moment)
+                self._incident_tracker.record_down(node.name, node.status.message, moment)
             elif node.status.state is NodeState.READY:
-                self._incidents.record_ready(node.name, moment)
+                self._incident_tracker.record_ready(node.name, moment)
 
     def update(self, state: Callable[[], ClusterState]) -> None:
         for number, change in list(self._open.items()):
             if isinstance(change, RoleChange):
-                row = change.row(state(), self._nodes.get(change.node.id), self._incidents.catch_ups)
+                row = change.row(state(), self._nodes.get(change.node.id), self._incident_tracker.catch_ups)
             else:
                 row = change.row(state(), self._services.get(change.service.id))
-            self._incidents.book.write(("change", number), row)
-            if row.settled or self._incidents.book.row(("change", number)) is None:  # or newer rows fill the book
+            self._incident_tracker.banners.write(("change", number), row)
+            if (
+                row.settled or self._incident_tracker.banners.row(("change", number)) is None
+            ):  # or newer rows fill the history
                 del self._open[number]
 
 

@@ -56,7 +56,7 @@ class MinorityLeader:
         return f"election expected {f'in {low} to {high}' if low else f'within {high}'} s"
 
 
-class Situation:
+class ClusterAssessment:
     """The cluster's state at `now`, derived lazily. It caches its results, so a new one is created for each use.
 
     `nodes` is keyed by name. `names` (including removed nodes) and the host's `links` are keyed by node ID. `is_down`

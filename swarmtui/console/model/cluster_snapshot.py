@@ -1,4 +1,4 @@
-"""Defines the picture: the immutable snapshot of the cluster that the panes draw."""
+"""Defines the immutable snapshot of the cluster that the panes draw."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from swarmtui.console.model.capabilities import Capabilities
 from swarmtui.console.model.connection_history import ByService
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.observations import SwarmSeen, TaskUsage
-from swarmtui.console.model.role_history import Changes
+from swarmtui.console.model.role_history import ConditionChanges
 from swarmtui.console.model.services import ServiceRow, TaskRow
 from swarmtui.console.model.task_moves import TaskMove
 from swarmtui.console.model.traffic_marks import TrafficMark
@@ -56,7 +56,7 @@ class NodeRow:
     address: str
     pid: int
     tasks: tuple[TaskRow, ...]
-    lane: Changes
+    role_history: ConditionChanges
     record: Node | None
 
 
@@ -108,7 +108,7 @@ class Banner:
 
 
 @attrs.frozen
-class Picture:
+class ClusterSnapshot:
     now: float
     name: str
     connection: ConnectionState

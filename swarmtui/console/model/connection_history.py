@@ -69,10 +69,10 @@ def total(services: Iterable[ConnectionTotals]) -> ConnectionTotals:
     return result
 
 
-class ConnectionBook:
+class ConnectionHistory:
     """`reports` and `seconds` are keyed by the second of the clock in which the host made the report.
 
-    `seconds` is replaced, never mutated, so a picture can share it.
+    `seconds` is replaced, never mutated, so a snapshot can share it.
     """
 
     def __init__(self) -> None:

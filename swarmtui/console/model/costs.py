@@ -13,8 +13,8 @@ from collections.abc import Iterable, Sequence
 import attrs
 
 from swarmtui.console.model.cluster_snapshot import Banner
-from swarmtui.console.model.connection_history import ConnectionBook, ConnectionTotals
-from swarmtui.console.model.incident_tracker import Incidents
+from swarmtui.console.model.connection_history import ConnectionHistory, ConnectionTotals
+from swarmtui.console.model.incident_tracker import IncidentTracker
 from swarmtui.console.model.recovery import Recovery
 from swarmtui.objects.records import Service
 from swarmtui.objects.states import UpdateState
@@ -38,15 +38,17 @@ class Cost:
     left_out: frozenset[str]
     services: dict[str, ConnectionTotals] = attrs.field(factory=dict)
 
-    def count(self, book: ConnectionBook, limit: float) -> None:
+    def count(self, connections: ConnectionHistory, limit: float) -> None:
         """Add the reports that are new. After the time `limit`, only the ports that it has closed are followed."""
-        for second, report in book.reports.items():
+        for second, report in connections.reports.items():
             if not self.counted_until < report.time <= self.ends:
                 continue
             self.counted_until = report.time
             if report.time > limit:
-                self.left_out |= {name for name in book.seconds[second] if not self._is_closed(name)}
-            reported = {name: counted for name, counted in book.seconds[second].items() if name not in self.left_out}
+                self.left_out |= {name for name in connections.seconds[second] if not self._is_closed(name)}
+            reported = {
+                name: counted for name, counted in connections.seconds[second].items() if name not in self.left_out
+            }
             for name in self.left_out & self.services.keys():
                 self.services[name] = attrs.evolve(self.services[name], is_closed=False)  # its time no longer grows
             for name in (self.services.keys() | reported.keys()) - self.left_out:
@@ -71,26 +73,26 @@ class Costs:
 
     def update(
         self,
-        incidents: Incidents,
+        incident_tracker: IncidentTracker,
         host: HostReport | None,
         services: Sequence[Service],
-        book: ConnectionBook,
+        connections: ConnectionHistory,
         now: float,
     ) -> None:
         """Bring the costs up to date. Call this right after the rows in progress were written again."""
-        rows = incidents.book.rows
-        in_progress = incidents.book.take_in_progress()
+        rows = incident_tracker.banners.rows
+        in_progress = incident_tracker.banners.take_in_progress()
         in_progress |= _network_fault_times(rows, host)
         in_progress |= _paused_update_times(rows, services)
         in_progress |= _rollback_times(services)
-        if isinstance(incidents.current, Recovery):  # the end of an outage belongs to the cost of its fault
-            in_progress.discard(incidents.current.began)
+        if isinstance(incident_tracker.current, Recovery):  # the end of an outage belongs to the cost of its fault
+            in_progress.discard(incident_tracker.current.began)
         costs = {}
         for row in rows:
             if row.since in self._costs:
                 costs[row.since] = self._costs[row.since]
             elif row.faults or row.task or row.since in in_progress:
-                costs[row.since] = Cost(row.since, row.since + CALM_S, book.closed_before(row.since))
+                costs[row.since] = Cost(row.since, row.since + CALM_S, connections.closed_before(row.since))
         self._costs = costs
         stopped = {service.name for service in services if service.stopped}
         next_since = math.inf
@@ -98,9 +100,9 @@ class Costs:
             cost.left_out |= stopped
             if since in in_progress:
                 cost.ends = max(cost.ends, now + CALM_S)
-                cost.count(book, math.inf)
+                cost.count(connections, math.inf)
             elif now < cost.ends + CALM_S:  # a report may arrive late
-                cost.count(book, next_since)
+                cost.count(connections, next_since)
             next_since = since
 
     def with_cost(self, row: Banner) -> Banner:

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 import attrs
 
-from swarmtui.console.model.cluster_assessment import Situation
+from swarmtui.console.model.cluster_assessment import ClusterAssessment
 from swarmtui.console.model.cluster_snapshot import Banner
 from swarmtui.console.model.services import TaskRow
 from swarmtui.console.model.task_moves import TaskMove
@@ -34,12 +34,12 @@ class Drain:
             if task.name in self.slots and task.name not in staying and task.is_running and task.node not in self.nodes:
                 self.moved.setdefault(task.name, task.since - self.began)
 
-    def banner(self, situation: Situation) -> Banner:
+    def banner(self, assessment: ClusterAssessment) -> Banner:
         parts = [f"{' '.join(self.nodes)} drained → {self._tasks_text()}"]
         parts += describe_moves(move for move in self.moves if move.name in self.moved)
         if self.bound:
             parts.append(f"{len(self.bound)} global {'task stops' if len(self.bound) == 1 else 'tasks stop'}")
-        if voters := [name for name in self.nodes if name in situation.reachable_voters]:
+        if voters := [name for name in self.nodes if name in assessment.reachable_voters]:
             parts.append(f"{join_names(voters)} still {'votes' if len(voters) == 1 else 'vote'}")
         settled = len(self.moved) == len(self.slots)
         return Banner(tuple(parts), settled=settled, ink="good" if settled else "warn", since=self.began)

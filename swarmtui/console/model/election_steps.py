@@ -22,7 +22,7 @@ LATER_FAULTS_MAX = 3
 BEFORE_S = 0.001
 TIMER_END_S = 0.02  # a timer is shown this long before it runs out, because it then starts again
 KILL_REPORT_DELAY_S = 1.0
-AGE_MAX_S = 30.0  # an older fault or attempt is not part of the election's story
+AGE_MAX_S = 30.0  # an older fault or attempt is not counted as a cause of the election
 
 
 class Act(enum.Enum):

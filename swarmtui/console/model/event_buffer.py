@@ -19,7 +19,7 @@ FOLDED_MAX = 500  # the number of recent events that are searched for repetition
 T = TypeVar("T")
 
 
-class EventBook:
+class EventBuffer:
     """The last EVENTS_MAX events of all nodes, in approximate time order."""
 
     def __init__(self) -> None:

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from swarmtui.console.model.cluster_assessment import Situation
+from swarmtui.console.model.cluster_assessment import ClusterAssessment
 from swarmtui.console.model.cluster_snapshot import Banner
 
 
-def exclusion_row(situation: Situation) -> Banner | None:
+def exclusion_row(assessment: ClusterAssessment) -> Banner | None:
     """Return the row, with the host's advice for the first of these managers, or None if there are none."""
-    names = situation.excluded_managers
-    powers = [power for name in names if (power := situation.nodes[name].power) is not None]
+    names = assessment.excluded_managers
+    powers = [power for name in names if (power := assessment.nodes[name].power) is not None]
     if not powers:
         return None
     verb = "is" if len(names) == 1 else "are"

@@ -1,7 +1,7 @@
-"""Applies observations to the model, and produces pictures (immutable snapshots) of it.
+"""Applies observations to the model, and produces immutable snapshots of it.
 
-Most state is derived only when a picture is requested. Role histories (lanes) and incidents depend on arrival times, so
-they are updated with each observation. Taking a picture must never change the model, because the timeline rebuilds the
+Most state is derived only when a snapshot is requested. Role histories and incidents depend on arrival times, so
+they are updated with each observation. Taking a snapshot must never change the model, because the timeline rebuilds the
 past from observations alone.
 """
 
@@ -12,26 +12,26 @@ from collections.abc import Iterable
 from swarmtui.console.model import faults, observations, services
 from swarmtui.console.model.capabilities import DOCKER_SWARM, LOCAL_CLUSTER
 from swarmtui.console.model.changes import Changes
-from swarmtui.console.model.cluster_assessment import Situation
-from swarmtui.console.model.cluster_snapshot import Banner, Picture
-from swarmtui.console.model.connection_history import ConnectionBook
+from swarmtui.console.model.cluster_assessment import ClusterAssessment
+from swarmtui.console.model.cluster_snapshot import Banner, ClusterSnapshot
+from swarmtui.console.model.connection_history import ConnectionHistory
 from swarmtui.console.model.costs import Costs
-from swarmtui.console.model.event_buffer import EventBook
+from swarmtui.console.model.event_buffer import EventBuffer
 from swarmtui.console.model.incident import Incident
-from swarmtui.console.model.incident_tracker import ClusterState, Incidents
+from swarmtui.console.model.incident_tracker import ClusterState, IncidentTracker
 from swarmtui.console.model.leaderships import Leaderships
-from swarmtui.console.model.log_cache import LogBook
+from swarmtui.console.model.log_cache import LogCache
 from swarmtui.console.model.node_condition import CONDITION_OF_RAFT_ROLE, NodeCondition
 from swarmtui.console.model.node_knowledge import NodeKnowledge
 from swarmtui.console.model.node_rows import node_rows
-from swarmtui.console.model.output_buffer import OutputBook
+from swarmtui.console.model.output_buffer import OutputBuffer
 from swarmtui.console.model.reasons import Reasons, collect_facts
-from swarmtui.console.model.record_cache import RecordBook
+from swarmtui.console.model.record_cache import RecordCache
 from swarmtui.console.model.reported_ends import ReportedEnds
-from swarmtui.console.model.service_colours import ServiceBook
+from swarmtui.console.model.service_colours import ServiceColours
 from swarmtui.console.model.service_table import NodeContext, ServiceRows
-from swarmtui.console.model.swarm_assessment import SWARM_PROFILE, SwarmSituation
-from swarmtui.console.model.task_moves import MoveBook
+from swarmtui.console.model.swarm_assessment import SWARM_PROFILE, SwarmAssessment
+from swarmtui.console.model.task_moves import MoveTracker
 from swarmtui.console.model.traffic_marks import traffic_marks
 from swarmtui.console.model.write_rate import WriteRate
 from swarmtui.explain.entries import is_truncation
@@ -58,24 +58,24 @@ class Model:
         self.nodes: dict[str, NodeKnowledge] = {}
         self.names: dict[str, str] = {}  # by node ID; includes removed nodes, whose tasks are still listed
         self._set_nodes(manifest.nodes)
-        self.log = LogBook()
-        self.events = EventBook()
-        self.output = OutputBook()
+        self.log = LogCache()
+        self.events = EventBuffer()
+        self.output = OutputBuffer()
         self.leaderships = Leaderships()
-        self.incidents = Incidents(self.leaderships)
-        self.changes = Changes(self.incidents)
+        self.incident_tracker = IncidentTracker(self.leaderships)
+        self.changes = Changes(self.incident_tracker)
         self.reasons = Reasons()
         self.write_rate = WriteRate()
-        self.connections = ConnectionBook()
+        self.connections = ConnectionHistory()
         self.costs = Costs()
-        self.service_inks = ServiceBook()
+        self.service_inks = ServiceColours()
         self.host: HostReport | None = None
         self.host_reason = ""
         self.gone = ""
         self.down_by = 0  # the PID of the host that received `swarmtui down`
-        self.records = RecordBook()
+        self.records = RecordCache()
         self.reported_ends = ReportedEnds()
-        self.moves = MoveBook()
+        self.moves = MoveTracker()
         self.usage: dict[str, observations.TaskUsage] = {}
         self._paths: dict[str, str] = {}
         self.swarm = observations.SwarmSeen() if manifest.profile == SWARM_PROFILE else None
@@ -90,15 +90,15 @@ class Model:
         return {**vars(self), "_table": None}
 
     def reuse_rows_of(self, other: Model) -> None:
-        """Borrow another model's service rows as a cache. Most are unchanged, so the first picture is faster."""
+        """Borrow another model's service rows as a cache. Most are unchanged, so the first snapshot is faster."""
         if self._table is None:
             self._table, self._is_table_current = other._table, False
 
     # ------------------------------------------------------------------------------------------------------- fold
 
     def apply_observation(self, observation: observations.Observation, now: float) -> None:
-        if now < self.incidents.opened_at:
-            self.incidents.opened_at = now
+        if now < self.incident_tracker.opened_at:
+            self.incident_tracker.opened_at = now
         self._dispatch_observation(observation, now)
         if abs(now - self._settled_at) >= SETTLE_S:
             self._record_state(now)
@@ -106,13 +106,13 @@ class Model:
     def _record_state(self, now: float) -> None:
         """Record the current state in each node's role history and in the current incident."""
         self._settled_at = now
-        situation = self.situation(now)
+        assessment = self.assessment(now)
         for name, node in self.nodes.items():
-            condition = situation.history_condition(name)
-            node.lane.record(node.condition_began_at(condition, now), condition, node.term)
-        self.incidents.update(situation)
+            condition = assessment.history_condition(name)
+            node.role_history.record(node.condition_began_at(condition, now), condition, node.term)
+        self.incident_tracker.update(assessment)
         self.changes.update(lambda: self.state(now))
-        self.costs.update(self.incidents, self.host, self.records.records_of(Service), self.connections, now)
+        self.costs.update(self.incident_tracker, self.host, self.records.records_of(Service), self.connections, now)
 
     def _dispatch_observation(self, observation: observations.Observation, now: float) -> None:
         match observation:
@@ -121,7 +121,7 @@ class Model:
                     before, quiet_for = known.mark, now - known.mark_at
                     is_back = quiet_for > QUIET_S or known.link_since > known.mark_at - SETTLE_S
                     known.apply_mark(mark, now)
-                    self.incidents.record_response(known.name, mark.time, is_back=is_back)
+                    self.incident_tracker.record_response(known.name, mark.time, is_back=is_back)
                     self.write_rate.apply_mark(mark, now)
                     if known.is_manager:
                         self.log.update_bounds(
@@ -152,7 +152,7 @@ class Model:
                         )
                     self._record_role_history(known, now)
                     if not known.is_manager:  # a manager's history is rebuilt from its election events instead
-                        known.lane.backfill(report.started_at, NodeCondition.WORKER, 0)
+                        known.role_history.backfill(report.started_at, NodeCondition.WORKER, 0)
                     self._on_node_status(known, now)
             case observations.NodeLost(node, reason, refused):
                 if (known := self._node(node)) is not None:
@@ -161,7 +161,7 @@ class Model:
                     self._record_role_history(known, now)
                     if refused and not was_known_dead and self.host is None and known.heard_at is not None:
                         # No host process is reporting, so open the incident for this node's death here.
-                        self.incidents.open_incident(Incident(now, "ended", (known.name,)), self.state(now))
+                        self.incident_tracker.open_incident(Incident(now, "ended", (known.name,)), self.state(now))
             case observations.SwarmSeen():
                 self.swarm = observation
                 self._record_state(now)
@@ -184,9 +184,9 @@ class Model:
                         known.restore(past)
                 self._paths, self._is_table_current = dict(paths), False
                 self._recorded_banner = banner
-                self.incidents.forget_rows()
+                self.incident_tracker.forget_rows()
                 if banner is not None and banner.settled:
-                    self.incidents.book.write("recorded", _restore_banner(banner))
+                    self.incident_tracker.banners.write("recorded", _restore_banner(banner))
 
     def _set_nodes(self, nodes: Iterable[NodeEntry]) -> None:
         """Replace the set of nodes, keeping the state of known IDs. A reused name with a new ID is a new node."""
@@ -213,7 +213,7 @@ class Model:
         self.leaderships.record_commit(mark.commit)
 
     def _record_role_history(self, node: NodeKnowledge, now: float) -> None:
-        node.lane.record(now, self.situation(now).conditions[node.name], node.term)
+        node.role_history.record(now, self.assessment(now).conditions[node.name], node.term)
 
     def _on_event(self, event: Event, now: float) -> None:
         self.reasons.add_event(event)
@@ -225,7 +225,7 @@ class Model:
             self.down_by = self.host.pid
         condition = CONDITION_OF_RAFT_ROLE.get(str(event.data.get("role"))) if event.kind == "election" else None
         if condition is not None and (known := self._node(event.node)) is not None:
-            known.lane.backfill(event.time, condition, event.term)
+            known.role_history.backfill(event.time, condition, event.term)
         if condition is NodeCondition.LEADER:
             span = self.leaderships.record_leader(event.node, event.term, event.time)
             span.won_at = event.time
@@ -234,9 +234,9 @@ class Model:
             self.leaderships.record_vote(event.node, event.data["to"], event.term, event.time)
         elif event.kind == "raft" and event.data.get("milestone") == "leading":
             self.leaderships.record_write(event.term, event.time)
-        self.incidents.apply_event(event, lambda: self.state(now))
+        self.incident_tracker.apply_event(event, lambda: self.state(now))
         if condition is NodeCondition.LEADER:
-            self.incidents.update(self.situation(now))
+            self.incident_tracker.update(self.assessment(now))
 
     def _apply_records(self, change: RecordsChanged, now: float) -> None:
         if self.swarm is None:
@@ -254,7 +254,7 @@ class Model:
             if isinstance(record, Task):
                 self._record_task_state(record)
             elif isinstance(record, Service) and self.swarm is None and (row := _rollback_banner(record, now)):
-                self.incidents.book.write((record.id, row.since), row)
+                self.incident_tracker.banners.write((record.id, row.since), row)
         for node in self.records.records_of(Node):
             if (known := self.nodes.get(self.names.get(node.id, ""))) is not None:
                 known.availability, known.stored = node.spec.availability, node.status.state
@@ -262,11 +262,11 @@ class Model:
         self._is_table_current, self._records_at = False, now
         if self.swarm is None and not change.more:
             self.changes.apply_records(self.records, lambda: self.state(now), now)
-            self.incidents.record_moves(self.moves.moves)
-        if self.incidents.current is not None and not self.incidents.current.closed:
+            self.incident_tracker.record_moves(self.moves.moves)
+        if self.incident_tracker.current is not None and not self.incident_tracker.current.closed:
             state = self.state(now)
-            self.incidents.record_tasks(state)
-            self.incidents.update(state.situation)
+            self.incident_tracker.record_tasks(state)
+            self.incident_tracker.update(state.assessment)
 
     def _track_drains(self, change: RecordsChanged, now: float) -> None:
         """Start tracking the drains in this change. Nodes that were already drained at start-up are ignored.
@@ -282,9 +282,9 @@ class Model:
                 one is Availability.DRAIN for one in (known.availability, node.spec.availability)
             )
             if is_drained and not was_drained:
-                self.incidents.open_drain(known.name, node.updated_at or now, self.state(now))
+                self.incident_tracker.open_drain(known.name, node.updated_at or now, self.state(now))
             elif was_drained and not is_drained:
-                self.incidents.end_drain(known.name, node.updated_at or now)
+                self.incident_tracker.end_drain(known.name, node.updated_at or now)
 
     def _record_task_state(self, task: Task) -> None:
         letter = services.state_letter(task.status.state)
@@ -301,13 +301,13 @@ class Model:
         for power in report.nodes:
             if (known := self._node(power.name)) is not None:
                 known.apply_process_state(power, now)
-        self.incidents.apply_host_report(report, self.state(now))
+        self.incident_tracker.apply_host_report(report, self.state(now))
         self._record_state(now)
         for power in report.nodes:
             if (known := self._node(power.name)) is not None:
                 condition = known.condition(now)
                 if power.since and not condition.is_responding:
-                    known.lane.backfill(power.since, condition, known.term)
+                    known.role_history.backfill(power.since, condition, known.term)
 
     # ------------------------------------------------------------------------------------------------------ judge
 
@@ -317,24 +317,26 @@ class Model:
         noted = any(cluster.shutting_down for cluster in self.records.records_of(Cluster))
         return noted or bool(self.down_by and (self.host is None or self.host.pid == self.down_by))
 
-    def situation(self, now: float) -> Situation:
+    def assessment(self, now: float) -> ClusterAssessment:
         if self.swarm is not None:
-            return SwarmSituation(self.nodes, self.records.records_of(Node), self.swarm, now)
+            return SwarmAssessment(self.nodes, self.records.records_of(Node), self.swarm, now)
         links = self.host.links if self.host is not None else {}
         timers_run = self.host is None or not any(fault.stops_timers for fault in self.host.faults)
         pace = faults.slow_motion_factor(self.host)
-        return Situation(self.nodes, self.names, links, now, is_down=self.is_down, timers_run=timers_run, pace=pace)
+        return ClusterAssessment(
+            self.nodes, self.names, links, now, is_down=self.is_down, timers_run=timers_run, pace=pace
+        )
 
     def state(self, now: float) -> ClusterState:
-        situation = self.situation(now)
-        return ClusterState(situation, self._service_table(situation).tasks, self.moves.moves)
+        assessment = self.assessment(now)
+        return ClusterState(assessment, self._service_table(assessment).tasks, self.moves.moves)
 
     def _services(self) -> list[Service]:
         return sorted(self.records.records_of(Service), key=lambda service: service.name)
 
-    def _service_table(self, situation: Situation) -> ServiceRows:
+    def _service_table(self, assessment: ClusterAssessment) -> ServiceRows:
         """Return the service table, rebuilding it if the records or a node's state have changed."""
-        outages = situation.outages
+        outages = assessment.outages
         if self._table is None or not self._is_table_current or outages != self._table.context.outages:
             context = NodeContext(self.records.records_of(Node), dict(self.names), outages, self.swarm is not None)
             inks = self.service_inks.assign_colours(self._services())
@@ -344,32 +346,32 @@ class Model:
             self._is_table_current = True
         return self._table
 
-    # ---------------------------------------------------------------------------------------------------- picture
+    # ---------------------------------------------------------------------------------------------------- snapshot
 
-    def picture(self, now: float) -> Picture:
-        situation = self.situation(now)
-        table = self._service_table(situation)
-        connection, connection_since, connection_reason = situation.connection
-        facts = collect_facts(situation, self.records.all_records(), situation.pace)
-        if isinstance(situation, SwarmSituation):
-            banner = situation.banner
+    def snapshot(self, now: float) -> ClusterSnapshot:
+        assessment = self.assessment(now)
+        table = self._service_table(assessment)
+        connection, connection_since, connection_reason = assessment.connection
+        facts = collect_facts(assessment, self.records.all_records(), assessment.pace)
+        if isinstance(assessment, SwarmAssessment):
+            banner = assessment.banner
         else:
-            banner, measured = self.incidents.banner(situation)
+            banner, measured = self.incident_tracker.banner(assessment)
             banner = self._prefer_recorded_banner(banner and self.reasons.with_reasons(banner, measured, facts), now)
         banner = prefer_rollback_banner(banner, self.records.records_of(Service), now)
         in_force = self.host.faults if self.host is not None else ()
-        return Picture(
+        return ClusterSnapshot(
             now=now,
             name=self.manifest.name,
             connection=connection,
             connection_since=connection_since,
             connection_reason=connection_reason,
-            quorum=situation.quorum,
-            leadership=situation.leadership,
-            nodes=node_rows(situation, table, self.leaderships),
-            voters=situation.voters,
-            reachable=situation.reachable_voters,
-            connectivity=situation.connectivity,
+            quorum=assessment.quorum,
+            leadership=assessment.leadership,
+            nodes=node_rows(assessment, table, self.leaderships),
+            voters=assessment.voters,
+            reachable=assessment.reachable_voters,
+            connectivity=assessment.connectivity,
             has_records=self.records.index > 0,
             services=table.rows(self.host, now),
             tasks=table.tasks,
@@ -384,11 +386,11 @@ class Model:
             banner=banner and self.costs.with_cost(banner),
             facts=facts,
             usage=self.usage,
-            earlier=tuple(map(self.costs.with_cost, self.incidents.earlier_banners(banner))),
-            sides=situation.partition_sides,
+            earlier=tuple(map(self.costs.with_cost, self.incident_tracker.earlier_banners(banner))),
+            sides=assessment.partition_sides,
             writes=self.write_rate.counts,
             connections=self.connections.seconds,
-            outages=tuple(self.incidents.outages.items()),
+            outages=tuple(self.incident_tracker.outages.items()),
             leaders=tuple((span.name, span.term, span.led_at) for span in self.leaderships.started_since(0.0)),
             can=self.can,
         )
@@ -396,7 +398,12 @@ class Model:
     def _prefer_recorded_banner(self, banner: Banner | None, now: float) -> Banner | None:
         """Return the banner that was shown when recording began, or `banner` once the recorded one is outdated."""
         old = self._recorded_banner
-        if old is None or now > old.until or self.incidents.current or (banner and banner.since > old.recorded_at):
+        if (
+            old is None
+            or now > old.until
+            or self.incident_tracker.current
+            or (banner and banner.since > old.recorded_at)
+        ):
             return banner
         return _restore_banner(old)
 

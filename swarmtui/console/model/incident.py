@@ -13,7 +13,7 @@ from itertools import combinations
 import attrs
 from msgspec.structs import replace
 
-from swarmtui.console.model.cluster_assessment import Situation
+from swarmtui.console.model.cluster_assessment import ClusterAssessment
 from swarmtui.console.model.cluster_snapshot import Banner
 from swarmtui.console.model.leaderships import LeadershipSpan
 from swarmtui.console.model.services import TaskRow
@@ -92,18 +92,20 @@ class Incident:
             bound=tuple(dict.fromkeys((*self.bound, *later.bound))),
         )
 
-    def measure(self, situation: Situation, reported: frozenset[int], leaderships: Sequence[LeadershipSpan]) -> None:
+    def measure(
+        self, assessment: ClusterAssessment, reported: frozenset[int], leaderships: Sequence[LeadershipSpan]
+    ) -> None:
         """Record what the fault did to the leader, given the faults in the host's report and the leaders since."""
         if self.kept_leader:
             return
         if self.verb in ("", CUT_OFF):
             self.has_taken_effect |= self.faults[-1] in reported
         else:
-            self.has_taken_effect |= self.nodes[-1] in situation.dead_or_paused_nodes
-        self.stopped_writes |= situation.quorum.health.stops_writes
+            self.has_taken_effect |= self.nodes[-1] in assessment.dead_or_paused_nodes
+        self.stopped_writes |= assessment.quorum.health.stops_writes
         if not leaderships:
-            if self.has_taken_effect and not self.stopped_writes and self._is_leader_confirmed(situation):
-                self.kept_leader = situation.leadership.name, situation.leadership.term
+            if self.has_taken_effect and not self.stopped_writes and self._is_leader_confirmed(assessment):
+                self.kept_leader = assessment.leadership.name, assessment.leadership.term
         elif self.stopped_writes or self.leader_before in self.nodes:
             # The new leader is the first since the fault that committed an entry, or else the latest one.
             span = next((span for span in leaderships if span.wrote_at is not None), leaderships[-1])
@@ -112,12 +114,12 @@ class Incident:
             if span.wrote_at is not None:
                 self.writes_after_s = max(self.leader_after_s, span.wrote_at - self.began)
 
-    def _is_leader_confirmed(self, situation: Situation) -> bool:
+    def _is_leader_confirmed(self, assessment: ClusterAssessment) -> bool:
         """Whether the leader has reported since the fault, and every node that was hit is known to be."""
-        leader = situation.leader
+        leader = assessment.leader
         if leader is None or leader.mark is None or leader.mark.time < self.last_fault_at:
             return False
-        return self.verb in ("", CUT_OFF) or situation.dead_or_paused_nodes.issuperset(self.nodes)
+        return self.verb in ("", CUT_OFF) or assessment.dead_or_paused_nodes.issuperset(self.nodes)
 
     def record_tasks(self, tasks: Sequence[TaskRow], dead: frozenset[str]) -> None:
         """Record the lost slots that now run on a live node."""
@@ -129,9 +131,9 @@ class Incident:
                 continue
             self.moved.setdefault(task.name, max(0.001, task.since - self.began))
 
-    def banner(self, situation: Situation) -> Banner:
-        quorum, heading = situation.quorum, self._heading()
-        leader, *steps = self._leader_steps(situation) or [""]
+    def banner(self, assessment: ClusterAssessment) -> Banner:
+        quorum, heading = assessment.quorum, self._heading()
+        leader, *steps = self._leader_steps(assessment) or [""]
         # Tasks that are only cut off keep running, and without a leader nobody gives them up.
         if self.has_taken_effect and (self.slots or self.bound) and (quorum.held or self.verb != CUT_OFF):
             steps += describe_moves(move for move in self.moves if move.name in self.moved)
@@ -143,7 +145,7 @@ class Incident:
             ink = "warn"
         return Banner(
             (f"{heading} → {leader}" if leader else heading, *steps),
-            settled=self._is_settled(situation),
+            settled=self._is_settled(assessment),
             ink=ink,
             since=self.shown_at,
             term=self.term_after,
@@ -157,31 +159,31 @@ class Incident:
     def _fault_text(self) -> str:
         return f"{self.subject or ' '.join(self.nodes)} {self.verb}".strip()
 
-    def _leader_steps(self, situation: Situation) -> list[str]:
+    def _leader_steps(self, assessment: ClusterAssessment) -> list[str]:
         """Say what became of the leader and of writes, or nothing while that is not known."""
-        quorum = situation.quorum
+        quorum = assessment.quorum
         if self.kept_leader:
             return ["{} still leads term {}".format(*self.kept_leader), "writes continued"]
         if not (self.has_taken_effect or self.leader_after):
             return []
-        if (minority_leader := situation.minority_leader) is not None and not quorum.held:
+        if (minority_leader := assessment.minority_leader) is not None and not quorum.held:
             return [minority_leader.description, minority_leader.election_forecast]
-        steps = [self._leader_text(situation), self._outage_text(situation.now, quorum)]
+        steps = [self._leader_text(assessment), self._outage_text(assessment.now, quorum)]
         if quorum.health is QuorumHealth.NO_QUORUM:
-            steps.append(_way_to_quorum(situation))
-            steps += ["running tasks keep running"] if situation.responding_nodes else []
+            steps.append(_way_to_quorum(assessment))
+            steps += ["running tasks keep running"] if assessment.responding_nodes else []
         return list(filter(None, steps))
 
-    def _leader_text(self, situation: Situation) -> str:
-        quorum = situation.quorum
+    def _leader_text(self, assessment: ClusterAssessment) -> str:
+        quorum = assessment.quorum
         if quorum.health is QuorumHealth.NO_QUORUM:
             return "no quorum"
         if self.leader_after:
             return (
                 f"{self.leader_after} leads term {self.term_after} after {format_duration(self.leader_after_s or 0.0)}"
             )
-        if not quorum.held and situation.split_candidates:
-            return f"split vote in term {situation.leadership.term}: {' '.join(situation.split_candidates)}"
+        if not quorum.held and assessment.split_candidates:
+            return f"split vote in term {assessment.leadership.term}: {' '.join(assessment.split_candidates)}"
         if quorum.health is QuorumHealth.ELECTING:
             return "electing"
         if quorum.held:
@@ -209,15 +211,15 @@ class Incident:
             parts.append(f"{bound} for {nodes}")
         return ", ".join(parts)
 
-    def _is_settled(self, situation: Situation) -> bool:
+    def _is_settled(self, assessment: ClusterAssessment) -> bool:
         has_outcome = bool(self.kept_leader) or self.writes_after_s is not None
-        return self.has_taken_effect and has_outcome and situation.quorum.held and len(self.moved) == len(self.slots)
+        return self.has_taken_effect and has_outcome and assessment.quorum.held and len(self.moved) == len(self.slots)
 
 
-def _way_to_quorum(situation: Situation) -> str:
+def _way_to_quorum(assessment: ClusterAssessment) -> str:
     """Say what restores the quorum: healing the network, starting managers, either of them, or only both."""
-    now = situation.connectivity
-    off = [name for name in situation.voters if name not in now.live]
+    now = assessment.connectivity
+    off = [name for name in assessment.voters if name not in now.live]
     missing = now.needed - len(now.live)
     choices = (names for count in range(max(1, missing), len(off) + 1) for names in combinations(off, count))
     enough = (

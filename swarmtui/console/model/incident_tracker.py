@@ -14,9 +14,9 @@ from collections.abc import Callable, Iterable, Sequence
 import attrs
 
 from swarmtui.console.model import incident
-from swarmtui.console.model.banner_history import StoryBook
+from swarmtui.console.model.banner_history import BannerHistory
 from swarmtui.console.model.catch_ups import CatchUps
-from swarmtui.console.model.cluster_assessment import Situation
+from swarmtui.console.model.cluster_assessment import ClusterAssessment
 from swarmtui.console.model.cluster_snapshot import Banner
 from swarmtui.console.model.drain import Drain
 from swarmtui.console.model.exclusion import exclusion_row
@@ -51,21 +51,21 @@ Measured = Incident | Recovery | Drain
 
 @attrs.frozen
 class ClusterState:
-    situation: Situation
+    assessment: ClusterAssessment
     tasks: Sequence[TaskRow]
     moves: Sequence[TaskMove]
 
     @property
     def now(self) -> float:
-        return self.situation.now
+        return self.assessment.now
 
 
-class Incidents:
+class IncidentTracker:
     """Measures one incident, recovery or drain at a time. Each new one ends the measuring of the last."""
 
     def __init__(self, leaderships: Leaderships) -> None:
         self.current: Measured | None = None
-        self.book = StoryBook()
+        self.banners = BannerHistory()
         self.outages: dict[float, float | None] = {}  # end time by start time; None while it lasts
         self.opened_at = math.inf  # faults from before the console opened get no row, as they were not measured
         self._leaderships = leaderships
@@ -76,7 +76,7 @@ class Incidents:
         self._refusals: dict[str, tuple[float, str]] = {}  # the key of each node's last row about a refused start
         self._excluded: frozenset[str] = frozenset()  # the managers that the row of a forced cluster names
         self._host = HostChanges()
-        self._row = 0  # the key of the current row in the book
+        self._row = 0  # the key of the current row in the history
         self._reported_faults: frozenset[int] = frozenset()
         self._returned_at: dict[str, float] = {}  # when each node last began to respond again
         self._without_writes = 0.0  # when the cluster last lacked a quorum
@@ -85,7 +85,7 @@ class Incidents:
         self._told_terms: deque[int] = deque(maxlen=LEADERSHIPS_MAX)  # the terms whose election a row reports
 
     def forget_rows(self) -> None:
-        self.current, self._outage, self.book = None, None, StoryBook()
+        self.current, self._outage, self.banners = None, None, BannerHistory()
 
     def record_response(self, node: str, moment: float, *, is_back: bool) -> None:
         if is_back:
@@ -96,7 +96,7 @@ class Incidents:
     def record_tasks(self, state: ClusterState) -> None:
         """Check whether tasks have moved, after a change to the records."""
         if isinstance(self.current, Incident | Drain):
-            self.current.record_tasks(state.tasks, state.situation.dead_nodes)
+            self.current.record_tasks(state.tasks, state.assessment.dead_nodes)
 
     def record_moves(self, moves: Sequence[TaskMove]) -> None:
         """Give the current row the moves of its tasks, and write rows for the others."""
@@ -106,7 +106,7 @@ class Incidents:
             lost = set(current.slots.values())
             current.moves = tuple(move for move in moves if move.old_id in lost)
             told = {move.new_id for move in current.moves}
-        self._other_moves.write_rows(moves, told, self.book)
+        self._other_moves.write_rows(moves, told, self.banners)
 
     def record_down(self, node: str, reason: str, moment: float) -> None:
         self._downs[node] = moment, reason
@@ -122,7 +122,7 @@ class Incidents:
         """Begin a row if the event deserves one. Few do, so `state` is computed only then."""
         self.catch_ups.apply_event(event)
         if event.data.get("what") == "snapshot taken":
-            self._tell_of_snapshot(event, state().situation)
+            self._tell_of_snapshot(event, state().assessment)
         elif event.kind == "election" and event.data.get("role") == "leader":
             if event.data.get("rule") not in STARTUP_RULES:
                 self._wins = [*self._wins[-LEADERSHIPS_MAX:], event]
@@ -158,7 +158,7 @@ class Incidents:
             case FaultChange(kind="pace"):
                 pass  # slow motion breaks nothing, and the header shows it
             case FaultBegan() if change.nodes:
-                self.open_incident(_incident_of(change, state.situation), state)
+                self.open_incident(_incident_of(change, state.assessment), state)
             case FaultChange() if change.kind in POWER_STATES and change.nodes:
                 pass  # such a fault also ends without a start: by another fault, a removal or a shutdown
             case FaultEnded() if change.nodes:
@@ -175,20 +175,20 @@ class Incidents:
     ) -> None:
         """Write a row that has nothing to measure."""
         row = Banner((text, *more), settled=True, ink=ink, since=moment, faults=faults, task=task)
-        self.book.write((moment, text), row)
+        self.banners.write((moment, text), row)
 
     def open_incident(self, opened: Incident, state: ClusterState) -> None:
         """Start measuring a fault.
 
         Faults of one command or in quick succession share a row. Those of one outage are measured from its start.
         """
-        current, situation = self.current, state.situation
+        current, assessment = self.current, state.assessment
         if opened.loses_tasks:
             opened.slots, opened.bound = incident.slots_and_global_tasks_on(state.tasks, opened.nodes)
         if (
             opened.is_fatal
-            and len(situation.nodes) > 1
-            and situation.dead_nodes.union(opened.nodes) >= {*situation.nodes}
+            and len(assessment.nodes) > 1
+            and assessment.dead_nodes.union(opened.nodes) >= {*assessment.nodes}
         ):
             opened.subject = "all nodes"  # naming only the last node to die would mislead
         if (leading := self._leaderships.last_before(opened.began)) is not None:
@@ -198,7 +198,7 @@ class Incidents:
             opened = attrs.evolve(current.merge_later(opened), shown_at=current.shown_at)
         elif (outage := self._outage_at(opened.began)) is not None:
             opened = outage.merge_later(opened)
-        self._outage = None if situation.quorum.held else opened
+        self._outage = None if assessment.quorum.held else opened
         self._measure(opened, state, is_same_row=is_same_row)
 
     def _open_recovery(self, opened: Recovery, state: ClusterState) -> None:
@@ -208,7 +208,7 @@ class Incidents:
             opened = current.merge_later(opened)
         else:
             outage = self._outage_at(opened.began)
-            opened.had_leader = state.situation.leader is not None
+            opened.had_leader = state.assessment.leader is not None
             opened.outage_began = outage.began if outage else None
         for node, moment in self._returned_at.items():  # a node can be heard before the host tells of its start
             opened.record_response(node, moment)
@@ -231,14 +231,14 @@ class Incidents:
 
     def _measure(self, opened: Measured, state: ClusterState, *, is_same_row: bool) -> None:
         if is_same_row:
-            self.book.remove(self._row)
+            self.banners.remove(self._row)
         else:
             self._row += 1
         self.current = opened
         if state.moves:
             self.record_moves(state.moves)
         self.record_tasks(state)  # tasks may have moved before the fault was reported
-        self.update(state.situation)
+        self.update(state.assessment)
 
     def _outage_at(self, moment: float) -> Incident | None:
         """Return the incident that stopped writes, or None if they had resumed by `moment` or not yet stopped."""
@@ -249,44 +249,44 @@ class Incidents:
 
     # ------------------------------------------------------------------------------------------------- consequences
 
-    def update(self, situation: Situation) -> None:
+    def update(self, assessment: ClusterAssessment) -> None:
         """Update the outages and the current row, and close that once its numbers are final."""
-        self._update_outages(situation)
-        self.catch_ups.update(situation)
-        self._tell_of_exclusion(situation)
+        self._update_outages(assessment)
+        self.catch_ups.update(assessment)
+        self._tell_of_exclusion(assessment)
         for node in list(self._downs):
-            self._tell_of_down_node(node, situation)
+            self._tell_of_down_node(node, assessment)
         if self.current is not None and not self.current.closed:
-            self._update_row(self.current, situation)
+            self._update_row(self.current, assessment)
         if self._wins:
-            self._wins = [win for win in self._wins if not self._tell_of_election(win, situation)]
+            self._wins = [win for win in self._wins if not self._tell_of_election(win, assessment)]
 
-    def _update_outages(self, situation: Situation) -> None:
-        current, now = self.current, situation.now
-        if situation.quorum.held:
+    def _update_outages(self, assessment: ClusterAssessment) -> None:
+        current, now = self.current, assessment.now
+        if assessment.quorum.held:
             self._outage = None
             self.outages = {began: ended or now for began, ended in self.outages.items()}
             return
         self._without_writes = now
         if isinstance(current, Incident) and not current.closed and not current.kept_leader:
             self._outage = current
-        if situation.quorum.health.stops_writes and None not in self.outages.values():
+        if assessment.quorum.health.stops_writes and None not in self.outages.values():
             if self._outage is not None:
                 has_written = self._outage_at(now) is None  # a leader may have committed briefly between two faults
                 self.outages[now if has_written else self._outage.began] = None
-            elif situation.quorum.health is QuorumHealth.NO_QUORUM:
+            elif assessment.quorum.health is QuorumHealth.NO_QUORUM:
                 self.outages[now] = None
         while len(self.outages) > OUTAGES_MAX:
             del self.outages[min(self.outages)]
 
-    def _update_row(self, current: Measured, situation: Situation) -> None:
+    def _update_row(self, current: Measured, assessment: ClusterAssessment) -> None:
         if isinstance(current, Drain):  # a drain stays open longer, as new tasks may be slow to become healthy
-            is_overdue = situation.now - current.began > SHOWN_FOR_S
+            is_overdue = assessment.now - current.began > SHOWN_FOR_S
         else:
-            is_overdue = situation.now - max(current.began, self._without_writes) > SETTLES_AFTER_S
-        row = self._measure_row(current, situation)
+            is_overdue = assessment.now - max(current.began, self._without_writes) > SETTLES_AFTER_S
+        row = self._measure_row(current, assessment)
         current.closed = row.settled or is_overdue
-        self.book.write(self._row, attrs.evolve(row, settled=current.closed))
+        self.banners.write(self._row, attrs.evolve(row, settled=current.closed))
         if row.term and row.term not in self._told_terms:
             self._told_terms.append(row.term)
         if isinstance(current, Recovery) and current.outage_began is not None and current.outage_s is not None:
@@ -298,95 +298,97 @@ class Incidents:
         ):
             self.outages[current.began] = current.began + current.writes_after_s
 
-    def _measure_row(self, current: Measured, situation: Situation) -> Banner:
+    def _measure_row(self, current: Measured, assessment: ClusterAssessment) -> Banner:
         if not isinstance(current, Drain):
-            current.measure(situation, self._reported_faults, self._leaderships.started_since(current.began))
+            current.measure(assessment, self._reported_faults, self._leaderships.started_since(current.began))
         if isinstance(current, Recovery):
-            return current.banner(situation, self.catch_ups)
-        return current.banner(situation)
+            return current.banner(assessment, self.catch_ups)
+        return current.banner(assessment)
 
-    def _tell_of_snapshot(self, event: Event, situation: Situation) -> None:
-        if len(situation.voters) > 1 and self._is_news(event.time):
+    def _tell_of_snapshot(self, event: Event, assessment: ClusterAssessment) -> None:
+        if len(assessment.voters) > 1 and self._is_news(event.time):
             kept = [f"it keeps its log from entry {event.data['first']} on"] if "first" in event.data else []
             self.write_note(event.time, f"{event.node} took a snapshot up to entry {event.index}", "good", *kept)
 
-    def _tell_of_exclusion(self, situation: Situation) -> None:
+    def _tell_of_exclusion(self, assessment: ClusterAssessment) -> None:
         """Write one row for a forced cluster. The host refuses to start its old managers before that can be known."""
-        excluded = frozenset(situation.excluded_managers)
+        excluded = frozenset(assessment.excluded_managers)
         for name in excluded.intersection(self._refusals):
-            self.book.remove(self._refusals.pop(name))
-        if not excluded <= self._excluded and (row := exclusion_row(situation)) is not None:
-            self.book.remove(("excluded", row.since))
-            self.book.write(("excluded", row.since), row)
+            self.banners.remove(self._refusals.pop(name))
+        if not excluded <= self._excluded and (row := exclusion_row(assessment)) is not None:
+            self.banners.remove(("excluded", row.since))
+            self.banners.write(("excluded", row.since), row)
         self._excluded = excluded
 
-    def _tell_of_down_node(self, node: str, situation: Situation) -> None:
+    def _tell_of_down_node(self, node: str, assessment: ClusterAssessment) -> None:
         """Write a row for a node that the leader has marked down, unless a fault's row says what became of it."""
         moment, reason = self._downs[node]
         current = self.current
-        has_row = node in situation.dead_or_paused_nodes
+        has_row = node in assessment.dead_or_paused_nodes
         if isinstance(current, Incident):
             has_row |= current.loses_tasks and node in current.nodes
         elif isinstance(current, Recovery):
             has_row |= node in current.nodes and moment < current.began + HEARD_LATE_S
-        if has_row or situation.is_down:
+        if has_row or assessment.is_down:
             del self._downs[node]
-        elif situation.now - moment >= HEARD_LATE_S:
+        elif assessment.now - moment >= HEARD_LATE_S:
             del self._downs[node]
             self._told_downs.add(node)
             self.write_note(moment, f"{node} marked down", "warn", reason)
 
-    def _tell_of_election(self, win: Event, situation: Situation) -> bool:
+    def _tell_of_election(self, win: Event, assessment: ClusterAssessment) -> bool:
         """Write a row for an election that no fault's row reports, such as a transfer. Return False to wait."""
-        age_s = situation.now - win.time
+        age_s = assessment.now - win.time
         if win.term in self._told_terms or age_s > SHOWN_FOR_S:
             return True
         if win.data["rule"] == "dial-refused" and age_s < HEARD_LATE_S:
             return False  # the host is about to report the old leader's death
         if not self._is_news(win.time) and (win.node, win.term) != (
-            situation.leadership.name,
-            situation.leadership.term,
+            assessment.leadership.name,
+            assessment.leadership.term,
         ):
-            return win.term < situation.leadership.term  # of the earlier elections, only the last is of interest
+            return win.term < assessment.leadership.term  # of the earlier elections, only the last is of interest
         self._told_terms.append(win.term)
         parts = (f"election → {win.node} leads term {win.term}",)
-        self.book.write(("election", win.term), Banner(parts, settled=True, ink="good", since=win.time, term=win.term))
+        self.banners.write(
+            ("election", win.term), Banner(parts, settled=True, ink="good", since=win.time, term=win.term)
+        )
         return True
 
     # --------------------------------------------------------------------------------------------------------- rows
 
-    def banner(self, situation: Situation) -> tuple[Banner | None, Measured | None]:
+    def banner(self, assessment: ClusterAssessment) -> tuple[Banner | None, Measured | None]:
         """Return the row to show in full, and what it measures. This does not change any state.
 
         That is the row being measured, or else the newest, or None if nothing happened recently. The row of a forced
         cluster stays until the next fault, because it explains its cards and numbers.
         """
         current = self.current
-        exclusion = exclusion_row(situation)
+        exclusion = exclusion_row(assessment)
         if exclusion is not None and (current is None or current.began < exclusion.since):
             return exclusion, None
         if current is not None and not current.closed:
-            # Only `update` settles a row, so that a row shown as settled is the one that stays in the book.
-            row = attrs.evolve(self._measure_row(copy.copy(current), situation), settled=False)
-        elif rows := self.book.rows:
-            row, own = rows[-1], self.book.row(self._row)
+            # Only `update` settles a row, so that a row shown as settled is the one that stays in the history.
+            row = attrs.evolve(self._measure_row(copy.copy(current), assessment), settled=False)
+        elif rows := self.banners.rows:
+            row, own = rows[-1], self.banners.row(self._row)
             if own is not None and own.term and own.term == row.term:
                 row = own  # the fault was reported after its election, and says more
             current = current if row is own else None
         else:
             return None, None
-        return (row, current) if situation.now - row.since <= SHOWN_FOR_S else (None, None)
+        return (row, current) if assessment.now - row.since <= SHOWN_FOR_S else (None, None)
 
     def earlier_banners(self, shown: Banner | None) -> tuple[Banner, ...]:
         """Return the rows other than `shown`, oldest first."""
-        rows = self.book.rows
+        rows = self.banners.rows
         return tuple(row for row in rows if shown is None or (row.since, row.cause) != (shown.since, shown.cause))
 
 
-def _incident_of(fault: FaultChange, situation: Situation) -> Incident:
+def _incident_of(fault: FaultChange, assessment: ClusterAssessment) -> Incident:
     opened = Incident(fault.time, POWER_STATES.get(fault.kind, ""), fault.nodes, (fault.id,), command_id=fault.order)
     if fault.kind == "partition":
-        _, *others = main_side_first(fault.sides or situation.partition_sides, situation.voters)
+        _, *others = main_side_first(fault.sides or assessment.partition_sides, assessment.voters)
         cut_off = frozenset[str]().union(*others)
         opened.verb = incident.CUT_OFF
         opened.nodes = tuple(name for name in fault.nodes if name in cut_off) or fault.nodes

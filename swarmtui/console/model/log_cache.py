@@ -112,15 +112,15 @@ class LogRow:
     is_overwritten: bool = False
 
 
-class LogBook:
+class LogCache:
     def __init__(self) -> None:
         self.nodes: dict[str, NodeLog] = {}
         self.version = 0  # incremented on every change, so that an unchanged log is not redrawn
         self._deleted: dict[tuple[int, int], tuple[str, frozenset[str]]] = {}  # (text, deleting nodes) by (index, term)
         self.term_starts: dict[int, int] = {}  # the index of each term's first committed entry, if known
 
-    def copy(self) -> LogBook:
-        other = LogBook()
+    def copy(self) -> LogCache:
+        other = LogCache()
         other.nodes = {name: log.copy() for name, log in self.nodes.items()}
         other._deleted, other.term_starts = dict(self._deleted), dict(self.term_starts)
         return other

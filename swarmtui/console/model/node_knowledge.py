@@ -13,7 +13,7 @@ import attrs
 
 from swarmtui.console.model.node_condition import CONDITION_OF_RAFT_ROLE, NodeCondition
 from swarmtui.console.model.observations import NodePast
-from swarmtui.console.model.role_history import Lane
+from swarmtui.console.model.role_history import RoleHistory
 from swarmtui.objects.states import Availability, NodeRole, NodeState
 from swarmtui.wire.host_calls import NodePower, Power
 from swarmtui.wire.node_calls import Mark, NodeReport
@@ -59,7 +59,7 @@ class NodeKnowledge:
     availability: Availability = Availability.ACTIVE
     stored: NodeState | None = None
     disk: str = ""
-    lane: Lane = attrs.field(factory=Lane)
+    role_history: RoleHistory = attrs.field(factory=RoleHistory)
 
     @property
     def is_manager(self) -> bool:
@@ -122,14 +122,14 @@ class NodeKnowledge:
             self.pid = power.pid
 
     def history(self) -> NodePast:
-        lane = tuple((moment, condition.name, term) for moment, condition, term in self.lane.changes)
-        return NodePast(self.name, lane, self.heard_at, self.link_since)
+        role_history = tuple((moment, condition.name, term) for moment, condition, term in self.role_history.changes)
+        return NodePast(self.name, role_history, self.heard_at, self.link_since)
 
     def restore(self, past: NodePast) -> None:
         known = NodeCondition.__members__  # a recording from a later version may have unknown conditions
-        self.lane = Lane()
+        self.role_history = RoleHistory()
         for moment, name, term in past.lane:
-            self.lane.record(moment, known.get(name, NodeCondition.SILENT), term)
+            self.role_history.record(moment, known.get(name, NodeCondition.SILENT), term)
         self.heard_at, self.link_since = past.heard_at, past.link_since
 
     def condition(self, now: float) -> NodeCondition:

@@ -30,7 +30,7 @@ class OutputRow:
     has_time: bool = True  # False if `time` only orders the row
 
 
-class OutputBook:
+class OutputBuffer:
     """The merged output of the followed tasks, in time order."""
 
     def __init__(self) -> None:
@@ -139,7 +139,7 @@ class OutputBook:
             position -= 1
         self.rows.insert(position, row)
 
-    def copy(self) -> OutputBook:
+    def copy(self) -> OutputBuffer:
         other = copy.copy(self)
         other.rows = deque(self.rows, maxlen=OUTPUT_LINES_MAX)
         other.missing, other._labels, other._unfinished = dict(self.missing), dict(self._labels), {}

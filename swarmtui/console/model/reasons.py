@@ -6,7 +6,7 @@ from collections import deque
 
 import attrs
 
-from swarmtui.console.model.cluster_assessment import Situation
+from swarmtui.console.model.cluster_assessment import ClusterAssessment
 from swarmtui.console.model.cluster_snapshot import Banner
 from swarmtui.console.model.drain import Drain
 from swarmtui.console.model.incident import Incident
@@ -23,17 +23,17 @@ from swarmtui.objects.records import Record
 EVENTS_KEPT = 300
 
 
-def collect_facts(situation: Situation, records: tuple[Record, ...], pace: float) -> Facts:
+def collect_facts(assessment: ClusterAssessment, records: tuple[Record, ...], pace: float) -> Facts:
     """Collect the facts for `explain`. The events are left empty, for the caller to fill in."""
     standings = {}
-    for name, node in situation.nodes.items():
-        if name in situation.responding_nodes and (mark := node.mark) is not None:
-            vote, follows = (situation.names.get(node_of(id), id) for id in (mark.vote, mark.leader_id))
+    for name, node in assessment.nodes.items():
+        if name in assessment.responding_nodes and (mark := node.mark) is not None:
+            vote, follows = (assessment.names.get(node_of(id), id) for id in (mark.vote, mark.leader_id))
             standings[name] = ReportedRaftState(
                 mark.raft_role, mark.term, vote, follows, mark.first, mark.last, mark.commit
             )
-    leader, halted = situation.leadership.name, situation.dead_or_paused_nodes
-    return Facts(situation.now, records, (), standings, situation.voters, leader, pace=pace, halted=halted)
+    leader, halted = assessment.leadership.name, assessment.dead_or_paused_nodes
+    return Facts(assessment.now, records, (), standings, assessment.voters, leader, pace=pace, halted=halted)
 
 
 class Reasons:

@@ -16,7 +16,7 @@ R = TypeVar("R", bound=Record)
 EVERYTHING = "*"  # the cache key for the records of all tables
 
 
-class RecordBook:
+class RecordCache:
     """The cluster, node, service and task records, complete as of the log index `index`."""
 
     def __init__(self) -> None:

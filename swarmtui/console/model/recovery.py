@@ -8,7 +8,7 @@ from typing import ClassVar
 import attrs
 
 from swarmtui.console.model.catch_ups import CatchUps
-from swarmtui.console.model.cluster_assessment import Situation
+from swarmtui.console.model.cluster_assessment import ClusterAssessment
 from swarmtui.console.model.cluster_snapshot import Banner
 from swarmtui.console.model.leaderships import LeadershipSpan
 from swarmtui.health.quorum import QuorumHealth
@@ -62,12 +62,14 @@ class Recovery:
         if node in self.returned and moment >= self.began and not self.closed:
             self.back.setdefault(node, max(0.001, moment - self.began))
 
-    def measure(self, situation: Situation, reported: frozenset[int], leaderships: Sequence[LeadershipSpan]) -> None:
+    def measure(
+        self, assessment: ClusterAssessment, reported: frozenset[int], leaderships: Sequence[LeadershipSpan]
+    ) -> None:
         """Record when the managers were in contact again, and the first leader if the cluster had none before."""
         self.has_taken_effect |= reported.isdisjoint(self.faults)
-        living = set(situation.voters) - situation.dead_or_paused_nodes
-        if self.has_taken_effect and self.whole_after_s is None and situation.quorum.up >= len(living):
-            self.whole_after_s = max(0.001, situation.now - self.began)
+        living = set(assessment.voters) - assessment.dead_or_paused_nodes
+        if self.has_taken_effect and self.whole_after_s is None and assessment.quorum.up >= len(living):
+            self.whole_after_s = max(0.001, assessment.now - self.began)
         if not self.had_leader and leaderships:
             span = leaderships[0]
             self.leader_after, self.term_after, self.leader_after_s = span.name, span.term, span.led_at - self.began
@@ -79,9 +81,9 @@ class Recovery:
             if self.outage_began is not None and span.wrote_at is not None:
                 self.outage_s = span.wrote_at - self.outage_began
 
-    def banner(self, situation: Situation, catch_ups: CatchUps) -> Banner:
-        quorum = situation.quorum
-        cut_off = self._cut_off_text(situation) if self.has_taken_effect else ""
+    def banner(self, assessment: ClusterAssessment, catch_ups: CatchUps) -> Banner:
+        quorum = assessment.quorum
+        cut_off = self._cut_off_text(assessment) if self.has_taken_effect else ""
         parts = [f"{self._heading()} → {cut_off or self._describe_returned_nodes()}"]
         if self.leader_after and quorum.voters > 1:  # a single manager always leads
             parts.append(
@@ -98,7 +100,7 @@ class Recovery:
         is_back = len(self.back) == len(self.returned) if self.returned else self.whole_after_s is not None or cut_off
         awaits_writes = self.leader_after and self.outage_began is not None and self.outage_s is None
         settled = bool(self.has_taken_effect and is_back and quorum.held and not awaits_writes)
-        settled &= not catch_ups.under_way(situation)
+        settled &= not catch_ups.under_way(assessment)
         return Banner(tuple(parts), settled=settled, ink=ink, since=self.began, term=self.term_after)
 
     def _heading(self) -> str:
@@ -107,12 +109,12 @@ class Recovery:
         }
         return ", ".join([*self.healed, *(f"{' '.join(nodes)} {verb}" for verb, nodes in by_verb.items() if nodes)])
 
-    def _cut_off_text(self, situation: Situation) -> str:
+    def _cut_off_text(self, assessment: ClusterAssessment) -> str:
         """Describe the nodes that link faults still isolate, such as `n1 is still cut off`, or return ""."""
-        names = [name for name in self.nodes or situation.nodes if name in situation.cut_off_nodes]
+        names = [name for name in self.nodes or assessment.nodes if name in assessment.cut_off_nodes]
         if len(names) != 1:
             return f"{' '.join(names)} are still cut off" if names else ""
-        term = dict(situation.leadership.claims).get(names[0])
+        term = dict(assessment.leadership.claims).get(names[0])
         return f"{names[0]} is still cut off" + (f" and believes it leads term {term}" if term else "")
 
     def _describe_returned_nodes(self) -> str:

@@ -1,6 +1,6 @@
-"""Records a node's role over the last sixty seconds, for its lane (a small timeline) in the node table.
+"""Records a node's role over the last sixty seconds, for the small timeline in the node table.
 
-Only changes are stored. They are drawn in buckets aligned to the clock, so a lane scrolls by whole cells and its past
+Only changes are stored. They are drawn in buckets aligned to the clock, so the timeline scrolls by whole cells and
 never flickers.
 """
 
@@ -10,13 +10,13 @@ import attrs
 
 from swarmtui.console.model.node_condition import NodeCondition
 
-LANE_SECONDS = 60.0
-MARGIN_SECONDS = 10.0  # history kept in addition to LANE_SECONDS
-LANE_CHANGES_MAX = 500  # per node; the oldest changes are dropped first
+HISTORY_SECONDS = 60.0
+MARGIN_SECONDS = 10.0  # history kept in addition to HISTORY_SECONDS
+CHANGES_MAX = 500  # per node; the oldest changes are dropped first
 
 
 @attrs.frozen
-class LaneCell:
+class RoleCell:
     """One cell of a node's role history. `condition` is None if unknown. `begins` is true if it starts here."""
 
     condition: NodeCondition | None
@@ -24,7 +24,7 @@ class LaneCell:
     begins: bool = False
 
 
-NOTHING = LaneCell(None)
+NOTHING = RoleCell(None)
 # A bucket shows its most important change, so that a crash or a candidacy of 80 ms stays visible.
 _WEIGHT = {
     NodeCondition.KILLED: 9,
@@ -37,15 +37,15 @@ _WEIGHT = {
 }
 
 
-Changes = tuple[tuple[float, NodeCondition, int], ...]
+ConditionChanges = tuple[tuple[float, NodeCondition, int], ...]
 """(start time, condition, term) for each change, oldest first."""
 
 
-class Lane:
-    """The changes of one node's condition and term. `changes` is replaced, never mutated, so a picture can share it."""
+class RoleHistory:
+    """The changes of one node's condition and term. `changes` is replaced, never mutated, so it can be shared."""
 
     def __init__(self) -> None:
-        self.changes: Changes = ()
+        self.changes: ConditionChanges = ()
         self._first_seen_at = 0.0  # when the console first observed the node
 
     def backfill(self, moment: float, condition: NodeCondition, term: int) -> None:
@@ -65,27 +65,27 @@ class Lane:
             self._first_seen_at = now
         self.changes = self.with_change(now, condition, term)
 
-    def with_change(self, now: float, condition: NodeCondition, term: int) -> Changes:
-        """Return a copy of `changes` with this condition appended if it is new. The lane is not modified."""
+    def with_change(self, now: float, condition: NodeCondition, term: int) -> ConditionChanges:
+        """Return a copy of `changes` with this condition appended if it is new. The history is unchanged."""
         if self.changes:
             last = self.changes[-1]
             if last[1] is condition and last[2] == term:
                 return self.changes
             now = max(now, last[0])
-        kept = self.changes[-LANE_CHANGES_MAX + 1 :]
+        kept = self.changes[-CHANGES_MAX + 1 :]
         oldest = 0
-        while oldest + 1 < len(kept) and kept[oldest + 1][0] < now - LANE_SECONDS - MARGIN_SECONDS:
+        while oldest + 1 < len(kept) and kept[oldest + 1][0] < now - HISTORY_SECONDS - MARGIN_SECONDS:
             oldest += 1
         return (*kept[oldest:], (now, condition, term))
 
 
-def lane_cells(changes: Changes, now: float, width: int) -> list[LaneCell]:
-    """Divide the last LANE_SECONDS into `width` buckets, the newest last."""
+def role_cells(changes: ConditionChanges, now: float, width: int) -> list[RoleCell]:
+    """Divide the last HISTORY_SECONDS into `width` buckets, the newest last."""
     if width <= 0:
         return []
-    step = LANE_SECONDS / width
+    step = HISTORY_SECONDS / width
     last_bucket = int(now / step)
-    cells: list[LaneCell] = []
+    cells: list[RoleCell] = []
     position, current = 0, NOTHING
     for bucket in range(last_bucket - width + 1, last_bucket + 1):
         end = (bucket + 1) * step
@@ -97,7 +97,7 @@ def lane_cells(changes: Changes, now: float, width: int) -> list[LaneCell]:
                 position += 1  # keep the previous condition while reconnecting
                 continue
             began_here = moment >= bucket * step and condition is not current.condition
-            current = LaneCell(condition, term, began_here)
+            current = RoleCell(condition, term, began_here)
             weight = _WEIGHT.get(condition, 0)
             if weight >= shown_weight or not began_here:
                 shown, shown_weight = current, weight if began_here else -1

@@ -11,7 +11,7 @@ SERVICE_INKS = 8
 SERVICES_MAX = 1000  # services whose colours are remembered
 
 
-class ServiceBook:
+class ServiceColours:
     """Remembers colours by service name, so that a recreated service keeps its colour."""
 
     def __init__(self) -> None:

@@ -11,7 +11,7 @@ from itertools import chain
 import attrs
 from msgspec.structs import replace
 
-from swarmtui.console.model.record_cache import RecordBook
+from swarmtui.console.model.record_cache import RecordCache
 from swarmtui.console.model.reported_ends import ReportedEnds
 from swarmtui.console.model.services import (
     Outages,
@@ -126,7 +126,7 @@ class ServiceRows:
 
     def __init__(
         self,
-        records: RecordBook,
+        records: RecordCache,
         reported_ends: ReportedEnds,
         inks: Mapping[str, int],
         paths: Mapping[str, str],

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from functools import cached_property
 
-from swarmtui.console.model.cluster_assessment import Situation
+from swarmtui.console.model.cluster_assessment import ClusterAssessment
 from swarmtui.console.model.cluster_snapshot import Banner, ConnectionState, CurrentLeader
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.node_knowledge import NodeKnowledge
@@ -24,7 +24,7 @@ def swarm_manifest(context: str, cluster_id: str) -> Manifest:
     return Manifest(id=cluster_id, name=context, profile=SWARM_PROFILE, created_at=0.0, nodes=())
 
 
-class SwarmSituation(Situation):
+class SwarmAssessment(ClusterAssessment):
     def __init__(
         self, nodes: Mapping[str, NodeKnowledge], records: Sequence[Node], seen: SwarmSeen, now: float
     ) -> None:

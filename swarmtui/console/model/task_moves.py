@@ -13,7 +13,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from msgspec import Struct
 from msgspec.structs import replace
 
-from swarmtui.console.model.record_cache import RecordBook
+from swarmtui.console.model.record_cache import RecordCache
 from swarmtui.objects.causes import was_lost_in_restart
 from swarmtui.objects.records import Node, Task
 from swarmtui.objects.states import Availability, NodeState, TaskState
@@ -60,7 +60,7 @@ class TaskMove(Struct, frozen=True):
         return self.settled_at is None or now - self.settled_at < MOVE_SHOWN_S
 
 
-class MoveBook:
+class MoveTracker:
     """Keeps each move for as long as its new task is on record.
 
     The reason is decided once, because its evidence goes away: a drained node is activated, and a dead one returns.
@@ -76,7 +76,7 @@ class MoveBook:
         """All known moves, in the order in which they were seen."""
         return tuple(self._moves.values())
 
-    def apply(self, change: RecordsChanged, records: RecordBook, names: Mapping[str, str]) -> None:
+    def apply(self, change: RecordsChanged, records: RecordCache, names: Mapping[str, str]) -> None:
         """Note the moves in a change that `records` has just applied. `names` maps node IDs to names."""
         if change.index < records.index:
             return

@@ -12,7 +12,7 @@ ENTRIES_PER_MARK_MAX = 1_000_000  # a larger jump in the commit index comes from
 
 
 class WriteRate:
-    """Counts committed entries per second. `counts` is replaced, never mutated, so a picture can share it."""
+    """Counts committed entries per second. `counts` is replaced, never mutated, so a snapshot can share it."""
 
     def __init__(self) -> None:
         self.counts: Mapping[int, int] = {}

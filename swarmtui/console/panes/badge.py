@@ -5,7 +5,7 @@ from __future__ import annotations
 from msgspec.structs import replace
 
 from swarmtui.console.drawing.ink import Span, shorten
-from swarmtui.console.model.cluster_snapshot import ConnectionState, Picture
+from swarmtui.console.model.cluster_snapshot import ClusterSnapshot, ConnectionState
 from swarmtui.console.model.faults import fault_glyph
 from swarmtui.console.model.services import ServiceRow
 from swarmtui.health.headline import HeadlineCause
@@ -29,39 +29,39 @@ CAUSE_LOOKS = {
 SERVICE_NAME_MAX = 16  # in characters
 
 
-def updating_service(picture: Picture) -> ServiceRow | None:
+def updating_service(snapshot: ClusterSnapshot) -> ServiceRow | None:
     """Return the service whose update the badge shows, if nothing else is wrong.
 
     The headline would count its running tasks, as in `web 8/9`, which reads as the update's progress.
     """
-    updating = next((service for service in picture.services if service.update), None)
-    if updating is None or picture.quorum.health is not QuorumHealth.HEALTHY:
+    updating = next((service for service in snapshot.services if service.update), None)
+    if updating is None or snapshot.quorum.health is not QuorumHealth.HEALTHY:
         return None
-    if any(service.is_below_desired and not service.update for service in picture.services):
+    if any(service.is_below_desired and not service.update for service in snapshot.services):
         return None
     return (
         updating
-        if picture.headline.cause in (HeadlineCause.QUORUM, HeadlineCause.MISSING_TASKS, HeadlineCause.FAULT)
+        if snapshot.headline.cause in (HeadlineCause.QUORUM, HeadlineCause.MISSING_TASKS, HeadlineCause.FAULT)
         else None
     )
 
 
-def health_badge(picture: Picture, *, any_node_responds: bool = True) -> Span:
+def health_badge(snapshot: ClusterSnapshot, *, any_node_responds: bool = True) -> Span:
     """Return the health badge. If no node responds now, the health is unknown, even in a view of the past."""
-    if picture.connection is ConnectionState.DOWN:
+    if snapshot.connection is ConnectionState.DOWN:
         return " ■ STOPPED ", "quiet-fill"
-    if picture.swarm and picture.swarm.failure:
-        return " ✗ NO LEADER " if picture.swarm.is_leaderless else " ? NO CONNECTION ", "bad-fill"
+    if snapshot.swarm and snapshot.swarm.failure:
+        return " ✗ NO LEADER " if snapshot.swarm.is_leaderless else " ? NO CONNECTION ", "bad-fill"
     if not any_node_responds:
         return f" ? {QuorumHealth.UNKNOWN.value} ", "quiet-fill"
-    if (service := updating_service(picture)) is not None and service.update is not None:
+    if (service := updating_service(snapshot)) is not None and service.update is not None:
         return f" ◐ {shorten(service.name, SERVICE_NAME_MAX)} {service.update.summary.upper()} ", "warn-fill"
-    headline = picture.headline
+    headline = snapshot.headline
     if headline.cause is HeadlineCause.QUORUM:
-        glyph, ink = HEALTH_LOOKS[picture.quorum.health]
+        glyph, ink = HEALTH_LOOKS[snapshot.quorum.health]
         return f" {glyph} {headline.word} ", ink
     glyph, ink = (
-        (fault_glyph(picture.faults[0]), "warn-fill")
+        (fault_glyph(snapshot.faults[0]), "warn-fill")
         if headline.cause is HeadlineCause.FAULT
         else CAUSE_LOOKS[headline.cause]
     )

@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Collection, Iterable
 from itertools import pairwise
 
-from swarmtui.console.model.cluster_snapshot import NodeRow, Picture
+from swarmtui.console.model.cluster_snapshot import ClusterSnapshot, NodeRow
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.objects.states import Availability
 
@@ -26,18 +26,18 @@ def broken_state(node: NodeRow) -> str:
     return "cut off" if node.condition.is_responding else LOOKS[node.condition].word.lower()
 
 
-def changed_nodes(picture: Picture) -> frozenset[str]:
+def changed_nodes(snapshot: ClusterSnapshot) -> frozenset[str]:
     """Return the nodes that a task has just left or reached, that take no new tasks, or whose role is new."""
-    names = {name for move in picture.moves for name in (move.source, move.target)}
-    for node in picture.nodes:
-        if node.availability is not Availability.ACTIVE or _has_new_role(node, picture.now):
+    names = {name for move in snapshot.moves for name in (move.source, move.target)}
+    for node in snapshot.nodes:
+        if node.availability is not Availability.ACTIVE or _has_new_role(node, snapshot.now):
             names.add(node.name)
     return frozenset(names)
 
 
 def _has_new_role(node: NodeRow, now: float) -> bool:
     """Whether it has just come back, won or lost the lead, or gained or lost its vote."""
-    for (_, before, _), (ended_at, _, _) in pairwise(node.lane):
+    for (_, before, _), (ended_at, _, _) in pairwise(node.role_history):
         if now - ended_at < NEW_ROLE_S and before is not node.condition and before not in PASSING:
             return True
     return False

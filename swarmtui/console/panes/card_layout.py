@@ -10,7 +10,7 @@ from typing import NamedTuple
 from swarmtui.console.drawing.cluster import place_cards
 from swarmtui.console.drawing.node_card import CARD_WIDTH_MIN, TITLE_EDGES
 from swarmtui.console.layouts import TALL
-from swarmtui.console.model.cluster_snapshot import NodeRow, Picture
+from swarmtui.console.model.cluster_snapshot import ClusterSnapshot, NodeRow
 
 CARDS_MAX = 7  # with more managers, a table is shown
 WORKER_CARD_WIDTH_MIN = 13
@@ -27,25 +27,25 @@ class StripRows(NamedTuple):
     tasks: int
 
 
-def nodes_with_cards(picture: Picture, width: int, screen_height: int) -> list[list[NodeRow]]:
+def nodes_with_cards(snapshot: ClusterSnapshot, width: int, screen_height: int) -> list[list[NodeRow]]:
     """Return the nodes that get a card, grouped by partition side: all nodes, only the managers, or none."""
-    if not 0 < len(picture.managers) <= CARDS_MAX:
+    if not 0 < len(snapshot.managers) <= CARDS_MAX:
         return []
-    if not picture.can.shows_raft:  # host names can be long, and the table has room for them
-        least = max(WORKER_CARD_WIDTH_MIN, *(len(node.name) + TITLE_EDGES for node in picture.nodes))
-        fits = screen_height >= TALL and place_cards([len(picture.nodes)], width)[0] >= least
-        return [list(picture.nodes)] if fits else []
-    for nodes, least in ((picture.nodes, WORKER_CARD_WIDTH_MIN), (picture.managers, CARD_WIDTH_MIN)):
+    if not snapshot.can.shows_raft:  # host names can be long, and the table has room for them
+        least = max(WORKER_CARD_WIDTH_MIN, *(len(node.name) + TITLE_EDGES for node in snapshot.nodes))
+        fits = screen_height >= TALL and place_cards([len(snapshot.nodes)], width)[0] >= least
+        return [list(snapshot.nodes)] if fits else []
+    for nodes, least in ((snapshot.nodes, WORKER_CARD_WIDTH_MIN), (snapshot.managers, CARD_WIDTH_MIN)):
         if place_cards([len(nodes)], width)[0] >= least:  # as if unpartitioned, to keep the layout stable
-            return [found for side in picture.sides if (found := [node for node in nodes if node.name in side])]
+            return [found for side in snapshot.sides if (found := [node for node in nodes if node.name in side])]
     return []
 
 
-def wanted_rows(picture: Picture, screen_height: int) -> StripRows:
-    if picture.has_records and not picture.services:
+def wanted_rows(snapshot: ClusterSnapshot, screen_height: int) -> StripRows:
+    if snapshot.has_records and not snapshot.services:
         return StripRows(1, 1)
-    replicas = [service.wanted for service in picture.services if not service.mode.startswith("global")]
-    per_node = len(picture.services) - len(replicas) + math.ceil(sum(replicas) / len(picture.nodes))
+    replicas = [service.wanted for service in snapshot.services if not service.mode.startswith("global")]
+    per_node = len(snapshot.services) - len(replicas) + math.ceil(sum(replicas) / len(snapshot.nodes))
     tasks = min(max(TASK_ROWS_MIN, per_node) + ARRIVAL_ROWS, screen_height // TASK_ROWS_SHARE)
     return StripRows(2 if screen_height >= TWO_ROWS_ABOVE_HEIGHT else 1, tasks)
 

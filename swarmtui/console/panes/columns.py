@@ -7,7 +7,7 @@ from collections.abc import Iterable, Mapping, Sequence
 import attrs
 
 from swarmtui.console.drawing.ink import Pen, Span
-from swarmtui.console.model.cluster_snapshot import Picture
+from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
 from swarmtui.console.model.services import TaskRow
 
 LOCAL_ONLY = ("cpu", "memory", "restarts", "pid", "port", "address", "path")  # a Docker manager does not report these
@@ -24,8 +24,8 @@ class PaneColumn:
     is_number: bool = True
 
 
-def fitting_columns(columns: Sequence[PaneColumn], room: int, picture: Picture) -> list[PaneColumn]:
-    columns = [column for column in columns if picture.can.is_local or column.title not in LOCAL_ONLY]
+def fitting_columns(columns: Sequence[PaneColumn], room: int, snapshot: ClusterSnapshot) -> list[PaneColumn]:
+    columns = [column for column in columns if snapshot.can.is_local or column.title not in LOCAL_ONLY]
     kept = []
     for column in sorted(columns, key=lambda column: column.rank):
         room -= column.width + (1 if column.is_number else 2)
@@ -43,17 +43,17 @@ def write_columns(pen: Pen, columns: Iterable[PaneColumn], values: Mapping[str, 
     return pen.skip()
 
 
-def sum_usage(tasks: Iterable[TaskRow], picture: Picture) -> dict[str, float]:
+def sum_usage(tasks: Iterable[TaskRow], snapshot: ClusterSnapshot) -> dict[str, float]:
     """Return the tasks' total `cpu` in percent and `memory` in bytes, or {} if none was measured."""
     living = (task for task in tasks if not task.state.is_terminal and not task.is_lost)
-    used = [picture.usage[task.id] for task in living if task.id in picture.usage]
+    used = [snapshot.usage[task.id] for task in living if task.id in snapshot.usage]
     if not used:
         return {}
     return {"cpu": sum(one.cpu_percent for one in used), "memory": sum(one.memory_bytes for one in used)}
 
 
-def format_usage(tasks: Iterable[TaskRow], picture: Picture) -> dict[str, Span]:
-    if not (used := sum_usage(tasks, picture)):
+def format_usage(tasks: Iterable[TaskRow], snapshot: ClusterSnapshot) -> dict[str, Span]:
+    if not (used := sum_usage(tasks, snapshot)):
         return {}
     percent, megabytes = round(used["cpu"]), used["memory"] / 2**20
     memory = f"{max(1, megabytes):.0f} MB" if megabytes < 999.5 else f"{megabytes / 1024:.1f} GB"

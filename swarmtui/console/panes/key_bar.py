@@ -85,9 +85,9 @@ class KeyBar(LineWidget):
         return [key_row(list(entries.values()), last, width, next(iter(remedy_hints), None))]
 
     def _remedy_hints(self, view: View) -> Iterator[KeyHint]:
-        if view.watch or view.picture.connection is ConnectionState.DOWN:
+        if view.watch or view.snapshot.connection is ConnectionState.DOWN:
             return
-        for remedy in remedies(view.picture, self.target):
+        for remedy in remedies(view.snapshot, self.target):
             name = one_line(remedy.subject)
             if remedy.key_id != COMMAND:  # a command has to be typed in full
                 name = shorten(name, NAME_WIDTH_MAX)
@@ -117,8 +117,8 @@ class KeyBar(LineWidget):
     def _key_hints(self, view: View) -> Iterator[KeyHint]:
         """Yield the keys for the selection, the most useful first."""
         target = self.target
-        if view.picture.connection is ConnectionState.DOWN:  # every other command needs a running cluster
-            yield self._key_hint(DEPLOY, "" if view.picture.gone else "start the cluster", view)
+        if view.snapshot.connection is ConnectionState.DOWN:  # every other command needs a running cluster
+            yield self._key_hint(DEPLOY, "" if view.snapshot.gone else "start the cluster", view)
             return
         replay = self._key_hint(REPLAY, REPLAY.bar if self.offers_replay else "", view)
         yield from ((custom.shown, custom.label) for custom in self.custom_keys if custom.built_in is None)
@@ -133,7 +133,7 @@ class KeyBar(LineWidget):
             yield from (self._key_hint(key, key.bar, view) for key in pane_keys)
             return
         is_named = False
-        keys_by_kind = TARGET_KEYS if view.picture.can.injects_faults else SWARM_TARGET_KEYS
+        keys_by_kind = TARGET_KEYS if view.snapshot.can.injects_faults else SWARM_TARGET_KEYS
         for key in (*keys_by_kind[target.kind], REPLAY, *ANY_TARGET_KEYS):
             if key is REPLAY:
                 yield replay
@@ -151,7 +151,7 @@ class KeyBar(LineWidget):
 
     def _key_hint(self, key: Key, label: str, view: View) -> KeyHint:
         return shown_key(key, self.custom_keys), label if key.is_offered(
-            read_only=view.watch, capabilities=view.picture.can
+            read_only=view.watch, capabilities=view.snapshot.can
         ) else ""
 
 
@@ -159,11 +159,11 @@ def key_label(key_id: str, default_label: str, target: KeyTarget | None, view: V
     """Return a key's label for this target, or "" if the key does not apply to it."""
     if target is None:
         return ""
-    service = view.picture.service(target.name) if target.kind == "service" else None
+    service = view.snapshot.service(target.name) if target.kind == "service" else None
     if service is not None:
         if service.state is ServiceState.STOPPED and key_id.startswith("target."):
             return "start" if key_id == "target.restart" else ""
-        if key_id == "service.browse" and not (service.address and uses_its_port(service, view.picture)):
+        if key_id == "service.browse" and not (service.address and uses_its_port(service, view.snapshot)):
             return ""
         if key_id == "service.scale" and service.mode.startswith("global"):
             return ""
@@ -172,17 +172,17 @@ def key_label(key_id: str, default_label: str, target: KeyTarget | None, view: V
         if key_id == "service.attach" and not (service.reads_input and service.running):
             return ""
     if key_id == "target.kill" and target.kind == "task":
-        task = view.picture.task(target.id)
+        task = view.snapshot.task(target.id)
         return "" if task is not None and task.state.is_terminal else default_label
     if target.kind != "node":
         return default_label
-    node = view.picture.node(target.name)
+    node = view.snapshot.node(target.name)
     if node is None:
         return default_label
     if key_id == ROLE_KEY.id:
         return "demote" if node.is_manager else default_label
     if key_id == "node.drain":  # offered for dead swarm nodes too, to keep tasks off them when they return
-        is_useless = view.picture.quorum.health.stops_writes or (node.condition.is_dead and view.picture.can.is_local)
+        is_useless = view.snapshot.quorum.health.stops_writes or (node.condition.is_dead and view.snapshot.can.is_local)
         return "" if is_useless else "drain" if node.availability is Availability.ACTIVE else "activate"
     if node.condition is NodeCondition.EXCLUDED:
         return ""

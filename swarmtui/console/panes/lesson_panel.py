@@ -60,7 +60,7 @@ class LessonPanel(Vertical):
 
     def show(self, view: View) -> None:
         if width := self.size.width:
-            requests, managers = list(self._player.request_log.requests), [node.name for node in view.picture.managers]
+            requests, managers = list(self._player.request_log.requests), [node.name for node in view.snapshot.managers]
             client = client_rows(requests, self._player.values, managers, width, is_tall=self.app.size.height >= TALL)
             caption = self._caption(width)
             self.styles.height = len(caption)

@@ -167,8 +167,8 @@ class ListPane(FramedPane, can_focus=True):
         return self.HAS_HEADER
 
     def is_awaiting_data(self, view: View) -> bool:
-        picture = view.picture
-        return self.NEEDS_RECORDS and (picture.connection is ConnectionState.CONNECTING or not picture.has_records)
+        snapshot = view.snapshot
+        return self.NEEDS_RECORDS and (snapshot.connection is ConnectionState.CONNECTING or not snapshot.has_records)
 
     def _placeholder_text(self, view: View) -> str:
         if self.is_awaiting_data(view):

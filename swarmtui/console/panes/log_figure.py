@@ -16,8 +16,8 @@ import attrs
 from swarmtui.console.drawing.frame import padded
 from swarmtui.console.drawing.ink import Line, Pen, Span, one_line, shorten, term_ink
 from swarmtui.console.drawing.log_boxes import ELISION, Box, BoxRow, EntryState, box_width, log_boxes
-from swarmtui.console.model.cluster_snapshot import NodeRow, Picture
-from swarmtui.console.model.log_cache import Cell, LogBook, LogRow
+from swarmtui.console.model.cluster_snapshot import ClusterSnapshot, NodeRow
+from swarmtui.console.model.log_cache import Cell, LogCache, LogRow
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.console.view import View
 from swarmtui.objects.older_wording import without_condition
@@ -48,46 +48,50 @@ class LogFigure:
 
 def log_figure(view: View, width: int, height: int, previous_end: int = 0) -> LogFigure:
     """Draw the log diagram. `previous_end` is the last index drawn previously; the diagram never scrolls back."""
-    picture, book = view.picture, view.log
-    managers = picture.managers
-    end = book.last_index
+    snapshot, log_cache = view.snapshot, view.log
+    managers = snapshot.managers
+    end = log_cache.last_index
     if view.held_at is None:
         answering = [node.name for node in managers if node.condition.is_responding]
-        end = min(end, max(previous_end, book.last_index_to_show(answering)))
+        end = min(end, max(previous_end, log_cache.last_index_to_show(answering)))
     words_width = width // 2 if width >= HALF_FROM_WIDTH else width * 3 // 8 if width >= WORDS_FROM_WIDTH else 0
     boxes_width = width - words_width
     labels = max(len("index"), min(NAME_WIDTH_MAX, max((len(node.name) for node in managers), default=0)) + 2)
     cell = box_width(max((node.term for node in managers), default=0))
     room = boxes_width - labels - NOTE_WIDTH - WORDS_GAP * bool(words_width)
-    indexes = wanted = shown_indexes(book, managers, end, room, cell)
+    indexes = wanted = shown_indexes(log_cache, managers, end, room, cell)
     if view.held_at is not None:  # a recording cannot fetch the older entries that it lacks
-        indexes = [index for index in wanted if index > end - NEWEST_MIN or _is_reported(book, index)]
-    columns = _pale_where_uneventful([_boxes_at_index(book, picture, index) for index in indexes])
+        indexes = [index for index in wanted if index > end - NEWEST_MIN or _is_reported(log_cache, index)]
+    columns = _pale_where_uneventful([_boxes_at_index(log_cache, snapshot, index) for index in indexes])
     rows: list[BoxRow] = []
-    for side in picture.sides:  # in the same order as the cards
+    for side in snapshot.sides:  # in the same order as the cards
         on_side = ((at, node) for at, node in enumerate(managers) if node.name in side)
-        own = [_node_box_row(node, [column[at] for column in columns], picture, end) for at, node in on_side]
+        own = [_node_box_row(node, [column[at] for column in columns], snapshot, end) for at, node in on_side]
         rows += [attrs.evolve(row, is_behind_wall=bool(rows) and row is own[0]) for row in own]
     lines = log_boxes(indexes, rows, boxes_width, spaced=height >= 2 * len(rows))
     if not words_width:
         return LogFigure(
-            wanted, indexes, rows, lines, next(iter(_describe_newest_entries(book, picture, end, width - 12, 1)), ())
+            wanted,
+            indexes,
+            rows,
+            lines,
+            next(iter(_describe_newest_entries(log_cache, snapshot, end, width - 12, 1)), ()),
         )
-    words = _describe_conflicts(book, picture, words_width - 1, height - 2)
+    words = _describe_conflicts(log_cache, snapshot, words_width - 1, height - 2)
     words.append((("newest entries", "quiet"),))
-    words += _describe_newest_entries(book, picture, end, words_width - 1, height - len(words))
+    words += _describe_newest_entries(log_cache, snapshot, end, words_width - 1, height - len(words))
     lines += [()] * (len(words) - len(lines))
     beside = [(*padded(line, boxes_width), *word) for line, word in zip(lines, words, strict=False)]
     return LogFigure(wanted, indexes, rows, beside + lines[len(words) :], ())
 
 
-def shown_indexes(book: LogBook, managers: Sequence[NodeRow], end: int, width: int, cell_width: int) -> list[int]:
+def shown_indexes(log_cache: LogCache, managers: Sequence[NodeRow], end: int, width: int, cell_width: int) -> list[int]:
     """Choose the most informative indexes that fit in `width`, in ascending order."""
-    first = max(1, book.first_index)
-    logs = [log for node in managers if (log := book.nodes.get(node.name)) is not None and log.last]
+    first = max(1, log_cache.first_index)
+    logs = [log for node in managers if (log := log_cache.nodes.get(node.name)) is not None and log.last]
     parted = [(log.commit, log.commit + 1, min(log.last, log.commit + 2)) for log in logs if log.last > log.commit]
     ended = [(log.last, log.last + 1) for log in logs]
-    starts = sorted(book.term_starts.values(), reverse=True)[:TERM_CHANGES_SHOWN]
+    starts = sorted(log_cache.term_starts.values(), reverse=True)[:TERM_CHANGES_SHOWN]
     compacted = max((log.first for log in logs), default=1) - 1  # the newest entry that a snapshot has replaced
     places = [*parted, *ended, *((start - 1, start) for start in starts)]
     if compacted >= first:
@@ -110,25 +114,27 @@ def shown_indexes(book: LogBook, managers: Sequence[NodeRow], end: int, width: i
     return sorted(shown)
 
 
-def _is_reported(book: LogBook, index: int) -> bool:
-    return any(index in log.lines for log in book.nodes.values())
+def _is_reported(log_cache: LogCache, index: int) -> bool:
+    return any(index in log.lines for log in log_cache.nodes.values())
 
 
-def _log_rows(book: LogBook, picture: Picture, top: int, count: int) -> list[LogRow]:
-    return book.rows([node.name for node in picture.managers], picture.voters, picture.leadership.name, top, count)
+def _log_rows(log_cache: LogCache, snapshot: ClusterSnapshot, top: int, count: int) -> list[LogRow]:
+    return log_cache.rows(
+        [node.name for node in snapshot.managers], snapshot.voters, snapshot.leadership.name, top, count
+    )
 
 
-def _boxes_at_index(book: LogBook, picture: Picture, index: int) -> list[Box]:
-    (row,) = _log_rows(book, picture, index, 1)
-    managers = picture.managers
+def _boxes_at_index(log_cache: LogCache, snapshot: ClusterSnapshot, index: int) -> list[Box]:
+    (row,) = _log_rows(log_cache, snapshot, index, 1)
+    managers = snapshot.managers
     boxes = [_cell_to_box(cell, row, node) for cell, node in zip(row.cells, managers, strict=True)]
 
     def only_minority_has_entry() -> bool:
         lacking = (EntryState.MISSING, EntryState.CONFLICTING)
         without = sum(
-            one.name in picture.voters and box.entry in lacking for one, box in zip(managers, boxes, strict=True)
+            one.name in snapshot.voters and box.entry in lacking for one, box in zip(managers, boxes, strict=True)
         )
-        return len(picture.voters) - without < picture.quorum.needed
+        return len(snapshot.voters) - without < snapshot.quorum.needed
 
     if row.committed and only_minority_has_entry():  # an unresponsive node may have the entry, so show it as unknown
         boxes = [
@@ -165,7 +171,7 @@ def _cell_to_box(cell: Cell, row: LogRow, node: NodeRow) -> Box:
     return Box(EntryState.COMMITTED if cell.committed else EntryState.UNCOMMITTED, cell.term)
 
 
-def _node_box_row(node: NodeRow, boxes: Sequence[Box], picture: Picture, end: int) -> BoxRow:
+def _node_box_row(node: NodeRow, boxes: Sequence[Box], snapshot: ClusterSnapshot, end: int) -> BoxRow:
     look, answers = LOOKS[node.condition], node.condition.is_responding
     is_usual = node.condition is NodeCondition.FOLLOWER
     name = shorten(one_line(node.name), NAME_WIDTH_MAX)
@@ -183,27 +189,27 @@ def _node_box_row(node: NodeRow, boxes: Sequence[Box], picture: Picture, end: in
         note = look.word.lower(), look.ink
     elif node.cut_off:
         note = "cut off", "bad"
-    elif node.last > node.commit and picture.quorum.health.stops_writes:
+    elif node.last > node.commit and snapshot.quorum.health.stops_writes:
         note = f"{node.last - node.commit:,} uncommitted", "warn"
-    elif (missing := min(end, _index_to_reach(picture)) - node.last) >= BEHIND_MIN:
+    elif (missing := min(end, _index_to_reach(snapshot)) - node.last) >= BEHIND_MIN:
         note = f"{missing:,} behind", "warn"
     elif node.condition is NodeCondition.LEADER:
         note = "leader", "leader"
     return BoxRow((label,), tuple(boxes), (note,), is_faded=not answers)
 
 
-def _index_to_reach(picture: Picture) -> int:
+def _index_to_reach(snapshot: ClusterSnapshot) -> int:
     """Return the leader's last index or, without a leader, the highest commit index.
 
     Another node's log can be longer, but its extra entries may be overwritten.
     """
-    leader = picture.node(picture.leadership.name)
-    return leader.last if leader is not None else max(node.commit for node in picture.managers)
+    leader = snapshot.node(snapshot.leadership.name)
+    return leader.last if leader is not None else max(node.commit for node in snapshot.managers)
 
 
-def _describe_conflicts(book: LogBook, picture: Picture, width: int, height: int) -> list[Line]:
+def _describe_conflicts(log_cache: LogCache, snapshot: ClusterSnapshot, width: int, height: int) -> list[Line]:
     """Describe the first entries that will be overwritten, below a heading."""
-    conflicts = book.conflicts([node.name for node in picture.managers], picture.leadership.name)
+    conflicts = log_cache.conflicts([node.name for node in snapshot.managers], snapshot.leadership.name)
     rows = [row for row in conflicts if not row.is_overwritten][: max(0, min(CONFLICTS_DESCRIBED, height - 1))]
     if not rows:
         return []
@@ -213,12 +219,14 @@ def _describe_conflicts(book: LogBook, picture: Picture, width: int, height: int
     return [(("conflicting entries, to be overwritten", "bad"),), *lines]
 
 
-def _describe_newest_entries(book: LogBook, picture: Picture, end: int, width: int, count: int) -> list[Line]:
+def _describe_newest_entries(
+    log_cache: LogCache, snapshot: ClusterSnapshot, end: int, width: int, count: int
+) -> list[Line]:
     """Describe the newest entries, newest first. Consecutive entries that differ only in numbers share a line."""
     runs: list[list[tuple[int, int, str]]] = []
     shape = None
-    manager_names = [node.name for node in picture.managers]
-    for index, term, text in book.known_entries(manager_names, picture.leadership.name, end, WORDS_DEPTH):
+    manager_names = [node.name for node in snapshot.managers]
+    for index, term, text in log_cache.known_entries(manager_names, snapshot.leadership.name, end, WORDS_DEPTH):
         if shape != (shape := (term, _NUMBER.sub("", text))):
             if len(runs) == count:
                 break

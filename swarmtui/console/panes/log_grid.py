@@ -14,7 +14,7 @@ import attrs
 
 from swarmtui.console.drawing.ink import Line, Pen, Span, fit_to_width, last_digits, line_width, one_line, term_ink
 from swarmtui.console.drawing.log_boxes import legend, legend_of_signs
-from swarmtui.console.model.log_cache import Cell, LogBook, LogRow
+from swarmtui.console.model.log_cache import Cell, LogCache, LogRow
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.row_filter import row_filter
 from swarmtui.console.panes.log_figure import LogFigure, log_figure
@@ -50,7 +50,7 @@ class LogGrid(StreamPane):
 
     def __init__(self, *, id: str | None = None) -> None:
         super().__init__(id=id)
-        self._book: LogBook | None = None
+        self._log_cache: LogCache | None = None
         self._managers: tuple[str, ...] = ()
         self._voters: tuple[str, ...] = ()
         self._answering: tuple[str, ...] = ()
@@ -75,11 +75,11 @@ class LogGrid(StreamPane):
         if self.shows_list or not view.log.last_index:
             self._boxed = ()
             return super().draw(view, width, height)
-        picture, self._book = view.picture, view.log
-        self._answering = tuple(node.name for node in picture.managers if node.condition.is_responding)
-        nodes = [(node.name, node.condition, node.cut_off) for node in picture.managers]
-        leader = picture.leadership.name
-        inputs = (view.log, view.log.version, nodes, picture.sides, picture.quorum, leader, width, height)
+        snapshot, self._log_cache = view.snapshot, view.log
+        self._answering = tuple(node.name for node in snapshot.managers if node.condition.is_responding)
+        nodes = [(node.name, node.condition, node.cut_off) for node in snapshot.managers]
+        leader = snapshot.leadership.name
+        inputs = (view.log, view.log.version, nodes, snapshot.sides, snapshot.quorum, leader, width, height)
         if self._figure is None or self._figure[0] != inputs:
             self._figure = inputs, log_figure(view, width - 4, height - 2, max(self._boxed, default=0))
         figure = self._figure[1]
@@ -100,13 +100,13 @@ class LogGrid(StreamPane):
         return self.draw_framed(rows, (width, height), self.title, self.NUMBER, top, footer)
 
     def load(self, view: View) -> int:
-        picture = view.picture
-        self._book = view.log
-        self._managers = tuple(node.name for node in picture.managers)
-        self._answering = tuple(node.name for node in picture.managers if node.condition.is_responding)
-        self._voters = picture.voters
-        leading = picture.leadership.name
-        self._leader = leading or next((n.name for n in picture.managers if n.condition is NodeCondition.LEADER), "")
+        snapshot = view.snapshot
+        self._log_cache = view.log
+        self._managers = tuple(node.name for node in snapshot.managers)
+        self._answering = tuple(node.name for node in snapshot.managers if node.condition.is_responding)
+        self._voters = snapshot.voters
+        leading = snapshot.leadership.name
+        self._leader = leading or next((n.name for n in snapshot.managers if n.condition is NodeCondition.LEADER), "")
         self._rows = {}
         last, first = view.log.last_index, view.log.first_index
         conflicts = view.log.conflicts(self._managers, self._leader)
@@ -140,10 +140,10 @@ class LogGrid(StreamPane):
         return bisect_left(range(self.count), key, key=self.row_key)
 
     def row_fields(self, position: int) -> tuple[str, ...]:
-        assert self._book is not None
+        assert self._log_cache is not None
         if row := self._found[position] if self.filter else self._conflicts.get(position):
             return _columns(row)
-        rows = self._book.rows(self._managers, self._voters, self._leader, self.row_key(position)[0], 1)
+        rows = self._log_cache.rows(self._managers, self._voters, self._leader, self.row_key(position)[0], 1)
         return _columns(rows[0]) if rows else ()
 
     def line_starts(self, rows: range) -> range:
@@ -160,22 +160,22 @@ class LogGrid(StreamPane):
 
     def _clamp_position(self) -> None:
         super()._clamp_position()
-        if self._book is not None and not self.filter and self.window:
-            rows = self._book.rows(self._managers, self._voters, self._leader, self._bottom_index, self.window)
+        if self._log_cache is not None and not self.filter and self.window:
+            rows = self._log_cache.rows(self._managers, self._voters, self._leader, self._bottom_index, self.window)
             self._rows = {row.index: row for row in rows}
         self._fields = None
 
     def missing_ranges(self) -> list[tuple[str, int, int]]:
         """Return the (node, first, last) ranges that must be fetched for the visible rows."""
-        if self._book is not None and self._boxed:
-            return self._book.ranges_to_fetch(self._answering, FOLLOWED_MARGIN, self._boxed)
-        if self._book is None or not self.window or not (self.count or self.filter):
+        if self._log_cache is not None and self._boxed:
+            return self._log_cache.ranges_to_fetch(self._answering, FOLLOWED_MARGIN, self._boxed)
+        if self._log_cache is None or not self.window or not (self.count or self.filter):
             return []
         if self.filter:
-            return self._book.missing_ranges(self._answering, self._book.last_index, min(FILTER_DEPTH, 200))
+            return self._log_cache.missing_ranges(self._answering, self._log_cache.last_index, min(FILTER_DEPTH, 200))
         if self.following:
-            return self._book.tail_ranges(self._answering, self.window + FOLLOWED_MARGIN)
-        return self._book.missing_ranges(self._answering, self._bottom_index, self.window)
+            return self._log_cache.tail_ranges(self._answering, self.window + FOLLOWED_MARGIN)
+        return self._log_cache.missing_ranges(self._answering, self._bottom_index, self.window)
 
     def empty_text(self) -> str:
         return "no entries yet"
@@ -211,7 +211,7 @@ class LogGrid(StreamPane):
         if self.filter:
             row = self._found[position]
         else:
-            assert self._book is not None
+            assert self._log_cache is not None
             found = self._conflicts.get(position) or self._rows.get(self.row_key(position)[0])
             if found is None:
                 return ()

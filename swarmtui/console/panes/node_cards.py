@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from swarmtui.console.drawing.ink import Line, Span, one_line
 from swarmtui.console.drawing.node_card import Card, CardStyle
-from swarmtui.console.model.cluster_snapshot import NodeRow, Picture
+from swarmtui.console.model.cluster_snapshot import ClusterSnapshot, NodeRow
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.console.model.services import ZONE_LABEL
 from swarmtui.health.quorum import QuorumHealth
@@ -24,15 +24,20 @@ STANDINGS = {
 AVAILABILITIES = {Availability.DRAIN: "drained", Availability.PAUSE: "no new tasks"}
 
 
-def has_fresh_election(picture: Picture) -> bool:
+def has_fresh_election(snapshot: ClusterSnapshot) -> bool:
     """Whether the leader took over from another a short while ago."""
-    since = picture.leadership.since
-    is_successor = picture.can.shows_raft and len(picture.managers) > 1 and len(picture.leaders) > 1
-    return is_successor and since is not None and picture.now - since < VOTES_SHOWN_S
+    since = snapshot.leadership.since
+    is_successor = snapshot.can.shows_raft and len(snapshot.managers) > 1 and len(snapshot.leaders) > 1
+    return is_successor and since is not None and snapshot.now - since < VOTES_SHOWN_S
 
 
 def build_card(
-    node: NodeRow, picture: Picture, body: tuple[Line, ...] = (), *, is_selected: bool = False, arrow_ink: str = ""
+    node: NodeRow,
+    snapshot: ClusterSnapshot,
+    body: tuple[Line, ...] = (),
+    *,
+    is_selected: bool = False,
+    arrow_ink: str = "",
 ) -> Card:
     condition = node.condition
     if condition.is_responding:
@@ -41,17 +46,17 @@ def build_card(
         standing = CardStyle.EXCLUDED
     else:
         standing = CardStyle.DEAD if condition.is_dead else CardStyle.UNKNOWN
-    source = _followed_node(node, picture)
-    is_recent = source is not None and (source.condition is NodeCondition.CANDIDATE or _is_leader_new(picture))
+    source = _followed_node(node, snapshot)
+    is_recent = source is not None and (source.condition is NodeCondition.CANDIDATE or _is_leader_new(snapshot))
     return Card(
         name=one_line(node.name),
         standing=standing,
         role=_role_text(node, standing),
         term=node.term if node.is_manager else 0,
         timer=node.timer[0] / node.timer[1] if node.timer and node.is_manager else None,
-        votes=tuple(name in node.votes for name in node.electorate or picture.voters) if node.votes else (),
-        note=_status_note(node, picture),
-        zone=_zone(node, picture),
+        votes=tuple(name in node.votes for name in node.electorate or snapshot.voters) if node.votes else (),
+        note=_status_note(node, snapshot),
+        zone=_zone(node, snapshot),
         body=body,
         arrow_ink=arrow_ink,
         follows="" if source is None else one_line(source.name),
@@ -62,57 +67,57 @@ def build_card(
     )
 
 
-def _followed_node(node: NodeRow, picture: Picture) -> NodeRow | None:
+def _followed_node(node: NodeRow, snapshot: ClusterSnapshot) -> NodeRow | None:
     """Return the leader that reaches this node, or the candidate that has its vote."""
     if not node.condition.is_responding:
         return None
-    for other in picture.managers:
+    for other in snapshot.managers:
         if other is not node and other.term == node.term:
             if other.condition in (NodeCondition.LEADER, NodeCondition.DOUBTED) and node.name in other.reached:
                 return other
-            if other.condition is NodeCondition.LEADER and picture.quorum.awaited and node.name in other.votes:
+            if other.condition is NodeCondition.LEADER and snapshot.quorum.awaited and node.name in other.votes:
                 return other
             if other.condition is NodeCondition.CANDIDATE and node.name in other.votes:
                 return other
     return None
 
 
-def _status_note(node: NodeRow, picture: Picture) -> Span | None:
-    if not picture.can.shows_raft:
+def _status_note(node: NodeRow, snapshot: ClusterSnapshot) -> Span | None:
+    if not snapshot.can.shows_raft:
         return _swarm_note(node)
-    if node.condition.is_dead and _has_led_until_lately(node, picture):
+    if node.condition.is_dead and _has_led_until_lately(node, snapshot):
         return "was leader", "quiet"
     if not node.condition.is_responding:
         form = "{} ago" if node.condition.is_dead else "for {}"
-        return ("" if node.since is None else form.format(format_age(picture.now - node.since))), "quiet"
+        return ("" if node.since is None else form.format(format_age(snapshot.now - node.since))), "quiet"
     if node.condition is NodeCondition.DOUBTED:
         return "no quorum", "warn"
     is_asking = node.condition is NodeCondition.PRE_CANDIDATE  # being cut off is why it asks in vain
-    if node.cut_off and (len(picture.sides) == 1 or not node.is_manager or is_asking):
+    if node.cut_off and (len(snapshot.sides) == 1 or not node.is_manager or is_asking):
         return "cut off", "bad"
-    votes = node.votes.intersection(node.electorate or picture.voters)
-    if node.condition is NodeCondition.CANDIDATE and len(votes) >= picture.quorum.needed:
+    votes = node.votes.intersection(node.electorate or snapshot.voters)
+    if node.condition is NodeCondition.CANDIDATE and len(votes) >= snapshot.quorum.needed:
         return "votes sent", ""  # they are cast, but it would lead if they had arrived
-    if node.condition is NodeCondition.LEADER and (len(votes) < picture.quorum.needed or not _is_leader_new(picture)):
+    if node.condition is NodeCondition.LEADER and (len(votes) < snapshot.quorum.needed or not _is_leader_new(snapshot)):
         return "", ""  # its votes are not known, or are no news
     return None
 
 
-def _has_led_until_lately(node: NodeRow, picture: Picture) -> bool:
+def _has_led_until_lately(node: NodeRow, snapshot: ClusterSnapshot) -> bool:
     """Whether the node was leading when it was last heard, and its successor is new."""
-    if not has_fresh_election(picture):
+    if not has_fresh_election(snapshot):
         return False
-    name, term, _ = picture.leaders[-2]
+    name, term, _ = snapshot.leaders[-2]
     return (name, term) == (node.name, node.term)
 
 
-def _is_leader_new(picture: Picture) -> bool:
-    return picture.now - (picture.leadership.since or 0.0) < VOTES_SHOWN_S
+def _is_leader_new(snapshot: ClusterSnapshot) -> bool:
+    return snapshot.now - (snapshot.leadership.since or 0.0) < VOTES_SHOWN_S
 
 
-def _zone(node: NodeRow, picture: Picture) -> str:
+def _zone(node: NodeRow, snapshot: ClusterSnapshot) -> str:
     """Return the node's zone if it explains where tasks are."""
-    if node.record is None or not any(service.uses_zones for service in picture.services):
+    if node.record is None or not any(service.uses_zones for service in snapshot.services):
         return ""
     return one_line(node.record.spec.labels.get(ZONE_LABEL, ""))
 
@@ -131,13 +136,13 @@ def role_change(node: NodeRow) -> str:
     return "demoting" if node.is_manager else "promoting"
 
 
-def side_caption(side: Sequence[NodeRow], picture: Picture, width: int) -> str:
+def side_caption(side: Sequence[NodeRow], snapshot: ClusterSnapshot, width: int) -> str:
     """Return a caption for a side of a partition that is too small to elect a leader, or "" for any other side."""
-    voters = sum(node.name in picture.voters and node.condition.is_responding for node in side)
-    is_cut_off = len(picture.sides) > 1 and any(node.cut_off for node in side)
-    if voters >= picture.quorum.needed or not (is_cut_off or picture.quorum.health is QuorumHealth.NO_QUORUM):
+    voters = sum(node.name in snapshot.voters and node.condition.is_responding for node in side)
+    is_cut_off = len(snapshot.sides) > 1 and any(node.cut_off for node in side)
+    if voters >= snapshot.quorum.needed or not (is_cut_off or snapshot.quorum.health is QuorumHealth.NO_QUORUM):
         return ""
-    reason = f"a leader needs {picture.quorum.needed} of {len(picture.voters)} votes"
+    reason = f"a leader needs {snapshot.quorum.needed} of {len(snapshot.voters)} votes"
     texts = (f"cut off: {reason}", "cut off: too few to elect", "cut off") if is_cut_off else (reason, "no quorum")
     return next((text for text in texts if len(text) <= width and voters), texts[-1])
 

@@ -15,7 +15,7 @@ from swarmtui.console.drawing.node_card import CARD_ROWS, Card, text_width
 from swarmtui.console.drawing.task_boxes import Piece, Row, boxes_on_card, boxes_on_line, line_of, task_at
 from swarmtui.console.keys.commands import KeyTarget
 from swarmtui.console.layouts import TALL
-from swarmtui.console.model.cluster_snapshot import NodeRow, Picture
+from swarmtui.console.model.cluster_snapshot import ClusterSnapshot, NodeRow
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.console.panes.broken_nodes import broken_counts, broken_first, broken_state, changed_nodes, is_broken
 from swarmtui.console.panes.card_layout import TASK_ROWS_MIN, divide_rows, nodes_with_cards, wanted_rows
@@ -59,28 +59,28 @@ class NodeStrip(FramedPane, can_focus=True):
         self._waiting_rows = WaitingRows()
         self._built: tuple[object, NodeTasks] | None = None
 
-    def heights(self, picture: Picture, width: int) -> tuple[range, int]:
+    def heights(self, snapshot: ClusterSnapshot, width: int) -> tuple[range, int]:
         """Return the heights that suit the nodes, and how many more rows their tasks can use."""
-        sides = nodes_with_cards(picture, width, self.screen_height)
+        sides = nodes_with_cards(snapshot, width, self.screen_height)
         if not sides:
-            most = max(TABLE_ROWS_MIN, self.screen_height // (4 if picture.can.shows_raft else 5))
-            rows = TABLE_EDGES + max(1, min(len(picture.nodes), most))
+            most = max(TABLE_ROWS_MIN, self.screen_height // (4 if snapshot.can.shows_raft else 5))
+            rows = TABLE_EDGES + max(1, min(len(snapshot.nodes), most))
             return range(min(rows, TABLE_EDGES + TABLE_ROWS_MIN), rows + 1), 0
-        least = CARD_ROWS + 1 + (sum(map(len, sides)) < len(picture.nodes))
-        wanted = wanted_rows(picture, self.screen_height)
+        least = CARD_ROWS + 1 + (sum(map(len, sides)) < len(snapshot.nodes))
+        wanted = wanted_rows(snapshot, self.screen_height)
         usual = min(TASK_ROWS_MIN, wanted.tasks) + 1  # with the row for the arrow
         return range(least, least + usual + 1), sum(wanted) - usual
 
     def show(self, view: View) -> None:
-        self._names = tuple(node.name for node in view.picture.nodes)
-        noteworthy = changed_nodes(view.picture).union(node.name for node in view.picture.nodes if is_broken(node))
+        self._names = tuple(node.name for node in view.snapshot.nodes)
+        noteworthy = changed_nodes(view.snapshot).union(node.name for node in view.snapshot.nodes if is_broken(node))
         if noteworthy != self._noteworthy:
             self._shows_chosen = not noteworthy or (self._shows_chosen and noteworthy < self._noteworthy)
             self._noteworthy = noteworthy
             if not self._shows_chosen:
                 self.top = 0
-        if self._selects_leader and view.picture.leadership.name:
-            self.chosen = view.picture.leadership.name
+        if self._selects_leader and view.snapshot.leadership.name:
+            self.chosen = view.snapshot.leadership.name
             self._selects_leader = False
         elif not self.chosen and self._selects_leader and self._names:
             self.chosen = self._names[0]
@@ -107,26 +107,26 @@ class NodeStrip(FramedPane, can_focus=True):
         return node.name == self._highlighted_name if retelling is None else node.name in retelling.step.nodes
 
     def draw(self, view: View, width: int, height: int) -> list[Line]:
-        picture = view.picture
+        snapshot = view.snapshot
         self._places, self._cursor_line = {}, None
         self._task_rows, self._with_tasks = [], set()
-        sides = nodes_with_cards(picture, width, self.screen_height)
-        if self.is_full and 2 * sum(map(len, sides)) < len(picture.nodes):
+        sides = nodes_with_cards(snapshot, width, self.screen_height)
+        if self.is_full and 2 * sum(map(len, sides)) < len(snapshot.nodes):
             sides = []  # most nodes would have to share one line
         self._is_table = height > 1 and not sides
         self._has_timers = height > 1 and any(node.timer for side in sides for node in side)
         if height == 1:
-            nodes = self._order_nodes(picture, is_crowded=_line_hides_trouble(picture.nodes, width))
-            return [self._draw_line("nodes", nodes, picture, width, 0, with_tasks=False)]
-        return self._draw_cards(sides, picture, width, height) if sides else self._draw_table(picture, width, height)
+            nodes = self._order_nodes(snapshot, is_crowded=_line_hides_trouble(snapshot.nodes, width))
+            return [self._draw_line("nodes", nodes, snapshot, width, 0, with_tasks=False)]
+        return self._draw_cards(sides, snapshot, width, height) if sides else self._draw_table(snapshot, width, height)
 
-    def _tasks(self, picture: Picture) -> NodeTasks:
+    def _tasks(self, snapshot: ClusterSnapshot) -> NodeTasks:
         """Return the tasks' boxes. They are reused, because most frames change only timers and the log."""
-        conditions = [node.condition for node in picture.nodes]
-        changing = picture.tasks, picture.moves, picture.traffic_marks, picture.usage.keys()
-        inputs = int(picture.now), self._highlighted_task, conditions, changing
+        conditions = [node.condition for node in snapshot.nodes]
+        changing = snapshot.tasks, snapshot.moves, snapshot.traffic_marks, snapshot.usage.keys()
+        inputs = int(snapshot.now), self._highlighted_task, conditions, changing
         if self._built is None or self._built[0] != inputs:
-            self._built = inputs, NodeTasks(picture, self._highlighted_task)
+            self._built = inputs, NodeTasks(snapshot, self._highlighted_task)
         return self._built[1]
 
     def _place_row(self, row: Row, x: int, y: int) -> Line:
@@ -134,21 +134,23 @@ class NodeStrip(FramedPane, can_focus=True):
         self._task_rows.append((x, y, row))
         return line_of(row)
 
-    def _notes(self, picture: Picture, width: int, height: int) -> list[Row]:
+    def _notes(self, snapshot: ClusterSnapshot, width: int, height: int) -> list[Row]:
         if height:
             self._with_tasks.add(NO_NODE)
-        return self._waiting_rows.rows(picture, self._highlighted_task, width, height)
+        return self._waiting_rows.rows(snapshot, self._highlighted_task, width, height)
 
     def _draw_note(self, note: Row, width: int, x: int, y: int) -> Line:
         return Pen(width).write_spans(self._place_row(note, x, y)).line()
 
-    def _draw_cards(self, sides: Sequence[Sequence[NodeRow]], picture: Picture, width: int, height: int) -> list[Line]:
+    def _draw_cards(
+        self, sides: Sequence[Sequence[NodeRow]], snapshot: ClusterSnapshot, width: int, height: int
+    ) -> list[Line]:
         names = [node.name for side in sides for node in side]
-        workers = [node for node in picture.nodes if node.name not in names]
+        workers = [node for node in snapshot.nodes if node.name not in names]
         if _line_hides_trouble(workers, width):
             workers = broken_first(workers)
         self._names = (*names, *(node.name for node in workers))
-        wanted = wanted_rows(picture, self.screen_height)
+        wanted = wanted_rows(snapshot, self.screen_height)
         if self.is_full:
             wanted = wanted._replace(tasks=height)
         rows = divide_rows(height - CARD_ROWS - 1 - bool(workers), wanted)
@@ -156,48 +158,48 @@ class NodeStrip(FramedPane, can_focus=True):
         for name, x in zip(names, columns, strict=True):
             self._places[name] = Region(x, rows.above, card_width, CARD_ROWS + rows.tasks)
 
-        notes = self._notes(picture, width, rows.above)
+        notes = self._notes(snapshot, width, rows.above)
         lines = [self._draw_note(note, width, 0, y) for y, note in enumerate(notes)]
         lines += [()] * (rows.above - len(notes))
-        arrow, targets = move_arrow(self._tasks(picture).arrivals, self._places)
+        arrow, targets = move_arrow(self._tasks(snapshot).arrivals, self._places)
         heads = {}
         if arrow is not None and len(notes) < rows.above:
             lines[-1] = arrow_row(arrow, width)
             heads = dict.fromkeys(targets, arrow.ink)
 
-        cards = [[self._card(node, picture, heads.get(node.name, "")) for node in side] for side in sides]
-        captions = [side_caption(side, picture, card_width * len(side)) for side in sides if picture.can.shows_raft]
+        cards = [[self._card(node, snapshot, heads.get(node.name, "")) for node in side] for side in sides]
+        captions = [side_caption(side, snapshot, card_width * len(side)) for side in sides if snapshot.can.shows_raft]
         lines += cluster_rows(cards, width, rows.tasks, captions)
         if workers:
-            lines.append(self._draw_line("workers", workers, picture, width, len(lines), with_tasks=True))
+            lines.append(self._draw_line("workers", workers, snapshot, width, len(lines), with_tasks=True))
         return lines
 
-    def _card(self, node: NodeRow, picture: Picture, arrow_ink: str) -> Card:
+    def _card(self, node: NodeRow, snapshot: ClusterSnapshot, arrow_ink: str) -> Card:
         place = self._places[node.name]
         width = text_width(place.width)
         rows: list[Row] = [(Piece(*span),) for span in availability_spans(node)]
         if (height := place.height - CARD_ROWS - len(rows)) > 0:
             self._with_tasks.add(node.name)
-            rows += boxes_on_card(self._tasks(picture).boxes(node), width, height)
+            rows += boxes_on_card(self._tasks(snapshot).boxes(node), width, height)
         x = place.x + (place.width - width) // 2
         body = tuple([self._place_row(row, x, y) for y, row in enumerate(rows, place.y + CARD_ROWS - 1)])
-        return build_card(node, picture, body, is_selected=self._is_highlighted(node), arrow_ink=arrow_ink)
+        return build_card(node, snapshot, body, is_selected=self._is_highlighted(node), arrow_ink=arrow_ink)
 
-    def _draw_inline_tasks(self, node: NodeRow, picture: Picture, place: Region) -> Line:
+    def _draw_inline_tasks(self, node: NodeRow, snapshot: ClusterSnapshot, place: Region) -> Line:
         if place.width < INLINE_TASKS_WIDTH_MIN:
             return ()
         self._with_tasks.add(node.name)
-        return self._place_row(boxes_on_line(self._tasks(picture).boxes(node), place.width), place.x, place.y)
+        return self._place_row(boxes_on_line(self._tasks(snapshot).boxes(node), place.width), place.x, place.y)
 
-    def _order_nodes(self, picture: Picture, *, is_crowded: bool) -> Sequence[NodeRow]:
+    def _order_nodes(self, snapshot: ClusterSnapshot, *, is_crowded: bool) -> Sequence[NodeRow]:
         """Return the nodes in display order. They keep their places as long as all of them fit."""
-        nodes = broken_first(picture.nodes, changed_nodes(picture)) if is_crowded else picture.nodes
+        nodes = broken_first(snapshot.nodes, changed_nodes(snapshot)) if is_crowded else snapshot.nodes
         self._names = tuple(node.name for node in nodes)
         return nodes
 
-    def _draw_table(self, picture: Picture, width: int, height: int) -> list[Line]:
+    def _draw_table(self, snapshot: ClusterSnapshot, width: int, height: int) -> list[Line]:
         rows, count = max(1, height - TABLE_EDGES), len(self._names)
-        nodes = self._order_nodes(picture, is_crowded=count > rows)
+        nodes = self._order_nodes(snapshot, is_crowded=count > rows)
         if self.chosen and self._shows_chosen:
             at = self._names.index(self.chosen)
             self.top = max(min(self.top, at), at - rows + 1)
@@ -210,16 +212,16 @@ class NodeStrip(FramedPane, can_focus=True):
             detail.insert(0, (f" {summary};", "bad"))
 
         def draw_tasks(node: NodeRow, place: Region) -> Line:
-            return self._draw_inline_tasks(node, picture, place.translate((1, 1)))
+            return self._draw_inline_tasks(node, snapshot, place.translate((1, 1)))
 
-        lines = node_table(shown, picture, width - 3, self._highlighted_name, draw_tasks)
+        lines = node_table(shown, snapshot, width - 3, self._highlighted_name, draw_tasks)
         footer: Line = ()
-        for note in self._notes(picture, width - 5, 1):
+        for note in self._notes(snapshot, width - 5, 1):
             footer = *self._draw_note(note, width - 5, 2, height - 1), (" ", "")
         return self.draw_framed(lines, (width, height), "Nodes", 0, detail, footer)
 
     def _draw_line(
-        self, title: str, nodes: Sequence[NodeRow], picture: Picture, width: int, y: int, *, with_tasks: bool
+        self, title: str, nodes: Sequence[NodeRow], snapshot: ClusterSnapshot, width: int, y: int, *, with_tasks: bool
     ) -> Line:
         """Draw the nodes on one line, starting at the selected node if it would otherwise not fit."""
         pen = Pen(width).write(f" {title} ", "quiet")
@@ -235,7 +237,7 @@ class NodeStrip(FramedPane, can_focus=True):
                 return pen.write(f" +{left}", "quiet").line()
             self._places[nodes[position].name] = Region(pen.column, y, length, 1)
             pen.write_spans(entries[position])
-            if tasks := self._draw_inline_tasks(nodes[position], picture, Region(pen.column + 1, y, room, 1)):
+            if tasks := self._draw_inline_tasks(nodes[position], snapshot, Region(pen.column + 1, y, room, 1)):
                 pen.skip().write_spans(tasks)
         return pen.line()
 
@@ -253,7 +255,7 @@ class NodeStrip(FramedPane, can_focus=True):
         if not self.chosen_task:
             return KeyTarget("node", self.chosen) if self.chosen else None
         is_drawn = self.chosen_task in self.drawn_tasks
-        task = self.view.picture.task(self.chosen_task) if self.view is not None and is_drawn else None
+        task = self.view.snapshot.task(self.chosen_task) if self.view is not None and is_drawn else None
         return None if task is None else KeyTarget("task", task.name, task.id)
 
     def choose(self, name: str, task_id: str = "") -> None:
@@ -286,14 +288,14 @@ class NodeStrip(FramedPane, can_focus=True):
         """Return the (node, task ID) of all that can be selected: each node and its tasks, then the waiting tasks."""
         if self.view is None:
             return []
-        picture = self.view.picture
+        snapshot = self.view.snapshot
         stops = []
         for name in self._names:
             stops.append((name, ""))
-            if name in self._with_tasks and (node := picture.node(name)) is not None:
-                stops += [(name, box.id) for box in self._tasks(picture).boxes(node) if box.id]
+            if name in self._with_tasks and (node := snapshot.node(name)) is not None:
+                stops += [(name, box.id) for box in self._tasks(snapshot).boxes(node) if box.id]
         if NO_NODE in self._with_tasks:
-            stops += [(NO_NODE, task.id) for task in waiting_tasks(picture)]
+            stops += [(NO_NODE, task.id) for task in waiting_tasks(snapshot)]
         return stops
 
     def action_page(self, pages: int) -> None:
@@ -308,7 +310,7 @@ class NodeStrip(FramedPane, can_focus=True):
 
     def on_click(self, event: events.Click) -> None:
         for x, y, row in self._task_rows:
-            if y == event.y and self.view is not None and (task := self.view.picture.task(task_at(row, event.x - x))):
+            if y == event.y and self.view is not None and (task := self.view.snapshot.task(task_at(row, event.x - x))):
                 self.choose(task.node, task.id)
                 return
         self.choose(next((name for name, place in self._places.items() if place.contains(event.x, event.y)), ""))

@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from swarmtui.console.drawing.ink import one_line, service_ink
 from swarmtui.console.drawing.task_boxes import Rank, TaskBox
-from swarmtui.console.model.cluster_snapshot import NodeRow, Picture
+from swarmtui.console.model.cluster_snapshot import ClusterSnapshot, NodeRow
 from swarmtui.console.model.node_condition import Look, NodeCondition
 from swarmtui.console.model.services import Override, TaskRow
 from swarmtui.console.model.task_moves import MOVE_SHOWN_S, MoveReason, TaskMove
@@ -40,17 +40,17 @@ class Arrival(NamedTuple):
     task: TaskRow
 
 
-def recent_arrivals(picture: Picture) -> list[Arrival]:
+def recent_arrivals(snapshot: ClusterSnapshot) -> list[Arrival]:
     """Return the recent moves whose new task still has its slot, oldest first. A failing slot's retry is no move."""
-    if not picture.moves:
+    if not snapshot.moves:
         return []
-    current = {task.id: task for task in picture.tasks if not task.past and not task.is_failing(picture.now)}
-    return [Arrival(move, current[move.new_id]) for move in picture.moves if move.new_id in current]
+    current = {task.id: task for task in snapshot.tasks if not task.past and not task.is_failing(snapshot.now)}
+    return [Arrival(move, current[move.new_id]) for move in snapshot.moves if move.new_id in current]
 
 
-def why_moved(move: TaskMove, picture: Picture) -> str:
+def why_moved(move: TaskMove, snapshot: ClusterSnapshot) -> str:
     """Return the reason for a move. The leader counts a node that is cut off as down, but its card shows it alive."""
-    source = picture.node(move.source)
+    source = snapshot.node(move.source)
     if move.reason is MoveReason.NODE_DOWN and source is not None and source.cut_off and not source.condition.is_dead:
         return f"{move.source} is cut off"
     return move.why
@@ -76,11 +76,11 @@ def with_selection(box: TaskBox, selected_id: str) -> TaskBox:
 
 
 class NodeTasks:
-    """The boxes of one picture. A node's boxes are built on first use, as a large cluster shows only a few nodes."""
+    """The boxes of one snapshot. A node's boxes are built on first use, as a large cluster shows only a few nodes."""
 
-    def __init__(self, picture: Picture, selected_id: str = "") -> None:
-        self.arrivals = recent_arrivals(picture)
-        self._picture = picture
+    def __init__(self, snapshot: ClusterSnapshot, selected_id: str = "") -> None:
+        self.arrivals = recent_arrivals(snapshot)
+        self._snapshot = snapshot
         self._selected_id = selected_id
         self._moves = {id: move for move, _ in self.arrivals for id in (move.old_id, move.new_id)}
         self._boxes: dict[str, tuple[TaskBox, ...]] = {}
@@ -89,7 +89,7 @@ class NodeTasks:
         """Return the node's tasks and those that have just left it, by name, with the global ones last."""
         if node.name not in self._boxes:
             placed = (task for task in node.tasks if not task.is_waiting)
-            boxes = [_task_box(task, node, self._picture, self._moves) for task in placed]
+            boxes = [_task_box(task, node, self._snapshot, self._moves) for task in placed]
             present = {box.id for box in boxes}
             for move, task in self.arrivals:
                 if move.source == node.name and move.old_id not in present:
@@ -99,30 +99,30 @@ class NodeTasks:
         return self._boxes[node.name]
 
 
-def _look_on_node(task: TaskRow, node: NodeRow, picture: Picture) -> Look:
+def _look_on_node(task: TaskRow, node: NodeRow, snapshot: ClusterSnapshot) -> Look:
     if task.is_unknown and node.condition is NodeCondition.PAUSED:
         return OVERRIDE_LOOKS[Override.PAUSED]
-    if task.is_unknown and node.condition.is_responding and task.id in picture.usage:  # its process was measured
+    if task.is_unknown and node.condition.is_responding and task.id in snapshot.usage:  # its process was measured
         return STILL_RUNS
-    if not task.is_lost and picture.can.is_local and node.condition in (NodeCondition.SILENT, NodeCondition.ASKING):
+    if not task.is_lost and snapshot.can.is_local and node.condition in (NodeCondition.SILENT, NodeCondition.ASKING):
         return OVERRIDE_LOOKS[Override.UNKNOWN]
     if task.is_running and node.condition in (NodeCondition.UNREACHABLE, NodeCondition.UNKNOWN):  # on a Docker swarm
         return OVERRIDE_LOOKS[Override.UNKNOWN]
-    if task.override is Override.NONE and task.failure is not None and task.is_failing(picture.now):
-        is_stuck = task.awaits_leader and not picture.leadership.name
+    if task.override is Override.NONE and task.failure is not None and task.is_failing(snapshot.now):
+        is_stuck = task.awaits_leader and not snapshot.leadership.name
         return FAILED if task.failure.is_final or is_stuck else CRASHING
     return task_look(task)
 
 
-def _task_box(task: TaskRow, node: NodeRow, picture: Picture, moves: Mapping[str, TaskMove]) -> TaskBox:
-    look = _look_on_node(task, node, picture)
-    tags = _tags(task, look, picture)
+def _task_box(task: TaskRow, node: NodeRow, snapshot: ClusterSnapshot, moves: Mapping[str, TaskMove]) -> TaskBox:
+    look = _look_on_node(task, node, snapshot)
+    tags = _tags(task, look, snapshot)
     glyph = OLD_GLYPH if look is RUNNING and task.generation is Generation.OLD else look.glyph
     state = "" if look in (RUNNING, STILL_RUNS, CRASHING, FAILED) else look.word
     brief = tags[-1] if tags else ""
     if look is CRASHING and task.failure is not None and task.failure.count > 1:
         brief = f"×{task.failure.count}"
-    if look is RUNNING and task.restarts and task.id not in moves and picture.now - task.since < MOVE_SHOWN_S:
+    if look is RUNNING and task.restarts and task.id not in moves and snapshot.now - task.since < MOVE_SHOWN_S:
         tags += ("restarted",)
     rank = Rank.GLOBAL if task.is_global else Rank.STEADY
     if state or len(tags) > bool(task.generation):
@@ -145,7 +145,7 @@ def _task_box(task: TaskRow, node: NodeRow, picture: Picture, moves: Mapping[str
     return _with_move(box, moves[task.id]) if task.id in moves else box
 
 
-def _tags(task: TaskRow, look: Look, picture: Picture) -> tuple[str, ...]:
+def _tags(task: TaskRow, look: Look, snapshot: ClusterSnapshot) -> tuple[str, ...]:
     tags = []
     if task.generation:
         tags.append(task.generation.value)
@@ -153,7 +153,7 @@ def _tags(task: TaskRow, look: Look, picture: Picture) -> tuple[str, ...]:
         tags.append(task.failure.text)
     if look is STILL_RUNS:
         tags.append(look.word)
-    mark = picture.traffic_marks.get(task.id)
+    mark = snapshot.traffic_marks.get(task.id)
     if task.is_running and mark is not None and not mark.is_between_nodes:
         tags.append(mark.word)
     return tuple(tags)

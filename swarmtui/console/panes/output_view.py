@@ -67,12 +67,12 @@ class OutputView(StreamPane):
         self._time_width = TIME_WIDTH
 
     def load(self, view: View) -> int:
-        book = view.output
-        self._target, self._left_out, self._utc = book.target, book.left_out, view.utc
-        self._missing = [f"{label}: {why}" for label, why in book.missing.items()]
-        self._labels = min(LABEL_WIDTH_MAX, book.label_width, self.size.width // LABEL_SHARE)
-        found = row_filter(self.filter).select(book.rows, _columns)
-        self._line_count, self._is_full = len(found), len(book.rows) == OUTPUT_LINES_MAX
+        output = view.output
+        self._target, self._left_out, self._utc = output.target, output.left_out, view.utc
+        self._missing = [f"{label}: {why}" for label, why in output.missing.items()]
+        self._labels = min(LABEL_WIDTH_MAX, output.label_width, self.size.width // LABEL_SHARE)
+        found = row_filter(self.filter).select(output.rows, _columns)
+        self._line_count, self._is_full = len(found), len(output.rows) == OUTPUT_LINES_MAX
         newest = found[max(0, len(found) - self.size.height) :] if self.following and not self.filter else found
         self._now = view.now
         oldest = min((row.time for row in newest if row.has_time), default=view.now)

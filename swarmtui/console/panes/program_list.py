@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from swarmtui.console.drawing.ink import Line, Pen, Span, fit_name, one_line, service_ink
-from swarmtui.console.model.cluster_snapshot import Picture
+from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
 from swarmtui.console.model.services import Override, ServiceRow, ServiceState
 from swarmtui.console.panes.columns import format_usage
 
@@ -14,8 +14,8 @@ EDGES = 8  # the frame, the cursor, the glyph and the spaces between
 USAGE_FROM_WIDTH = 120
 
 
-def program_list_width(picture: Picture, screen_width: int) -> int:
-    names = min(NAME_WIDTH_MAX, screen_width // 6, max([7, *(len(service.name) for service in picture.services)]))
+def program_list_width(snapshot: ClusterSnapshot, screen_width: int) -> int:
+    names = min(NAME_WIDTH_MAX, screen_width // 6, max([7, *(len(service.name) for service in snapshot.services)]))
     return EDGES + names + STATE_WIDTH + USAGE_WIDTH * (screen_width >= USAGE_FROM_WIDTH)
 
 
@@ -30,50 +30,50 @@ def program_header(pen: Pen) -> Line:
     )
 
 
-def program_line(service: ServiceRow, picture: Picture, look: Span, pen: Pen, *, with_usage: bool) -> Line:
+def program_line(service: ServiceRow, snapshot: ClusterSnapshot, look: Span, pen: Pen, *, with_usage: bool) -> Line:
     glyph, ink = look
     names = pen.room - STATE_WIDTH - USAGE_WIDTH * with_usage - 4
     pen.write(f" {glyph} ", ink).write(fit_name(one_line(service.name), names), service_ink(service.ink)).skip()
     if service.state is ServiceState.RUNNING and (
-        marks := picture.traffic_summary(picture.tasks_by_service[service.name])
+        marks := snapshot.traffic_summary(snapshot.tasks_by_service[service.name])
     ):
         pen.write_padded(marks, STATE_WIDTH, "warn")
     else:
         pen.write_padded(
-            state_text(service, picture), STATE_WIDTH, "" if service.state is ServiceState.RUNNING else ink
+            state_text(service, snapshot), STATE_WIDTH, "" if service.state is ServiceState.RUNNING else ink
         )
-    if with_usage and (usage := format_usage(picture.tasks_by_service[service.name], picture)):
+    if with_usage and (usage := format_usage(snapshot.tasks_by_service[service.name], snapshot)):
         pen.write_number(usage["cpu"][0], 5, "quiet").write_number(usage["memory"][0], 7, "quiet")
     return pen.line()
 
 
-def uses_its_port(service: ServiceRow, picture: Picture) -> bool:
+def uses_its_port(service: ServiceRow, snapshot: ClusterSnapshot) -> bool:
     """Whether the service's port is worth showing. Every line of a Procfile gets one, but few listen on it."""
-    measured = (picture.usage.get(task.id) for task in picture.tasks_by_service[service.name])
+    measured = (snapshot.usage.get(task.id) for task in snapshot.tasks_by_service[service.name])
     return not service.is_port_assigned or any(usage and not usage.is_port_closed for usage in measured)
 
 
-def state_text(service: ServiceRow, picture: Picture) -> str:
+def state_text(service: ServiceRow, snapshot: ClusterSnapshot) -> str:
     if service.update is not None and (service.trouble is None or service.update.state.is_paused):
         return service.update.fitting_summary(STATE_WIDTH)
     if service.trouble is not None:
-        code = next((task.exit_code for task in picture.tasks_by_service[service.name]), None)
+        code = next((task.exit_code for task in snapshot.tasks_by_service[service.name]), None)
         return f"exit {code}" if code and not service.running else str(service.trouble.kind.value)
     if service.state is ServiceState.RUNNING:
         replicas = f"×{service.running}" if service.running > 1 else ""
         return (
-            f"{service.ports.partition(' ')[0] if uses_its_port(service, picture) else ''} {replicas}".strip()
+            f"{service.ports.partition(' ')[0] if uses_its_port(service, snapshot) else ''} {replicas}".strip()
             or "running"
         )
     is_starting_several = service.state is ServiceState.STARTING and service.wanted > 1
-    if is_starting_several or _waits_for_a_node(service, picture):
+    if is_starting_several or _waits_for_a_node(service, snapshot):
         return f"{service.running}/{service.wanted}"
     return "0/0" if service.state is ServiceState.EMPTY else service.state.name.lower()
 
 
-def _waits_for_a_node(service: ServiceRow, picture: Picture) -> bool:
+def _waits_for_a_node(service: ServiceRow, snapshot: ClusterSnapshot) -> bool:
     """Whether the tasks that should start or stop cannot, because their node is dead, paused or unreachable."""
-    tasks = picture.tasks_by_service[service.name]
+    tasks = snapshot.tasks_by_service[service.name]
     if service.state is ServiceState.STOPPING:
         return all(task.is_unknown for task in tasks if task.is_stopping)
     return service.state is ServiceState.STARTING and any(

@@ -7,7 +7,7 @@ from typing import ClassVar
 
 from swarmtui.console.drawing.ink import Line, Pen, Span, fit_name, one_line, service_ink
 from swarmtui.console.keys.commands import KeyTarget
-from swarmtui.console.model.cluster_snapshot import Picture
+from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
 from swarmtui.console.model.row_filter import row_filter
 from swarmtui.console.model.services import ServiceRow, ServiceState
 from swarmtui.console.output_follower import EVERYTHING
@@ -49,11 +49,11 @@ def service_glyph_and_ink(service: ServiceRow) -> tuple[str, str]:
     return glyph, "warn" if service.is_below_desired and ink != "bad" else ink
 
 
-def has_crashed(service: ServiceRow, picture: Picture) -> bool:
+def has_crashed(service: ServiceRow, snapshot: ClusterSnapshot) -> bool:
     """Whether a task that failed is not replaced yet. In a crash loop, this also holds between the crashes."""
     if not service.is_failing and not service.is_below_desired:
         return False
-    started = [task for task in picture.tasks_by_service[service.name] if task.state >= TaskState.STARTING]
+    started = [task for task in snapshot.tasks_by_service[service.name] if task.state >= TaskState.STARTING]
     newest = {task.name: task for task in reversed(started)}.values()
     return any(
         task.state in (TaskState.FAILED, TaskState.REJECTED) for task in (started if service.is_failing else newest)
@@ -93,12 +93,12 @@ class ServiceList(ListPane):
         return self.app.size.width >= USAGE_FROM_WIDTH
 
     def load(self, view: View) -> int:
-        picture = view.picture
-        inputs = (picture.services, picture.usage, self.filter, self.sorting.order, self.offers_all)
+        snapshot = view.snapshot
+        inputs = (snapshot.services, snapshot.usage, self.filter, self.sorting.order, self.offers_all)
         if inputs != self._loaded:
             self._loaded = inputs
-            self.services = sorted(row_filter(self.filter).select(picture.services, _columns), key=attrgetter("stack"))
-            self.sorting.sort(self.services, lambda service: _sort_values(service, picture))
+            self.services = sorted(row_filter(self.filter).select(snapshot.services, _columns), key=attrgetter("stack"))
+            self.sorting.sort(self.services, lambda service: _sort_values(service, snapshot))
             has_all_row = self.offers_all and len(self.services) > 1 and not self.filter
             self._rows = [None, *self.services] if has_all_row else [*self.services]
             if self.chosen_id == EVERYTHING.name and not has_all_row:
@@ -133,7 +133,7 @@ class ServiceList(ListPane):
 
     def select_new_crash(self, view: View, *, may_move: bool) -> None:
         """Select a service that has just crashed, unless the user has chosen one or an earlier crash is selected."""
-        crashed = [service.id for service in view.picture.services if has_crashed(service, view.picture)]
+        crashed = [service.id for service in view.snapshot.services if has_crashed(service, view.snapshot)]
         new, self._crashed = [id for id in crashed if id not in self._crashed], set(crashed)
         is_free = self.chosen_id in ("", EVERYTHING.name, self._selected_for_crash) and self.chosen_id not in crashed
         if new and is_free and may_move:
@@ -152,7 +152,7 @@ class ServiceList(ListPane):
         return [*[(f" ✗ {failing} more ", "bad")] * bool(failing), *super().title_detail()]
 
     def empty_text(self) -> str:
-        if self.view is not None and not self.view.picture.can.is_local:
+        if self.view is not None and not self.view.snapshot.can.is_local:
             return "no services"
         deploys = self.key_hint("service.deploy", ", {} deploys the project file")
         return f"no services   :service create adds one{deploys}"
@@ -161,7 +161,7 @@ class ServiceList(ListPane):
         if not self._is_table:
             return program_header(Pen(width))
         assert self.view is not None
-        picture, longest = self.view.picture, max(7, self._longest["version"])
+        snapshot, longest = self.view.snapshot, max(7, self._longest["version"])
         pen = self._write_names(Pen(width).skip(3), ("stack", "quiet"), ("service", "quiet"))
         columns = [
             PaneColumn("tasks", 7, 0),
@@ -173,21 +173,21 @@ class ServiceList(ListPane):
             PaneColumn("address", 15, 3, is_number=False) if width >= 100 else PaneColumn("port", 7, 3),
             *([PaneColumn("mode", 14, 6, is_number=False)] if width >= 140 else []),
         ]
-        if not picture.can.is_local:
+        if not snapshot.can.is_local:
             columns.append(PaneColumn("ports", min(max(5, self._longest["ports"]), width // 8), 3, is_number=False))
             columns += [PaneColumn("image", width // 6, 7, is_number=False)] if width >= 120 else []
-        self._columns = fitting_columns(columns, pen.room - STATE_WIDTH_MIN, picture)
+        self._columns = fitting_columns(columns, pen.room - STATE_WIDTH_MIN, snapshot)
         write_columns(pen, self._columns)
         return pen.write("state", "quiet").line()
 
     def row(self, position: int, width: int) -> Line:
         assert self.view is not None
-        picture, pen = self.view.picture, Pen(width).write(*self.cursor_marker(position))
+        snapshot, pen = self.view.snapshot, Pen(width).write(*self.cursor_marker(position))
         if (service := self._rows[position]) is None:
             return pen.skip(2 if self._is_table else 3).write(EVERYTHING.name).line()
         glyph, ink = service_glyph_and_ink(service)
         if not self._is_table:
-            return program_line(service, picture, (glyph, ink), pen, with_usage=self._has_usage)
+            return program_line(service, snapshot, (glyph, ink), pen, with_usage=self._has_usage)
         pen.write(f"{glyph} ", ink)
         above = self._rows[position - 1] if position > self.top else None
         continues = above is not None and above.stack == service.stack
@@ -195,9 +195,9 @@ class ServiceList(ListPane):
         self._write_names(pen, stack, (service.short_name, service_ink(service.ink)))
         values = {
             "tasks": (f"{service.running}/{service.wanted}", ink if service.is_below_desired else ""),
-            **format_usage(picture.tasks_by_service[service.name], picture),
+            **format_usage(snapshot.tasks_by_service[service.name], snapshot),
             "restarts": (str(service.restarts), "strong" if service.restarts else "quiet"),
-            "age": (format_age(picture.now - service.created_at) if service.created_at else "", "quiet"),
+            "age": (format_age(snapshot.now - service.created_at) if service.created_at else "", "quiet"),
             "version": (one_line(service.version), "quiet"),
             "address": (service.address, ""),
             "port": (service.ports.partition(" ")[0], ""),
@@ -206,7 +206,7 @@ class ServiceList(ListPane):
             "mode": (service.mode, "quiet"),
         }
         write_columns(pen, self._columns, values)
-        if marks := picture.traffic_summary(picture.tasks_by_service[service.name]):
+        if marks := snapshot.traffic_summary(snapshot.tasks_by_service[service.name]):
             pen.write(marks, "warn").write(" · " if service.text else "", "quiet")
         return pen.write_padded(self.scrolled_text(one_line(service.state_text)), pen.room, ink).line()
 
@@ -222,16 +222,16 @@ def _columns(service: ServiceRow) -> tuple[str, ...]:
     return *names, service.mode, service.ports, service.address, service.version, one_line(service.state_text)
 
 
-def _sort_values(service: ServiceRow, picture: Picture) -> SortValues:
+def _sort_values(service: ServiceRow, snapshot: ClusterSnapshot) -> SortValues:
     return {
-        **(sum_usage(picture.tasks_by_service[service.name], picture) or NOT_MEASURED),
+        **(sum_usage(snapshot.tasks_by_service[service.name], snapshot) or NOT_MEASURED),
         "stack": service.stack,
         "service": service.short_name,
         "ports": service.ports,
         "image": service.image.rpartition("/")[2],
         "tasks": service.running,
         "restarts": service.restarts,
-        "age": picture.now - service.created_at,
+        "age": snapshot.now - service.created_at,
         "version": service.version,
         "address": service.address,
         "port": service.ports,

@@ -6,7 +6,7 @@ from collections import Counter
 
 from swarmtui.console.drawing.bars import Clause, header_row
 from swarmtui.console.drawing.ink import Line, Pen, Span, line_width, one_line, shorten, term_ink
-from swarmtui.console.model.cluster_snapshot import ConnectionState, Picture
+from swarmtui.console.model.cluster_snapshot import ClusterSnapshot, ConnectionState
 from swarmtui.console.model.services import ServiceState
 from swarmtui.console.panes.badge import health_badge, updating_service
 from swarmtui.console.panes.line_widget import LineWidget
@@ -31,31 +31,33 @@ class StatusLine(LineWidget):
         self.shows_raft = self.shows_health = True
 
     def draw(self, view: View, width: int, height: int) -> list[Line]:
-        picture = view.picture
+        snapshot = view.snapshot
         pen, corner = _draw_cluster_name(view, width), _corner_spans(view, shows_live=self.shows_raft)
-        if not self.shows_health and picture.connection is ConnectionState.LIVE:
-            return [header_row(pen.line(), [_leader_clause(picture)] if picture.leadership.name else [], corner, width)]
+        if not self.shows_health and snapshot.connection is ConnectionState.LIVE:
+            return [
+                header_row(pen.line(), [_leader_clause(snapshot)] if snapshot.leadership.name else [], corner, width)
+            ]
         trouble = None if self.shows_raft else trouble_badge(view, width)
-        pen.write(*trouble or health_badge(picture, any_node_responds=view.answers))
-        clauses = _cluster_clauses(picture) if self.shows_raft else _service_clauses(picture)
-        if not trouble and picture.connection is ConnectionState.LIVE and picture.quorum.health.takes_writes:
-            clauses = _with_updates(clauses, picture, pen.room - line_width(corner))
-        clauses = _with_faults(clauses, picture, pen.room - line_width(corner))
+        pen.write(*trouble or health_badge(snapshot, any_node_responds=view.answers))
+        clauses = _cluster_clauses(snapshot) if self.shows_raft else _service_clauses(snapshot)
+        if not trouble and snapshot.connection is ConnectionState.LIVE and snapshot.quorum.health.takes_writes:
+            clauses = _with_updates(clauses, snapshot, pen.room - line_width(corner))
+        clauses = _with_faults(clauses, snapshot, pen.room - line_width(corner))
         return [header_row(pen.line(), clauses, corner, width)]
 
 
-def _with_updates(clauses: list[Clause], picture: Picture, room: int) -> list[Clause]:
+def _with_updates(clauses: list[Clause], snapshot: ClusterSnapshot, room: int) -> list[Clause]:
     """Add the progress of each update that the badge leaves out. "What happened" has the cause of a failure."""
     # An update can stay paused for days, so it gives way to the leader and the count of managers.
     room -= len("  ") + sum(len(" · ") + line_width(clause[0]) for clause in clauses[:3])
     before: list[Clause] = []
     after: list[Clause] = []
-    updates = [(service, service.update) for service in picture.services if service.update]
-    for service, update in sorted(updates, key=lambda pair: pair[0].name != picture.headline.subject)[:UPDATES_MAX]:
-        if service is updating_service(picture):
+    updates = [(service, service.update) for service in snapshot.services if service.update]
+    for service, update in sorted(updates, key=lambda pair: pair[0].name != snapshot.headline.subject)[:UPDATES_MAX]:
+        if service is updating_service(snapshot):
             continue
         text = one_line(f"{service.name} {update.summary}")
-        if update.state.is_paused and picture.headline.subject == service.name:
+        if update.state.is_paused and snapshot.headline.subject == service.name:
             text = f"at {update.count}"
         place = after if before and len(text) > room else before
         place.append(_clause(text, ink="warn"))
@@ -63,13 +65,13 @@ def _with_updates(clauses: list[Clause], picture: Picture, room: int) -> list[Cl
     return [*before, *clauses, *after]
 
 
-def _with_faults(clauses: list[Clause], picture: Picture, room: int) -> list[Clause]:
+def _with_faults(clauses: list[Clause], snapshot: ClusterSnapshot, room: int) -> list[Clause]:
     """Add the list of faults. It comes first if the badge is about them, and otherwise after the cluster's state."""
-    faults = [fault for fault in picture.faults if fault.kind != "pace"]  # the corner shows slow motion
-    if not faults or picture.connection is not ConnectionState.LIVE:
+    faults = [fault for fault in snapshot.faults if fault.kind != "pace"]  # the corner shows slow motion
+    if not faults or snapshot.connection is not ConnectionState.LIVE:
         return clauses
-    headline, texts = picture.headline, [one_line(fault.summary) for fault in faults]
-    if [text.lower() for text in texts] == [str(headline).lower()] and not updating_service(picture):
+    headline, texts = snapshot.headline, [one_line(fault.summary) for fault in faults]
+    if [text.lower() for text in texts] == [str(headline).lower()] and not updating_service(snapshot):
         return clauses  # the badge says it all
     newest_and_rest = [f"{texts[0]}, +{len(texts) - 1} more"] if len(texts) > 1 else []
     listed = _clause(", ".join(texts), *newest_and_rest, f"{len(texts)} fault{'s' * (len(texts) > 1)}", ink="warn")
@@ -83,12 +85,12 @@ def _with_faults(clauses: list[Clause], picture: Picture, room: int) -> list[Cla
 
 def trouble_badge(view: View, width: int) -> Span | None:
     """Return a badge with the cause if exactly one service is in trouble and the text fits in the header."""
-    troubled = [service for service in view.picture.services if service.is_failing]
-    if len(troubled) != 1 or not view.answers or view.picture.headline.cause is not HeadlineCause.TROUBLE:
+    troubled = [service for service in view.snapshot.services if service.is_failing]
+    if len(troubled) != 1 or not view.answers or view.snapshot.headline.cause is not HeadlineCause.TROUBLE:
         return None
     (service,) = troubled
     text = f"{service.name}: {service.text}"
-    errors = (task.brief_error for task in view.picture.tasks_by_service[service.name] if task.past and task.error)
+    errors = (task.brief_error for task in view.snapshot.tasks_by_service[service.name] if task.past and task.error)
     if service.trouble is not None and service.trouble.kind is TroubleKind.FAILED and (error := next(errors, "")):
         text = f"{service.name} failed: {error}"
     span = one_line(f" ✗ {text} "), "bad-fill"
@@ -100,20 +102,20 @@ def trouble_badge(view: View, width: int) -> Span | None:
 
 
 def _draw_cluster_name(view: View, width: int) -> Pen:
-    name = shorten(view.picture.name, width // (NAME_SHARE if view.picture.can.is_local else CONTEXT_SHARE))
+    name = shorten(view.snapshot.name, width // (NAME_SHARE if view.snapshot.can.is_local else CONTEXT_SHARE))
     return Pen(width).write(f" {name} ", "strong")
 
 
 def _corner_spans(view: View, *, shows_live: bool) -> list[Span]:
-    picture, spans = view.picture, []
-    if not picture.host_answers and picture.host_reason and picture.connection is not ConnectionState.DOWN:
+    snapshot, spans = view.snapshot, []
+    if not snapshot.host_answers and snapshot.host_reason and snapshot.connection is not ConnectionState.DOWN:
         spans.append((" ? host silent ", "warn"))
     if view.dropped:
         spans.append((f" {view.dropped:,} dropped ", "warn"))
     if view.time is None or view.time.speed is None:
         if view.watch:
             spans.append((" read-only ", "quiet-fill"))
-        elif not picture.can.is_local:
+        elif not snapshot.can.is_local:
             spans.append((" WRITE ", "warn-fill"))
     if view.is_recording:
         spans.append((" REC ", "bad-fill"))
@@ -122,7 +124,7 @@ def _corner_spans(view: View, *, shows_live: bool) -> list[Span]:
 
 def connection_span(view: View) -> Span | None:
     """Return the label for a past, held, slowed or disconnected view, or None if it is live at full speed."""
-    picture = view.picture
+    snapshot = view.snapshot
     if view.time is not None and view.time.is_past:
         return history_label(view, view.time)
     if view.held_at is not None:
@@ -130,44 +132,44 @@ def connection_span(view: View) -> Span | None:
         behind = behind if view.answers else " · nodes unreachable"
         today = view.now if view.time is None else view.time.live_now
         return f" ‖ HELD {clock_text(view.held_at, today, utc=view.utc)}{behind} ", "held-fill"
-    if picture.connection is ConnectionState.LIVE:
-        if any(fault.stops_timers for fault in picture.faults):
+    if snapshot.connection is ConnectionState.LIVE:
+        if any(fault.stops_timers for fault in snapshot.faults):
             return " TIMERS STOPPED ", "held-fill"
-        return (f" SLOW {picture.facts.pace:g}x ", "held-fill") if picture.facts.pace > 1 else None
-    since = "" if picture.connection_since is None else f"since {view.format_time(picture.connection_since)} "
-    if picture.connection is ConnectionState.DOWN:
+        return (f" SLOW {snapshot.facts.pace:g}x ", "held-fill") if snapshot.facts.pace > 1 else None
+    since = "" if snapshot.connection_since is None else f"since {view.format_time(snapshot.connection_since)} "
+    if snapshot.connection is ConnectionState.DOWN:
         return f" {since}", "quiet"
-    ink = "quiet" if picture.connection is ConnectionState.CONNECTING else "bad-fill"
-    return f" ? {picture.connection.value} {since}", ink
+    ink = "quiet" if snapshot.connection is ConnectionState.CONNECTING else "bad-fill"
+    return f" ? {snapshot.connection.value} {since}", ink
 
 
-def _cluster_clauses(picture: Picture) -> list[Clause]:
+def _cluster_clauses(snapshot: ClusterSnapshot) -> list[Clause]:
     """Return the header's statements about the leader and quorum, the most important first."""
-    quorum = picture.quorum
-    if picture.connection is not ConnectionState.LIVE:
-        since = picture.connection_since
-        is_stale = since is not None and picture.connection is ConnectionState.STALE
-        return [_clause(f"last update {format_age(picture.now - (since or 0))} ago")] if is_stale else []
+    quorum = snapshot.quorum
+    if snapshot.connection is not ConnectionState.LIVE:
+        since = snapshot.connection_since
+        is_stale = since is not None and snapshot.connection is ConnectionState.STALE
+        return [_clause(f"last update {format_age(snapshot.now - (since or 0))} ago")] if is_stale else []
     if quorum.health is QuorumHealth.UNKNOWN:
         return [_clause(quorum.description)]
-    running = sum(node.name in picture.voters and node.condition.is_responding for node in picture.managers)
-    state = "connected" if running > quorum.working or any(node.cut_off for node in picture.managers) else "up"
+    running = sum(node.name in snapshot.voters and node.condition.is_responding for node in snapshot.managers)
+    state = "connected" if running > quorum.working or any(node.cut_off for node in snapshot.managers) else "up"
     counts = [f"{quorum.working} of {quorum.voters} {noun}{state}" for noun in ("managers ", "")]
     if quorum.health.stops_writes:
         needed = [f"{count}, {quorum.needed} needed" for count in counts if quorum.health is QuorumHealth.NO_QUORUM]
         return [_clause("writes stopped", ink="bad"), _clause(*needed, *counts)]
     writes = _clause("its disk has no room", ink="bad") if quorum.refuses_writes else WRITES_WORK
-    clauses = [_leader_clause(picture), writes, _clause(*counts)]
-    if quorum.risk and (quorum.health is QuorumHealth.AT_RISK or picture.connectivity.has_cuts):
+    clauses = [_leader_clause(snapshot), writes, _clause(*counts)]
+    if quorum.risk and (quorum.health is QuorumHealth.AT_RISK or snapshot.connectivity.has_cuts):
         clauses.append(_clause(quorum.risk, ink="warn"))
     elif quorum.may_fail:
         clauses.append(_clause(f"survives {quorum.may_fail} more failure{'s' * (quorum.may_fail > 1)}", ink="quiet"))
     return clauses
 
 
-def _leader_clause(picture: Picture) -> Clause:
-    lead = picture.leadership
-    term = [(f" term {lead.term}", term_ink(lead.term))] if picture.can.shows_raft else []
+def _leader_clause(snapshot: ClusterSnapshot) -> Clause:
+    lead = snapshot.leadership
+    term = [(f" term {lead.term}", term_ink(lead.term))] if snapshot.can.shows_raft else []
     return [[(f"{one_line(lead.name)} leads", "leader"), *term]]
 
 
@@ -175,11 +177,11 @@ def _clause(*texts: str, ink: str = "") -> Clause:
     return [[(text, ink)] for text in texts]
 
 
-def _service_clauses(picture: Picture) -> list[Clause]:
-    if not picture.quorum.health.takes_writes:
+def _service_clauses(snapshot: ClusterSnapshot) -> list[Clause]:
+    if not snapshot.quorum.health.takes_writes:
         return []
-    running = sum(service.running > 0 for service in picture.services)
-    clauses = [_clause(f"{running} running")] if picture.has_records else []
-    counts = Counter(service.state for service in picture.services)
+    running = sum(service.running > 0 for service in snapshot.services)
+    clauses = [_clause(f"{running} running")] if snapshot.has_records else []
+    counts = Counter(service.state for service in snapshot.services)
     idle = (ServiceState.STOPPED, ServiceState.COMPLETE, ServiceState.SCHEDULED)
     return clauses + [_clause(f"{counts[state]} {state.name.lower()}", ink="quiet") for state in idle if counts[state]]

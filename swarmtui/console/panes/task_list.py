@@ -8,7 +8,7 @@ from typing import ClassVar
 
 from swarmtui.console.drawing.ink import Line, Pen, Span, fit_name, one_line, service_ink
 from swarmtui.console.keys.commands import KeyTarget
-from swarmtui.console.model.cluster_snapshot import Picture
+from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
 from swarmtui.console.model.row_filter import row_filter
 from swarmtui.console.model.services import TaskRow
 from swarmtui.console.model.update_progress import Generation
@@ -57,16 +57,16 @@ class TaskList(ListPane):
         self._is_swarm = False
 
     def load(self, view: View) -> int:
-        picture = view.picture
-        self._now, self._is_swarm = view.now, not picture.can.is_local
+        snapshot = view.snapshot
+        self._now, self._is_swarm = view.now, not snapshot.can.is_local
         chosen = self.chosen()
         if chosen is not None and chosen.id != self._in_place:
             self._in_place = "" if chosen.past else chosen.id
         kept = chosen.id if self.is_current_pane and chosen is not None and chosen.past else ""
         settings = (self.filter, self.sorting.order, self.with_past, self._shows_all, self.window, kept)
-        if (inputs := (picture.tasks, picture.usage, settings)) != self._loaded:
+        if (inputs := (snapshot.tasks, snapshot.usage, settings)) != self._loaded:
             self._loaded = inputs
-            self._filter_and_sort(picture)
+            self._filter_and_sort(snapshot)
         return len(self.tasks)
 
     def _reason_text(self, task: TaskRow) -> str:
@@ -76,15 +76,15 @@ class TaskList(ListPane):
     def _filter_columns(self, task: TaskRow) -> tuple[str, ...]:
         return task.name, task.node, task.version, task_appearance(task)[1], self._reason_text(task)
 
-    def _filter_and_sort(self, picture: Picture) -> None:
-        tasks = (task for task in picture.tasks if self.with_past or not task.past)
+    def _filter_and_sort(self, snapshot: ClusterSnapshot) -> None:
+        tasks = (task for task in snapshot.tasks if self.with_past or not task.past)
         self.tasks = row_filter(self.filter).select(tasks, self._filter_columns)
         spare = self._tasks_to_hide()
         self._left_out = len(spare)
         if spare:
             self.tasks = [task for task in self.tasks if task.id not in spare]
         self.tasks.sort(key=lambda task: task.past and task.id != self._in_place)
-        self.sorting.sort(self.tasks, lambda task: _sort_values(task, picture))
+        self.sorting.sort(self.tasks, lambda task: _sort_values(task, snapshot))
         self._longest = {
             field: max(map(len, map(attrgetter(field), self.tasks)), default=0)
             for field in ("name", "node", "version", "generation")
@@ -135,7 +135,7 @@ class TaskList(ListPane):
             PaneColumn("path", 9, 6, is_number=False),
         ]
         assert self.view is not None
-        self._columns = fitting_columns(columns, pen.room - max(WHY_WIDTH_MIN, width // 4), self.view.picture)
+        self._columns = fitting_columns(columns, pen.room - max(WHY_WIDTH_MIN, width // 4), self.view.snapshot)
         return write_columns(pen, self._columns).write("why", "quiet").line()
 
     def row(self, position: int, width: int) -> Line:
@@ -152,11 +152,11 @@ class TaskList(ListPane):
         pen.write_padded(f"{glyph} {word}", 12, ink)
         pen.write_number(format_age(self._now - task.since) if task.since else "", 6, "quiet").skip()
         assert self.view is not None
-        picture = self.view.picture
-        service = picture.service(task.service)
+        snapshot = self.view.snapshot
+        service = snapshot.service(task.service)
         is_outdated = service is not None and service.version != task.version and not (task.past or task.generation)
         values = {
-            **format_usage([task], picture),
+            **format_usage([task], snapshot),
             "version": (one_line(task.version), "strong" if is_outdated else "quiet"),
             "restarts": ("" if task.past else str(task.restarts), "strong" if task.restarts else "quiet"),
             "pid": (str(task.pid) if task.is_running and task.pid else "", "quiet"),
@@ -167,9 +167,11 @@ class TaskList(ListPane):
         if task.state.is_terminal or not task.node:  # no usage to show, so the reason gets the space
             columns = [column for column in columns if column.title == "version"]
         write_columns(pen, columns, values)
-        moves = (f"from {move.source}: {why_moved(move, picture)}" for move in picture.moves if move.new_id == task.id)
+        moves = (
+            f"from {move.source}: {why_moved(move, snapshot)}" for move in snapshot.moves if move.new_id == task.id
+        )
         reason = self._reason_text(task) or one_line(next(moves, ""))
-        if marks := picture.traffic_summary([task]):
+        if marks := snapshot.traffic_summary([task]):
             pen.write(marks, "warn").write(" · " if reason else "", "quiet")
         why_ink = "warn" if task.error and not task.past else "quiet"
         return pen.write_padded(self.scrolled_text(reason), pen.room, why_ink).line()
@@ -187,13 +189,13 @@ class TaskList(ListPane):
             self.top = first
             self._choose(first)
 
-    def open_at(self, selected: KeyTarget | None, picture: Picture) -> None:
+    def open_at(self, selected: KeyTarget | None, snapshot: ClusterSnapshot) -> None:
         """Go to the service or task that is selected in another pane, or else to the latest change."""
         if selected is not None and selected.kind == "service":
             self.scroll_to_service(selected.name)
             return
         task = next((task for task in self.tasks if selected is not None and task.id == selected.id), None)
-        if task := task or _latest_change(self.tasks, picture):
+        if task := task or _latest_change(self.tasks, snapshot):
             self.scroll_to_service(task.service)
             self._choose(self.tasks.index(task))
 
@@ -208,9 +210,9 @@ def _is_finished(task: TaskRow) -> bool:
     return task.past and not task.is_stopping
 
 
-def _latest_change(tasks: Sequence[TaskRow], picture: Picture) -> TaskRow | None:
+def _latest_change(tasks: Sequence[TaskRow], snapshot: ClusterSnapshot) -> TaskRow | None:
     """Return the current task that changed last. One that waits, has just moved or is being updated goes first."""
-    moved = {move.new_id for move in picture.moves}
+    moved = {move.new_id for move in snapshot.moves}
 
     def recency(task: TaskRow) -> tuple[bool, bool, float]:
         return not task.past, task.id in moved or task.is_waiting or bool(task.generation), task.since
@@ -231,13 +233,13 @@ def task_appearance(task: TaskRow) -> tuple[str, str, str]:
     return look.glyph, word if look in (STARTING, FAILED, ENDED) else look.word, look.ink
 
 
-def _sort_values(task: TaskRow, picture: Picture) -> SortValues:
+def _sort_values(task: TaskRow, snapshot: ClusterSnapshot) -> SortValues:
     return {
-        **(sum_usage([task], picture) or NOT_MEASURED),
+        **(sum_usage([task], snapshot) or NOT_MEASURED),
         "task": task.name,
         "node": task.node,
         "state": task_appearance(task)[1],
-        "age": picture.now - task.since if task.since else -1,
+        "age": snapshot.now - task.since if task.since else -1,
         "version": task.version,
         "restarts": -1 if task.past else task.restarts,
         "pid": task.pid if task.is_running else -1,

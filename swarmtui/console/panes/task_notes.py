@@ -12,7 +12,7 @@ from swarmtui.console.drawing.ink import one_line, service_ink, to_ascii
 from swarmtui.console.drawing.move_arrows import Arrow
 from swarmtui.console.drawing.node_card import ARROW_HEAD_INSET, ARROW_TAIL_INSET
 from swarmtui.console.drawing.task_boxes import SPACE, Piece, Rank, Row, TaskBox, boxes_on_line, row_width
-from swarmtui.console.model.cluster_snapshot import Picture
+from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
 from swarmtui.console.model.services import TaskRow
 from swarmtui.console.model.task_moves import MoveReason
 from swarmtui.console.panes.node_tasks import (
@@ -26,9 +26,9 @@ NAMES_SHARE = 5  # the names of waiting tasks get at least a fifth of their row
 CONSTRAINTS = re.compile("the placement constraints|scheduling constraints")  # in our wording, and in Docker's
 
 
-def waiting_tasks(picture: Picture) -> list[TaskRow]:
-    waiting = (task for task in picture.tasks if task.is_waiting)
-    return [task for task in waiting if task.error or task.waits or picture.now - task.since > SCHEDULING_S]
+def waiting_tasks(snapshot: ClusterSnapshot) -> list[TaskRow]:
+    waiting = (task for task in snapshot.tasks if task.is_waiting)
+    return [task for task in waiting if task.error or task.waits or snapshot.now - task.since > SCHEDULING_S]
 
 
 class WaitingRows:
@@ -38,9 +38,9 @@ class WaitingRows:
         self._inputs: object = None
         self._rows: list[Row] = []
 
-    def rows(self, picture: Picture, selected_id: str, width: int, height: int) -> list[Row]:
+    def rows(self, snapshot: ClusterSnapshot, selected_id: str, width: int, height: int) -> list[Row]:
         """Return at most `height` rows."""
-        inputs = waiting_tasks(picture), selected_id, width, height
+        inputs = waiting_tasks(snapshot), selected_id, width, height
         if inputs != self._inputs:
             self._rows = _waiting_rows(*inputs)
         self._inputs = inputs

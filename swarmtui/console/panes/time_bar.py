@@ -24,7 +24,7 @@ class TimeBar(LineWidget):
     def draw(self, view: View, width: int, height: int) -> list[Line]:
         if view.time is None:
             return []
-        keys = keys_line(view.time, width, is_swarm=not view.picture.can.shows_raft)
+        keys = keys_line(view.time, width, is_swarm=not view.snapshot.can.shows_raft)
         return [keys, draw_timeline(view.time, width, utc=view.utc)]
 
 

@@ -14,9 +14,9 @@ class TooSmall(LineWidget):
     """Replaces all other widgets while the window is too small."""
 
     def draw(self, view: View, width: int, height: int) -> list[Line]:
-        lead = view.picture.leadership
-        first = Pen(width).write(*health_badge(view.picture, any_node_responds=view.answers))
-        if len(view.picture.managers) > 1:
+        lead = view.snapshot.leadership
+        first = Pen(width).write(*health_badge(view.snapshot, any_node_responds=view.answers))
+        if len(view.snapshot.managers) > 1:
             first.write(f" {lead.name} t{lead.term}" if lead.name else " no leader")
         size = self.app.size
         text = f"make the window {WIDTH_MIN}x{HEIGHT_MIN} or larger (now {size.width}x{size.height})"

@@ -1,4 +1,4 @@
-"""Draws the story pane, titled "What happened": recent faults with their consequences, and current problems."""
+"""Draws the pane "What happened": recent faults with their consequences, and current problems."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from collections.abc import Sequence
 
 from swarmtui.console.drawing.frame import FRAME_CELLS
 from swarmtui.console.drawing.ink import Line, Pen, Span, line_width, one_line, shorten
-from swarmtui.console.model.cluster_snapshot import Banner, ConnectionState, Picture
+from swarmtui.console.model.cluster_snapshot import Banner, ClusterSnapshot, ConnectionState
 from swarmtui.console.model.faults import fault_glyph
 from swarmtui.console.model.services import ServiceRow
 from swarmtui.console.model.task_places import first_few
@@ -27,8 +27,8 @@ TIME_WIDTH = len(" 12:01:07  ")
 BANNER_INKS = {"good": "", "warn": "warn", "bad": "error"}
 
 
-class Story(FramedPane):
-    """The story pane. The newest fault comes first. Below FRAMED_ROWS_MIN rows it becomes a notice without a frame."""
+class WhatHappenedPane(FramedPane):
+    """Shows the newest fault first. Below FRAMED_ROWS_MIN rows it becomes a notice without a frame."""
 
     def __init__(self, *, id: str | None = None) -> None:
         super().__init__(id=id)
@@ -40,7 +40,7 @@ class Story(FramedPane):
 
     def draw(self, view: View, width: int, height: int) -> list[Line]:
         if view.retelling is not None:
-            managers = [node.name for node in view.picture.managers]
+            managers = [node.name for node in view.snapshot.managers]
             if height < FRAMED_ROWS_MIN:
                 return retelling_rows(view.retelling, managers, width, height)
             rows = retelling_rows(view.retelling, managers, width - FRAME_CELLS, height - FRAME_CELLS)
@@ -52,8 +52,8 @@ class Story(FramedPane):
         if hint and len(self.rows(view, width - FRAME_CELLS, room)) + len(hint) > room:
             hint = []  # the key bar has its key too
         room -= len(hint)
-        earlier = [banner for banner in reversed(view.picture.earlier) if self._is_shown(banner, view)]
-        earlier = [banner for banner in earlier if not _has_fault_row(banner, view.picture)]
+        earlier = [banner for banner in reversed(view.snapshot.earlier) if self._is_shown(banner, view)]
+        earlier = [banner for banner in earlier if not _has_fault_row(banner, view.snapshot)]
         fitting = earlier[: max(0, room - len(self.rows(view, width - FRAME_CELLS, room)))]
         rows = self.rows(view, width - FRAME_CELLS, room, told=[id for banner in fitting for id in banner.faults])
         rows += [()] * (bool(rows and earlier) and len(rows) + 1 < room)
@@ -68,21 +68,21 @@ class Story(FramedPane):
         self, view: View, width: int, room: int, *, is_notice: bool = False, told: Sequence[int] = ()
     ) -> list[Line]:
         """Draw the present state. `told` has the IDs of the faults that have a row below it."""
-        picture = view.picture
-        # If faults have stopped every node, the host still tells their story.
-        is_told_by_host = picture.host_answers and picture.can_heal and picture.quorum.health.stops_writes
-        if picture.connection is not ConnectionState.LIVE and not is_told_by_host:
+        snapshot = view.snapshot
+        # If faults have stopped every node, the host still reports them.
+        is_told_by_host = snapshot.host_answers and snapshot.can_heal and snapshot.quorum.health.stops_writes
+        if snapshot.connection is not ConnectionState.LIVE and not is_told_by_host:
             glyph, ink, parts = _connection_notice(view)
             return _draw_paragraph(glyph, list(map(one_line, parts)), ink, width, room)
-        banner = picture.banner if picture.banner is not None and self._is_shown(picture.banner, view) else None
-        if is_notice and banner is not None and _is_overtaken(banner, picture):
+        banner = snapshot.banner if snapshot.banner is not None and self._is_shown(snapshot.banner, view) else None
+        if is_notice and banner is not None and _is_overtaken(banner, snapshot):
             banner = None
-        faults = _active_faults(picture, banner, told)
-        if banner is not None and _has_fault_row(banner, picture):
+        faults = _active_faults(snapshot, banner, told)
+        if banner is not None and _has_fault_row(banner, snapshot):
             banner = None
         is_news = banner is None or any(fault.since > banner.since for fault in faults)
         least = 0 if is_news else 1  # rows reserved for the banner
-        trouble = self._trouble_rows(picture, banner, width, room - least - bool(faults))
+        trouble = self._trouble_rows(snapshot, banner, width, room - least - bool(faults))
         standing = _fault_rows(faults, view, width, room - least - len(trouble))
         left = room - len(trouble) - len(standing)
         banner_rows = _banner_rows(banner, view, width, left) if banner is not None and left > 0 else []
@@ -90,37 +90,37 @@ class Story(FramedPane):
 
     def notice_height(self, view: View, width: int) -> int:
         """Return the height needed when shown as a notice above the other panes, including any frame."""
-        if view.picture.has_warnings or any(task.waits_for_volume for task in view.picture.tasks):
+        if view.snapshot.has_warnings or any(task.waits_for_volume for task in view.snapshot.tasks):
             return max(FRAMED_ROWS_MIN, len(self.rows(view, width - FRAME_CELLS, WARNING_ROWS_MAX)) + FRAME_CELLS)
         return len(self.rows(view, width, NOTICE_ROWS_MAX, is_notice=True))
 
     def _is_shown(self, banner: Banner, view: View) -> bool:
         return banner.since > self._dismissed_since or (view.time is not None and view.time.is_past)
 
-    def _trouble_rows(self, picture: Picture, banner: Banner | None, width: int, room: int) -> list[Line]:
-        if room > 0 and (exits := _describe_unrecorded_exits(picture)):
+    def _trouble_rows(self, snapshot: ClusterSnapshot, banner: Banner | None, width: int, room: int) -> list[Line]:
+        if room > 0 and (exits := _describe_unrecorded_exits(snapshot)):
             return _draw_paragraph("✗", [exits], "error", width, min(room, NOTICE_ROWS_MAX))
-        troubled = [service for service in picture.services if service.is_failing and self.shows_trouble]
+        troubled = [service for service in snapshot.services if service.is_failing and self.shows_trouble]
         troubled = [service for service in troubled if not _is_told_by_banner(service, banner)]
         troubled.sort(key=lambda service: service.name != self.service)
-        service = next((service for service in troubled if not self._is_told_by_strip(service, picture)), None)
+        service = next((service for service in troubled if not self._is_told_by_strip(service, snapshot)), None)
         if room <= 0:
             return []
         if service is None:
-            held = next((task for task in picture.tasks if task.waits_for_volume), None)
+            held = next((task for task in snapshot.tasks if task.waits_for_volume), None)
             return _draw_paragraph("◐", [one_line(f"{held.service} {held.error}")], "warn", width, room) if held else []
         text = one_line(f"{service.name}: {service.text}")
         return _draw_paragraph("✗", [text], "error", width, min(room, NOTICE_ROWS_MAX))
 
-    def _is_told_by_strip(self, service: ServiceRow, picture: Picture) -> bool:
+    def _is_told_by_strip(self, service: ServiceRow, snapshot: ClusterSnapshot) -> bool:
         """Whether the service's trouble is a waiting task, whose reason stands beside the nodes."""
         if service.trouble is None or service.trouble.kind is not TroubleKind.STUCK:
             return False
-        return any(task.is_waiting and task.id in self.drawn_tasks for task in picture.tasks_by_service[service.name])
+        return any(task.is_waiting and task.id in self.drawn_tasks for task in snapshot.tasks_by_service[service.name])
 
     def dismiss(self) -> None:
         """Hide the current banner and all earlier ones."""
-        if self.view is not None and (banner := self.view.picture.banner) is not None:
+        if self.view is not None and (banner := self.view.snapshot.banner) is not None:
             self._dismissed_since = max(self._dismissed_since, banner.since)
             self.redraw()
 
@@ -137,30 +137,34 @@ def _wrap_hint(hint: Line, width: int) -> list[Line]:
 
 def _connection_notice(view: View) -> tuple[str, str, list[str]]:
     """Return the glyph, style and phrases that explain why the screen is not live."""
-    picture = view.picture
-    since = "" if picture.connection_since is None else view.format_time(picture.connection_since)
-    if picture.swarm is not None:
-        if not picture.swarm.failure:
+    snapshot = view.snapshot
+    since = "" if snapshot.connection_since is None else view.format_time(snapshot.connection_since)
+    if snapshot.swarm is not None:
+        if not snapshot.swarm.failure:
             return "?", "quiet", ["reading the swarm"]
-        return "?", "bad", [picture.swarm.failure, *["showing the last known state"] * picture.has_records, "retrying"]
-    match picture.connection:
+        return (
+            "?",
+            "bad",
+            [snapshot.swarm.failure, *["showing the last known state"] * snapshot.has_records, "retrying"],
+        )
+    match snapshot.connection:
         case ConnectionState.STALE:
-            then = [picture.gone] if picture.gone else ["retrying", "`swarmtui up` starts the nodes"]
+            then = [snapshot.gone] if snapshot.gone else ["retrying", "`swarmtui up` starts the nodes"]
             return "?", "bad", [f"all nodes unreachable since {since}", "showing the last known state", *then]
         case ConnectionState.DOWN:
             stopped = f"stopped at {since} with swarmtui down" if since else "stopped with swarmtui down"
-            return "■", "strong", [stopped, picture.gone or "`swarmtui up` starts it again"]
+            return "■", "strong", [stopped, snapshot.gone or "`swarmtui up` starts it again"]
         case ConnectionState.MISMATCH:
-            reason = picture.connection_reason or "the nodes use a different protocol version"
+            reason = snapshot.connection_reason or "the nodes use a different protocol version"
             return "✗", "bad", [reason, "upgrade the older swarmtui"]
-    return "?", "quiet", ["connecting", picture.connection_reason or "no node has responded yet"]
+    return "?", "quiet", ["connecting", snapshot.connection_reason or "no node has responded yet"]
 
 
-def _describe_unrecorded_exits(picture: Picture) -> str:
+def _describe_unrecorded_exits(snapshot: ClusterSnapshot) -> str:
     """Name the tasks that have failed while there is no leader to replace them, or return ""."""
-    if picture.leadership.name:
+    if snapshot.leadership.name:
         return ""
-    exited = [(task.name, task.failure.how) for task in picture.tasks if task.awaits_leader and task.failure]
+    exited = [(task.name, task.failure.how) for task in snapshot.tasks if task.awaits_leader and task.failure]
     if not exited:
         return ""
     names = first_few([f"{name} ({how})" for name, how in exited])
@@ -175,7 +179,7 @@ def _is_told_by_banner(service: ServiceRow, banner: Banner | None) -> bool:
     return any(update.cause in step for step in banner.steps)
 
 
-def _is_overtaken(banner: Banner, picture: Picture) -> bool:
+def _is_overtaken(banner: Banner, snapshot: ClusterSnapshot) -> bool:
     """Whether a task has crashed since this finished row, or its own task has changed.
 
     Right below the header, the row would then read as the cause or as the present state.
@@ -183,18 +187,18 @@ def _is_overtaken(banner: Banner, picture: Picture) -> bool:
     if not banner.settled or banner.faults:
         return False
     after = banner.since + CONSEQUENCE_S
-    versions = {service.name: service.version for service in picture.services}
+    versions = {service.name: service.version for service in snapshot.services}
     # The crash of a version that has been rolled back is what the rollback's row reports.
-    later = (task for task in picture.tasks if task.since > after and task.version == versions.get(task.service))
+    later = (task for task in snapshot.tasks if task.since > after and task.version == versions.get(task.service))
     return any(task.name == banner.task or (task.exit_code and task.state is TaskState.FAILED) for task in later)
 
 
-def _active_faults(picture: Picture, banner: Banner | None, told_below: Sequence[int]) -> list[ActiveFault]:
+def _active_faults(snapshot: ClusterSnapshot, banner: Banner | None, told_below: Sequence[int]) -> list[ActiveFault]:
     """Return the active faults that the cards and the banner do not fully describe."""
     told = () if banner is None else (*banner.faults, *told_below)
     return [
         fault
-        for fault in picture.faults
+        for fault in snapshot.faults
         if fault.kind != "pace"
         and (
             banner is None
@@ -206,12 +210,12 @@ def _active_faults(picture: Picture, banner: Banner | None, told_below: Sequence
     ]
 
 
-def _has_fault_row(banner: Banner, picture: Picture) -> bool:
+def _has_fault_row(banner: Banner, snapshot: ClusterSnapshot) -> bool:
     """Whether the banner only names a fault of services or tasks that is still active, and so has a row of its own."""
     return any(
         (fault.id in banner.faults and not fault.nodes)
         or (fault.task and banner.cause == fault.text and banner.since >= fault.since)
-        for fault in picture.faults
+        for fault in snapshot.faults
     )
 
 

@@ -8,7 +8,7 @@ from swarmtui.console.drawing.connection_graph import connection_legend, connect
 from swarmtui.console.drawing.frame import FRAME_CELLS
 from swarmtui.console.drawing.ink import Line, Pen, Span, one_line
 from swarmtui.console.drawing.write_graph import Second, bar_rows, leader_row, seconds_shown
-from swarmtui.console.model.cluster_snapshot import Picture
+from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
 from swarmtui.console.model.connection_history import ByService
 from swarmtui.console.model.write_rate import GRAPH_SECONDS
 from swarmtui.console.panes.framed_pane import FramedPane
@@ -28,27 +28,27 @@ class WritePane(FramedPane):
         self._drawn: tuple[object, list[Line]] = None, []
 
     def draw(self, view: View, width: int, height: int) -> list[Line]:
-        picture = view.picture
-        inputs = int(picture.now), picture.outages, picture.leaders, picture.connections, width, height
+        snapshot = view.snapshot
+        inputs = int(snapshot.now), snapshot.outages, snapshot.leaders, snapshot.connections, width, height
         if inputs != self._drawn[0]:
-            self._drawn = inputs, self._draw_chart(picture, width, height)
+            self._drawn = inputs, self._draw_chart(snapshot, width, height)
         return self._drawn[1]
 
-    def _draw_chart(self, picture: Picture, width: int, height: int) -> list[Line]:
-        seconds = graph_seconds(picture)
-        has_connections = picture.has_connections and height > 1
+    def _draw_chart(self, snapshot: ClusterSnapshot, width: int, height: int) -> list[Line]:
+        seconds = graph_seconds(snapshot)
+        has_connections = snapshot.has_connections and height > 1
         is_framed = height > UNFRAMED_ROWS_MAX
         if is_framed and not has_connections:
-            return self._draw_writes_alone(picture, width, height)
+            return self._draw_writes_alone(snapshot, width, height)
         row_width = width - FRAME_CELLS if is_framed else width
         graph_width = row_width - LABEL_WIDTH - LEGEND_WIDTH
         if graph_width < 2 * GRAPH_SECONDS - LEGEND_WIDTH:  # too narrow to give each second two columns
             graph_width = min(graph_width, GRAPH_SECONDS)
-        legend = [(f"{_write_rate(seconds)}/s", ""), *_last_outage_legend(picture)]
+        legend = [(f"{_write_rate(seconds)}/s", ""), *_last_outage_legend(snapshot)]
         rows = [_labelled("writes", bar_rows(seconds, graph_width, 1)[0], legend, row_width)]
         shown = seconds_shown(len(seconds), graph_width)
         if has_connections:
-            connections = connection_seconds(picture)
+            connections = connection_seconds(snapshot)
             graph = connection_row(connections, graph_width)
             rows.append(_labelled("connections", graph, connection_legend(connections[-shown:]), row_width))
         if not is_framed:
@@ -56,12 +56,12 @@ class WritePane(FramedPane):
         rows.append(_labelled("", leader_row(seconds, graph_width), (), row_width))
         return self.draw_framed(rows, (width, height), f"Writes and users' connections in the last {shown} s")
 
-    def _draw_writes_alone(self, picture: Picture, width: int, height: int) -> list[Line]:
-        seconds = graph_seconds(picture)
+    def _draw_writes_alone(self, snapshot: ClusterSnapshot, width: int, height: int) -> list[Line]:
+        seconds = graph_seconds(snapshot)
         rows = [*bar_rows(seconds, width - 4, height - 3), leader_row(seconds, width - 4)]
         shown = seconds_shown(len(seconds), width - 4)
         peak = max((second.writes or 0 for second in seconds[-shown:]), default=0)
-        detail = [(f" now {_write_rate(seconds)} per second, peak {peak:,} ", ""), *_last_outage_legend(picture)]
+        detail = [(f" now {_write_rate(seconds)} per second, peak {peak:,} ", ""), *_last_outage_legend(snapshot)]
         title = f"Writes in the last {shown} s"
         return self.draw_framed([((" ", ""), *row) for row in rows], (width, height), title, detail=detail)
 
@@ -76,27 +76,27 @@ def _write_rate(seconds: Sequence[Second]) -> str:
     return "?" if seconds[-1].writes is None else f"{seconds[-1].writes:,}"
 
 
-def graph_seconds(picture: Picture) -> list[Second]:
+def graph_seconds(snapshot: ClusterSnapshot) -> list[Second]:
     """Return the data for each complete second, oldest first. An outage that just began is shown in the last one."""
-    axis = picture.last_minute
+    axis = snapshot.last_minute
     seconds = []
     for at in axis:
-        name, term = next(((name, term) for name, term, since in reversed(picture.leaders) if since < at + 1), ("", 0))
-        is_outage = any(min(int(began), axis[-1]) <= at <= (ended or picture.now) for began, ended in picture.outages)
-        seconds.append(Second(picture.writes.get(at), one_line(name), term, is_outage))
+        name, term = next(((name, term) for name, term, since in reversed(snapshot.leaders) if since < at + 1), ("", 0))
+        is_outage = any(min(int(began), axis[-1]) <= at <= (ended or snapshot.now) for began, ended in snapshot.outages)
+        seconds.append(Second(snapshot.writes.get(at), one_line(name), term, is_outage))
     return seconds
 
 
-def connection_seconds(picture: Picture) -> list[ByService | None]:
+def connection_seconds(snapshot: ClusterSnapshot) -> list[ByService | None]:
     """Return the connections of the same seconds. None means that the host may not have been counting."""
-    first = min(picture.connections)
-    last = picture.now if picture.host_answers else max(picture.connections)
-    return [picture.connections.get(at, {}) if first <= at <= last else None for at in picture.last_minute]
+    first = min(snapshot.connections)
+    last = snapshot.now if snapshot.host_answers else max(snapshot.connections)
+    return [snapshot.connections.get(at, {}) if first <= at <= last else None for at in snapshot.last_minute]
 
 
-def _last_outage_legend(picture: Picture) -> list[Span]:
-    began, ended = max(picture.outages, key=lambda outage: outage[0], default=(0.0, 0.0))
+def _last_outage_legend(snapshot: ClusterSnapshot) -> list[Span]:
+    began, ended = max(snapshot.outages, key=lambda outage: outage[0], default=(0.0, 0.0))
     if ended is None:
         return [(" ╳ stopped ", "bad")]
-    is_recent = picture.now - ended < GRAPH_SECONDS
+    is_recent = snapshot.now - ended < GRAPH_SECONDS
     return [(" ╳", "bad"), (f" last gap {format_duration(ended - began)} ", "quiet")] if is_recent else []

@@ -63,13 +63,13 @@ def test_the_journals_let_a_later_console_go_back_to_a_failure(cluster: RealClus
     list(prepend_journals(travel.timeline, manifest, journals, time.time()))
     travel.go_to(f"fault kill {old}")
     then = travel.hold()
-    assert then.picture.node(old).condition is NodeCondition.KILLED
-    assert then.picture.service("web") is not None
+    assert then.snapshot.node(old).condition is NodeCondition.KILLED
+    assert then.snapshot.service("web") is not None
     assert "put colour = green" in str(then.log.nodes[old].lines)
     travel.go_to(f"{old} election candidate of term")
     while travel.hold().event.node != old or travel.hold().event.data.get("role") != "candidate":
         travel.step_to_event(-1)
-    assert travel.hold().picture.node(old).condition is NodeCondition.CANDIDATE
+    assert travel.hold().snapshot.node(old).condition is NodeCondition.CANDIDATE
 
 
 @pytest.mark.slow
