@@ -19,6 +19,7 @@ pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 MEMBERS = ("nats1", "nats2", "nats3")
 REPLY_TIMEOUT_S = 1.0
+STREAM_INFO = "$JS.API.STREAM.INFO.orders"
 SERVICE = """
 [services.{name}]
 command = [
@@ -69,6 +70,16 @@ class Nats:
         stream = json.dumps({"name": "orders", "subjects": ["order"], "num_replicas": 3, "storage": "file"})
         wait_for("the stream", lambda: self.ask("nats1", "$JS.API.STREAM.CREATE.orders", stream))
 
+    def wait_until_in_sync(self, member: str) -> str:
+        """Wait until the stream has a leader and both followers are current. Return the leader."""
+
+        def leader_if_in_sync() -> str | None:
+            group = self.ask(member, STREAM_INFO, "").get("cluster", {})
+            current = [replica for replica in group.get("replicas", []) if replica["current"]]
+            return group.get("leader") if len(current) == 2 else None
+
+        return wait_for("three current replicas", leader_if_in_sync)
+
     def publish(self, member: str, text: str) -> None:
         number = wait_for(f"the acknowledgement of {text}", lambda: self.ask(member, "order", text))["seq"]
         assert number not in self.acknowledged
@@ -89,23 +100,32 @@ def test_jetstream_starts_and_keeps_its_messages_through_faults_and_replacements
     nats.create_stream()
     nats.publish("nats1", "at first")
 
-    cluster.run("partition", "nats1", "/", "nats2", "nats3")
-    assert not nats.ask("nats1", "order", "to the minority")
-    nats.publish("nats2", "during the partition")
+    # The replicas of NATS 2.9 can diverge if a leader is deposed while it has an uncommitted message.
+    # So the minority is a follower, and nothing is published while a member rejoins.
+    leader = nats.wait_until_in_sync("nats1")
+    isolated, connected = (member for member in MEMBERS if member != leader)
+    cluster.run("partition", isolated, "/", leader, connected)
+    nats.publish(connected, "during the partition")
+    assert not nats.ask(isolated, "$JS.API.STREAM.MSG.GET.orders", json.dumps({"seq": max(nats.acknowledged)}))
     cluster.run("heal")
-    nats.publish("nats1", "after the partition")
+    leader = nats.wait_until_in_sync(isolated)
+    nats.publish(isolated, "after the partition")
 
-    cluster.run("kill", "--yes", "nats2")
-    nats.publish("nats3", "after the kill")
+    cluster.run("kill", "--yes", leader)
+    survivor = next(member for member in MEMBERS if member != leader)
+    nats.publish(survivor, "after the kill")
+    nats.wait_until_in_sync(survivor)
 
     (cluster.directory / "cluster.toml").write_text(project.replace('VERSION = "1"', 'VERSION = "2"'))
     for member in MEMBERS:
         before = {name: cluster.wait_running(name, 1) for name in MEMBERS}
         cluster.run("up", "-d", member)
         assert [name for name in MEMBERS if cluster.running(name) != before[name]] == [member]
+        nats.wait_until_in_sync(member)
         nats.publish(member, f"after the replacement of {member}")
 
     cluster.run("down")
     cluster.run("up", "-d")
+    nats.wait_until_in_sync("nats3")
     nats.publish("nats3", "after down and up")
     assert {number: nats.read("nats2", number) for number in nats.acknowledged} == nats.acknowledged
