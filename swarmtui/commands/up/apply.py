@@ -52,7 +52,7 @@ async def apply_and_wait(
     """
     project, limit_s = deployment.project, deployment.options.timeout_s
     progress = UpProgress(context.out, deployment.manifest.name)
-    applied, refused = False, 0
+    is_applied, refused_count = False, 0
     with trio.move_on_after(limit_s) as timeout:
 
         def extend_deadline(progress_at: float) -> None:
@@ -67,39 +67,39 @@ async def apply_and_wait(
             await startup.retry_until_reachable(startup.wait_for_holds)
             extend_deadline(trio.current_time())
         file = project.file_to_apply
-        awaited = file.services if file is not None else None
+        awaited_services = file.services if file is not None else None
         # Set up the health wait before applying the file: a service can fail while others are still being written.
-        health = HealthWait(context, project.env_file, deployment.options, progress, awaited, extend_deadline)
+        health = HealthWait(context, project.env_file, deployment.options, progress, awaited_services, extend_deadline)
         has_written = True
         if file is None:
             await release_held_services(context)
         else:
             tables = await startup.retry_until_reachable(partial(read_snapshot, context, file))
-            refused = _compare_settings(context, deployment, file, tables)
+            refused_count = _compare_settings(context, deployment, file, tables)
             rejections = await _apply_file(context, deployment, plan, file, tables)
-            refused += rejections.count
+            refused_count += rejections.count
             progress.mark_rejected(rejections.services)
             has_written = not deployment.was_running or (await fetch(context, "cluster")).index != tables.index
-        applied = True
+        is_applied = True
         on_applied()
         with trio.move_on_after(health_timeout_s):
             outcome = await health.wait(has_written=has_written)
-            untried = set(awaited or ())
-            while outcome.troubles and (lost := await start_lost_services(context, untried)):
-                untried -= lost
+            untried_services = set(awaited_services or ())
+            while outcome.troubles and (lost_services := await start_lost_services(context, untried_services)):
+                untried_services -= lost_services
                 outcome = await health.wait()
             progress.finish()
             for failure in outcome.failures:
                 context.out.show(failure)
-            context.out.show(Line(await final_status_line(context, outcome, refused)))
-            return refused + len(outcome.failures)
+            context.out.show(Line(await final_status_line(context, outcome, refused_count)))
+            return refused_count + len(outcome.failures)
     progress.finish()
     fail_if_cluster_stopped(context)
-    reasons = "; ".join(health.reasons if applied and health.reasons else startup.reasons)
-    if applied and health_timeout_s < math.inf:
+    reasons = "; ".join(health.reasons if is_applied and health.reasons else startup.reasons)
+    if is_applied and health_timeout_s < math.inf:
         context.out.show(Note(f"not healthy yet: {reasons}"))
-        return refused
-    if not applied and (advice := await quorum_advice(context.cluster)):
+        return refused_count
+    if not is_applied and (advice := await quorum_advice(context.cluster)):
         reasons += f"; {advice}"
     raise CommandFailed(
         f"not healthy after {limit_s:g} s: {reasons}",
@@ -140,22 +140,22 @@ def _has_kept_files(deployment: Deployment) -> bool:
     project = deployment.project
     if project.selection is None or project.selection.files == project.selection.defaults:
         return True
-    kept = [project.base / name for name in read_kept_files(project.directory, deployment.manifest).names]
-    return {path.resolve() for path in kept if path.exists()} <= {path.resolve() for path in project.paths}
+    kept_paths = [project.base / name for name in read_kept_files(project.directory, deployment.manifest).names]
+    return {path.resolve() for path in kept_paths if path.exists()} <= {path.resolve() for path in project.paths}
 
 
 def _compare_settings(context: Context, deployment: Deployment, file: ClusterFile, tables: TableSnapshot) -> int:
     for line in describe_node_differences(file, deployment.manifest, tables.nodes):
         context.out.show(Note(line))
     # A limit that was changed by hand is not reported while the file has the one that the cluster began with.
-    limits = (deployment.manifest.task_history_limit, *(one.task_history_limit for one in tables.clusters))
+    limits = (deployment.manifest.task_history_limit, *(cluster.task_history_limit for cluster in tables.clusters))
     if file.task_history_limit not in limits:
         update = f"swarmtui docker swarm update --task-history-limit {file.task_history_limit}"
         context.out.show(Note(f"the file's task_history_limit differs from the cluster's; run: {update}"))
     if not deployment.project.is_packaged:  # the built-in file changes with a release, and not by the user's hand
         for line in describe_tuning_differences(file, deployment.manifest):
             context.out.show(Note(line))
-    settings = describe_setting_differences(file, deployment.manifest, deployment.project.is_second_file)
-    for line in settings:
+    setting_errors = describe_setting_differences(file, deployment.manifest, deployment.project.is_second_file)
+    for line in setting_errors:
         context.out.show(Failure(line))
-    return len(settings)
+    return len(setting_errors)

@@ -156,11 +156,11 @@ async def _preload_next_step() -> None:
 async def _upgrade_if_older(context: Context, directory: Path, name: str, timeout_s: float) -> None:
     """Restart a cluster that runs an older version, unless the user declines. Raises CommandFailed if it is newer."""
     async with context.machine.connect(directory) as cluster:
-        running = (await cluster.host.report()).version
-    if rank(running) == rank(__version__):
+        host_version = (await cluster.host.report()).version
+    if rank(host_version) == rank(__version__):
         return
-    runs = f"{name} runs swarmtui {running}" if running else f"{name} runs an older swarmtui"
-    if refusal := version_refusal(name, running):  # the host had not answered when the plan was made
+    runs = f"{name} runs swarmtui {host_version}" if host_version else f"{name} runs an older swarmtui"
+    if refusal := version_refusal(name, host_version):  # the host had not answered when the plan was made
         raise refusal.error
     if context.confirm is not None and not context.confirm(
         f"{runs}, and this is {__version__}. Restart it with its data? Its tasks stop for about 3 s."

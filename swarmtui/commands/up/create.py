@@ -87,16 +87,16 @@ def _record_project(context: Context, options: UpOptions, project: LoadedProject
     remember_cluster(directory, context.machine.manifest(directory), engines)
 
 
-def _record_skipped_services(options: UpOptions, project: LoadedProject, running: bool, *, existed: bool) -> None:
+def _record_skipped_services(options: UpOptions, project: LoadedProject, is_running: bool, *, existed: bool) -> None:
     """Record, for the cluster's next start, which services must stay stopped, and that the others wait for `up`.
 
     Services deleted from the file stay stopped, unless the cluster is running now or is being restored from a backup.
     """
     file = project.file
-    others = file.others if file is not None and (options.names or not running) else ()
-    is_whole = file is not None and bool(project.paths) and not running and not project.is_restore
-    record_left_out(project.directory, others, (*project.services, *others) if is_whole else None)
-    record_holds_pending(project.directory, not running and (existed or project.copied is not None))
+    unselected = file.others if file is not None and (options.names or not is_running) else ()
+    lists_all_services = file is not None and bool(project.paths) and not is_running and not project.is_restore
+    record_left_out(project.directory, unselected, (*project.services, *unselected) if lists_all_services else None)
+    record_holds_pending(project.directory, not is_running and (existed or project.copied is not None))
 
 
 def _create_cluster(context: Context, project: LoadedProject) -> None:
@@ -117,15 +117,17 @@ def _create_cluster(context: Context, project: LoadedProject) -> None:
         _warn_of_lost_secrets(context, project)
         prune_records(context.wall())
         return
-    found = context.machine.manifest(project.directory)
-    context.out.show(Line(f"found cluster {_describe_cluster(found)}; another swarmtui up has just created it"))
+    manifest = context.machine.manifest(project.directory)
+    context.out.show(Line(f"found cluster {_describe_cluster(manifest)}; another swarmtui up has just created it"))
 
 
 def _warn_of_lost_secrets(context: Context, project: LoadedProject) -> None:
     """Warn about each secret that has no value in the backup, unless the project's file provides it again."""
-    again = {one.name for one in project.file.sources if not one.external} if project.file is not None else set()
+    provided_names = (
+        {source.name for source in project.file.sources if not source.external} if project.file is not None else set()
+    )
     for name in project.backup.lost_secrets if project.backup is not None else ():
-        if name not in again:
+        if name not in provided_names:
             what = f"secret {name} has no value because the backup was saved without --with-secrets"
             context.out.show(Note(f"{what}; set it again with: swarmtui secret update {name} FILE"))
 

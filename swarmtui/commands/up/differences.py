@@ -16,7 +16,7 @@ from swarmtui.project.cluster_file import ClusterFile, NodeDefinition
 
 def describe_setting_differences(file: ClusterFile, manifest: Manifest, is_second_file: bool) -> list[str]:
     """Return an error message if the file changes settings that are fixed when a cluster is created."""
-    fixed = (
+    fixed_settings = (
         ("name", file.name, manifest.name),
         ("profile", file.profile, manifest.profile),
         ("raft", attrs.evolve(file.raft, **_tuning(manifest.raft)), manifest.raft),
@@ -26,26 +26,28 @@ def describe_setting_differences(file: ClusterFile, manifest: Manifest, is_secon
         ("restart_delay_after_death", file.restart_delay_after_death_s, manifest.restart_delay_after_death_s),
         ("task_ports", file.task_ports, manifest.task_ports),
     )
-    different = [key for key, wanted, actual in fixed if wanted != actual]
-    return _describe_different(different, fixed_settings_advice(is_second_file))
+    differing_keys = [key for key, file_value, cluster_value in fixed_settings if file_value != cluster_value]
+    return _describe_different(differing_keys, fixed_settings_advice(is_second_file))
 
 
 def describe_tuning_differences(file: ClusterFile, manifest: Manifest) -> list[str]:
     """Return a note if the file changes fixed settings that affect only how quickly the cluster recovers."""
-    actual = _tuning(manifest.raft)
-    different = [f"raft.{key}" for key, wanted in _tuning(file.raft).items() if wanted != actual[key]]
-    return _describe_different(different, "the cluster keeps the settings that it was created with")
+    cluster_tuning = _tuning(manifest.raft)
+    differing_keys = [
+        f"raft.{key}" for key, file_value in _tuning(file.raft).items() if file_value != cluster_tuning[key]
+    ]
+    return _describe_different(differing_keys, "the cluster keeps the settings that it was created with")
 
 
 def _tuning(raft: RaftSettings) -> dict[str, Any]:
     return {"hurry": raft.hurry, "keep_entries": raft.keep_entries}
 
 
-def _describe_different(different: Sequence[str], advice: str) -> list[str]:
-    if not different:
+def _describe_different(differing_keys: Sequence[str], advice: str) -> list[str]:
+    if not differing_keys:
         return []
-    verb = "differs" if len(different) == 1 else "differ"
-    return [f"the file's {', '.join(different)} {verb} from the cluster's; {advice}"]
+    verb = "differs" if len(differing_keys) == 1 else "differ"
+    return [f"the file's {', '.join(differing_keys)} {verb} from the cluster's; {advice}"]
 
 
 def describe_node_differences(file: ClusterFile, manifest: Manifest, nodes: Sequence[Node]) -> list[str]:
@@ -59,7 +61,7 @@ def describe_node_differences(file: ClusterFile, manifest: Manifest, nodes: Sequ
 
 
 def _node_differences(
-    definitions: Sequence[NodeDefinition], entries: Sequence[NodeEntry], stored: Mapping[str, Node]
+    definitions: Sequence[NodeDefinition], entries: Sequence[NodeEntry], stored_nodes: Mapping[str, Node]
 ) -> list[str]:
     lines = []
     by_name = {entry.name: entry for entry in entries}
@@ -77,7 +79,7 @@ def _node_differences(
         entry = by_name.get(definition.name)
         if entry is None:
             continue
-        role = stored[entry.id].spec.role if entry.id in stored else entry.role
+        role = stored_nodes[entry.id].spec.role if entry.id in stored_nodes else entry.role
         if definition.role is not role:
             verb = "promote" if definition.role is NodeRole.MANAGER else "demote"
             lines.append(
@@ -87,16 +89,18 @@ def _node_differences(
             move = f"swarmtui node update --address {definition.address} {definition.name}"
             commands = f"swarmtui stop {definition.name} && {move} && swarmtui start {definition.name}"
             lines.append(f"{definition.name} has a different address in the file; run: {commands}")
-        spec = stored[entry.id].spec if entry.id in stored else None
+        spec = stored_nodes[entry.id].spec if entry.id in stored_nodes else None
         availability = {entry.availability, spec.availability if spec else entry.availability}
         if "availability" in definition.written and definition.availability not in availability:
             command = f"swarmtui node update --availability {definition.availability} {definition.name}"
             lines.append(f"{definition.name} has availability {definition.availability} in the file; run: {command}")
         labels = {**entry.labels, **(spec.labels if spec else {})}
-        own = {key: value for key, value in definition.labels.items() if f"labels.{key}" in definition.written}
-        added = {key: value for key, value in own.items() if labels.get(key) != value}
-        if added:
-            options = " ".join(f"--label-add {key}={value}" for key, value in added.items())
+        written_labels = {
+            key: value for key, value in definition.labels.items() if f"labels.{key}" in definition.written
+        }
+        changed_labels = {key: value for key, value in written_labels.items() if labels.get(key) != value}
+        if changed_labels:
+            options = " ".join(f"--label-add {key}={value}" for key, value in changed_labels.items())
             update = f"swarmtui node update {options} {definition.name}"
             lines.append(f"{definition.name} has different labels in the file; run: {update}")
     return lines

@@ -93,10 +93,10 @@ async def describe_existing_data(
 
 async def _orphan_volume_notes(context: Context, engine: Engine, manifest: Manifest) -> list[str]:
     """Report volumes left by an unregistered cluster of the same name, which may have been moved and not deleted."""
-    known = {manifest.id[:8], *(cluster.id[:8] for cluster in context.machine.clusters())}
+    known_ids = {manifest.id[:8], *(cluster.id[:8] for cluster in context.machine.clusters())}
     pattern = re.compile(rf"{re.escape(manifest.name)}-([a-z0-9]{{8}})_.+")
     names = (one["Name"] for one in await engine.list_volumes({}))
-    orphans = [name for name in names if (match := pattern.fullmatch(name)) and match[1] not in known]
+    orphans = [name for name in names if (match := pattern.fullmatch(name)) and match[1] not in known_ids]
     earlier = f"an earlier cluster named {manifest.name} left volumes that this one does not use"
     return [f"{earlier}: {', '.join(orphans)}; {HOW_TO_USE}"] if orphans else []
 

@@ -123,8 +123,8 @@ async def survey_data(context: Context, project: LoadedProject, state: Directory
     if state is DirectoryState.NO_CLUSTER:
         project = await _with_compose_volumes_decided(context, project)
     manifest, file = _manifest_after_creation(context, project, state), project.file
-    renamed = find_changed_volume_names(project.directory, file) if file is not None else []
-    facts = DataFacts(name=manifest.name, state=state, identity=project.identity, missing=tuple(renamed))
+    rename_problems = find_changed_volume_names(project.directory, file) if file is not None else []
+    facts = DataFacts(name=manifest.name, state=state, identity=project.identity, missing=tuple(rename_problems))
     notes = project.identity.notes if project.identity is not None else ()
     if file is None or not project.has_containers:
         return DataSurvey(facts, project, notes)
@@ -132,10 +132,12 @@ async def survey_data(context: Context, project: LoadedProject, state: Directory
 
     services, is_running = file.services.values(), state is DirectoryState.RUNNING
     network = await find_network_problem(context, services, manifest if is_running else None)
-    missing, warnings = await find_declared_volume_problems(context, services, project.base, manifest)
+    volume_problems, warnings = await find_declared_volume_problems(context, services, project.base, manifest)
     uses = await engine_facts.read_uses(context, project, manifest, shared_volumes_of(file))
     existing = [] if is_running else await engine_facts.describe_existing_data(context, project, manifest, state)
-    facts = attrs.evolve(facts, uses=tuple(uses), missing=tuple(filter(None, (network, *missing, *renamed))))
+    facts = attrs.evolve(
+        facts, uses=tuple(uses), missing=tuple(filter(None, (network, *volume_problems, *rename_problems)))
+    )
     return DataSurvey(facts, project, (*notes, *warnings, *existing, *warning_texts(uses)))
 
 
@@ -163,10 +165,10 @@ async def _with_compose_volumes_decided(context: Context, project: LoadedProject
     file = project.file
     if file is None or not file.compose_project or project.backup is not None:
         return project
-    others = (context.machine.manifest(one.directory) for one in context.machine.clusters())
+    manifests = (context.machine.manifest(cluster.directory) for cluster in context.machine.clusters())
     checkout = Checkout(
         are_volumes_taken=any(
-            one.uses_compose_volumes and one.compose_project == file.compose_project for one in others
+            manifest.uses_compose_volumes and manifest.compose_project == file.compose_project for manifest in manifests
         ),
         is_linked_worktree=_name_in_main_worktree(context, project) == file.compose_project,
     )
@@ -174,18 +176,20 @@ async def _with_compose_volumes_decided(context: Context, project: LoadedProject
         from swarmtui.commands.up.engine_facts import with_compose_history  # loads an HTTP client
 
         checkout = await with_compose_history(context, checkout, file.compose_project, project.base)
-    gets_them = gets_compose_volumes(checkout)
-    is_linked = checkout.is_linked_worktree and not gets_them
-    return attrs.evolve(project, file=attrs.evolve(file, uses_compose_volumes=gets_them, is_linked_worktree=is_linked))
+    gets_volumes = gets_compose_volumes(checkout)
+    is_linked = checkout.is_linked_worktree and not gets_volumes
+    return attrs.evolve(
+        project, file=attrs.evolve(file, uses_compose_volumes=gets_volumes, is_linked_worktree=is_linked)
+    )
 
 
 def _name_in_main_worktree(context: Context, project: LoadedProject) -> str | None:
     """Return the name that the same files give the project in Git's main worktree, if this is a linked one."""
-    if (main := in_main_worktree(project.base)) is None or context.place.project.name:
+    if (main_worktree := in_main_worktree(project.base)) is None or context.place.project.name:
         return None
-    files = tuple(main / os.path.relpath(path, project.base) for path in project.paths)
-    stated = stated_name(context, Selection(main / DIRECTORY_NAME, files))
-    return compose_name(stated.name if stated is not None else main.name)
+    files = tuple(main_worktree / os.path.relpath(path, project.base) for path in project.paths)
+    stated = stated_name(context, Selection(main_worktree / DIRECTORY_NAME, files))
+    return compose_name(stated.name if stated is not None else main_worktree.name)
 
 
 def _needs_images(file: ClusterFile) -> bool:

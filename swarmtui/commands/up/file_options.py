@@ -18,8 +18,8 @@ def with_up_options(context: Context, project: LoadedProject, options: UpOptions
     """Return the project as `up` is to start it. Raises CommandFailed if the options or its ports are invalid."""
     _check_service_names(project, options)
     project = _with_scale(project, options)
-    existing = context.machine.manifest(project.directory) if project.cluster_exists else None
-    file = with_timing_profile(project.file, options.timing, existing, project.is_second_file)
+    manifest = context.machine.manifest(project.directory) if project.cluster_exists else None
+    file = with_timing_profile(project.file, options.timing, manifest, project.is_second_file)
     if file is not None:
         refuse_port_conflicts(file.services)
     return attrs.evolve(project, file=file)

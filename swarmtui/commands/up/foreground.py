@@ -69,12 +69,12 @@ async def stay_in_foreground(context: Context, deployment: Deployment, start: St
     """
     directory = deployment.project.directory
     options, stopping, applied = deployment.options, trio.Event(), trio.Event()
-    code = 1 if options.awaits_exit else 0
+    exit_code = 1 if options.awaits_exit else 0
     fail_safe = attrs.evolve(context, out=_FailSafeOutput(context.out, stopping.set))
     quiet = attrs.evolve(fail_safe, out=_QuietOnShutdown(fail_safe.out, stopping))
-    began = context.wall()
+    started_at = context.wall()
     keeps_running = False
-    exits = ExitWatcher(began, options)
+    exits = ExitWatcher(started_at, options)
 
     async def run_until_down() -> None:
         try:
@@ -88,33 +88,33 @@ async def stay_in_foreground(context: Context, deployment: Deployment, start: St
         if stopping.is_set():
             return
         async with context.machine.connect(directory) as cluster, trio.open_nursery() as nursery:
-            inner = attrs.evolve(quiet, connected_cluster=cluster)
-            nursery.start_soon(watch_exits, inner)
-            nursery.start_soon(follow_output, inner)
+            connected = attrs.evolve(quiet, connected_cluster=cluster)
+            nursery.start_soon(watch_exits, connected)
+            nursery.start_soon(follow_output, connected)
             succeeded = await _run_until_stopping(
-                stopping, partial(_run_showing_errors, lambda one: bring_up(one, applied.set)), inner
+                stopping, partial(_run_showing_errors, lambda one: bring_up(one, applied.set)), connected
             )
             exits.cannot_start = not succeeded
             applied.set()
 
-    async def follow_output(inner: Context) -> None:
+    async def follow_output(connected: Context) -> None:
         await applied.wait()  # do not wait for health: the output matters most during a slow start
         while True:
-            await _run_showing_errors(partial(_follow_output, options, began), inner)
+            await _run_showing_errors(partial(_follow_output, options, started_at), connected)
             await trio.sleep(LOG_RETRY_S)
 
     async def watch_signals(signals: AsyncIterator[int]) -> None:
-        nonlocal code
+        nonlocal exit_code
         async for number in signals:
             if options.awaits_exit and not stopping.is_set():
-                code = SIGNALED + number
+                exit_code = SIGNALED + number
             stopping.set()
 
-    async def watch_exits(inner: Context) -> None:
-        nonlocal code, keeps_running
-        ended_with = await exits.watch(inner)
+    async def watch_exits(connected: Context) -> None:
+        nonlocal exit_code, keeps_running
+        service_exit_code = await exits.watch(connected)
         if not stopping.is_set():
-            code = ended_with
+            exit_code = service_exit_code
             keeps_running = not options.awaits_exit  # as in Compose, the end of an attached service stops no other
             stopping.set()
 
@@ -134,8 +134,8 @@ async def stay_in_foreground(context: Context, deployment: Deployment, start: St
             else:
                 await stop_project(context, fail_safe.out, deployment)
             nursery.cancel_scope.cancel()
-    if code:
-        raise SomeFailed(code)
+    if exit_code:
+        raise SomeFailed(exit_code)
 
 
 async def stop_project(context: Context, out: Output, deployment: Deployment) -> None:
@@ -175,9 +175,9 @@ async def _run_showing_errors(step: Step, context: Context) -> bool:
         return False
 
 
-async def _follow_output(options: UpOptions, began: float, context: Context) -> None:
+async def _follow_output(options: UpOptions, started_at: float, context: Context) -> None:
     """Follow the output since the command `began`. On a running cluster, older lines would pass for this run's."""
     arguments = Arguments.of(
-        LOG_OPTIONS, follow=True, since=lambda _: began, raw=options.no_log_prefix, timestamps=options.timestamps
+        LOG_OPTIONS, follow=True, since=lambda _: started_at, raw=options.no_log_prefix, timestamps=options.timestamps
     )
     await show_logs(context, arguments, options.attach, (TargetKind.SERVICE,))

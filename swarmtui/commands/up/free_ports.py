@@ -35,39 +35,39 @@ async def apply_with_free_port(
     if spec is None:
         return await apply_project(context, request, tables, record_project)
     config = spec.endpoint_spec.ports[0]
-    usual, last = config.published_port, config.published_port + PORTS_TRIED_MAX
+    usual_port, last_port = config.published_port, config.published_port + PORTS_TRIED_MAX
     same_name = (service for service in tables.services if service.name == spec.name)
     before = [port.published_port for one in same_name for port in (one.file_spec or one.spec).endpoint_spec.ports]
-    port = before[0] if before else await _next_free_port(context, usual, last)
+    port = before[0] if before else await _next_free_port(context, usual_port, last_port)
     async for _ in Poller():
-        moved = attrs.evolve(spec, endpoint_spec=EndpointSpec((attrs.evolve(config, published_port=port),)))
-        file = attrs.evolve(request.file, services={**services, spec.name: moved})
+        moved_spec = attrs.evolve(spec, endpoint_spec=EndpointSpec((attrs.evolve(config, published_port=port),)))
+        file = attrs.evolve(request.file, services={**services, spec.name: moved_spec})
         rejections = await apply_project(context, replace(request, file=file), tables, record_project)
-        if rejections.count or port >= last:
+        if rejections.count or port >= last_port:
             return rejections
         if not await _is_port_taken(context, port):
             break
-        port = await _next_free_port(context, port + 1, last)
+        port = await _next_free_port(context, port + 1, last_port)
         request = replace(request, recreate=NO_RENEWAL)
         tables = await read_snapshot(context, file)
-    if port != usual:
-        context.out.show(Note(f"port {usual} was taken: {spec.name} is at http://127.0.0.1:{port}"))
+    if port != usual_port:
+        context.out.show(Note(f"port {usual_port} was taken: {spec.name} is at http://127.0.0.1:{port}"))
     return rejections
 
 
-async def _next_free_port(context: Context, port: int, last: int) -> int:
-    while port < last and await context.machine.is_port_open(port):
+async def _next_free_port(context: Context, port: int, last_port: int) -> int:
+    while port < last_port and await context.machine.is_port_open(port):
         port += 1
     return port
 
 
 async def _is_port_taken(context: Context, port: int) -> bool:
     services = (await fetch(context, "service")).services
-    if not any(one.published_port == port for service in services for one in service.spec.endpoint_spec.ports):
+    if not any(config.published_port == port for service in services for config in service.spec.endpoint_spec.ports):
         return False  # the user has changed the port by hand
     with trio.move_on_after(LISTEN_LIMIT_S):
         async for _ in Poller():
-            for one in (await context.cluster.host.report()).published:
-                if one.port == port and (one.listening or one.trouble):
-                    return one.is_taken
+            for published in (await context.cluster.host.report()).published:
+                if published.port == port and (published.listening or published.trouble):
+                    return published.is_taken
     return False

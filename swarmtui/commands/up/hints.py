@@ -50,13 +50,13 @@ def hosts_hint(services: Mapping[str, ServiceSpec], hosts: Path = HOSTS) -> str:
 
 def _addressed_services(services: Mapping[str, ServiceSpec]) -> set[str]:
     """Return the services that appear as `name:port` in another service's command or environment."""
-    found: set[str] = set()
+    hosts: set[str] = set()
     for name, spec in services.items():
         if spec.task_template.is_container:
             continue  # containers resolve service names through the engine
         container = spec.task_template.container_spec
-        found |= {host for host in _host_names_in((*container.args, *container.env)) if host != name}
-    return found & services.keys()
+        hosts |= {host for host in _host_names_in((*container.args, *container.env)) if host != name}
+    return hosts & services.keys()
 
 
 def _host_names_in(texts: Iterable[str]) -> set[str]:

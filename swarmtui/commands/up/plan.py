@@ -84,12 +84,12 @@ def plan_up(facts: UpFacts, options: UpOptions) -> UpPlan | CommandRefusal:
         steps += (Prepare.CLAIM_NAMES,)
     is_running = facts.data.state is DirectoryState.RUNNING
     may_upgrade = is_running and facts.host_version != __version__
-    can_wait = facts.has_file and is_running and not may_upgrade  # a host reads the markers when it starts
+    defers_steps = facts.has_file and is_running and not may_upgrade  # a host reads the markers when it starts
     return UpPlan(
         provides_images=facts.needs_images or (bool(options.pull) and facts.has_containers),
-        prepare=() if can_wait else steps,
+        prepare=() if defers_steps else steps,
         may_upgrade=may_upgrade,
-        once_accepted=steps if can_wait else (),
+        once_accepted=steps if defers_steps else (),
     )
 
 

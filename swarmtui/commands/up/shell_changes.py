@@ -31,15 +31,15 @@ _NOT_FOR_TASKS = re.compile(
 def changed_shell_note(project: LoadedProject, shell: Mapping[str, str]) -> str:
     """Return a warning if the project's processes would get other values from `shell` than from the host, or ""."""
     templates = (spec.task_template for spec in project.services.values())
-    processes = [one.container_spec for one in templates if not one.is_container]
+    processes = [template.container_spec for template in templates if not template.is_container]
     if project.file is None or not processes or not (inherited := _host_environment(project)):
         return ""
     dot_env, secret = read_dot_env(project.env_file.parent, shell)[0], secret_variables(project.file.sources)
     names: set[str] = set()
     for process in processes:
-        own = [entry.partition("=")[0] for entry in process.env]
+        set_by_service = [entry.partition("=")[0] for entry in process.env]
         from_dot_env = () if NO_DOT_ENV_LABEL in process.labels else dot_env
-        names |= changed_variables(inherited, shell, {*own, *from_dot_env, *secret})
+        names |= changed_variables(inherited, shell, {*set_by_service, *from_dot_env, *secret})
     if not names:
         return ""
     shown = ", ".join([*sorted(names)[:NAMES_SHOWN_MAX], *(["…"] if len(names) > NAMES_SHOWN_MAX else [])])

@@ -29,13 +29,13 @@ async def take_back_volumes(context: Context, former: ClusterRecord, *, has_cont
         except (EngineAway, EngineRefused) as error:
             with suppress(NoEngine):  # only the engine that the tasks will use matters; another may be gone for good
                 if has_containers and address == find_engine(context.place.environment):
-                    why = unreachable_text(address, error) if isinstance(error, EngineAway) else error
-                    raise CommandFailed(f"cannot look for the volumes of the earlier cluster: {why}") from None
+                    reason = unreachable_text(address, error) if isinstance(error, EngineAway) else error
+                    raise CommandFailed(f"cannot look for the volumes of the earlier cluster: {reason}") from None
         else:
-            names += [one["Name"] for one in sorted(volumes, key=lambda one: one.get("CreatedAt") or "")]
+            names += [volume["Name"] for volume in sorted(volumes, key=lambda volume: volume.get("CreatedAt") or "")]
     await remove_leftovers(context, former)
     # A slot has several if `up -V` renewed it, or if its service was removed and created again. The newest wins.
     slots = {name: parse_slot_volume(former.adopted.get(name, name), former.manifest) for name in names}
     newest = {slot.key: name for name, slot in slots.items() if slot is not None}
-    outdated = {name: stand_in for name, stand_in in former.adopted.items() if stand_in not in newest}
+    outdated = {name: slot_key for name, slot_key in former.adopted.items() if slot_key not in newest}
     return attrs.evolve(former, adopted=outdated | {name: key for key, name in newest.items()})

@@ -26,7 +26,7 @@ from swarmtui.objects.specs import Mount, ServiceSpec, replicas_of
 async def claim_names(context: Context, project: LoadedProject, *, was_running: bool) -> None:
     """Create the named volumes, and report the name conflicts of what the cluster does not have yet."""
     manifest = context.machine.manifest(project.directory)
-    services = [one for one in project.services.values() if one.task_template.is_container]
+    services = [service for service in project.services.values() if service.task_template.is_container]
     env, notes = first_node_environment(project, manifest), []
 
     async def claim(engine: Engine) -> None:
@@ -50,33 +50,33 @@ async def _other_compose_volume_notes(
     name = project.name_in_compose
     if not name or (name == manifest.compose_project and manifest.uses_compose_names):
         return []
-    composes, own = f"{name}_{mount.source}", (await find_volume(engine, mount, manifest)).name
+    compose_volume, cluster_volume = f"{name}_{mount.source}", (await find_volume(engine, mount, manifest)).name
     if (
-        composes == own
-        or await volume_owner(engine, composes, attrs.evolve(manifest, compose_project=name)) is not Owner.COMPOSE
+        compose_volume == cluster_volume
+        or await volume_owner(engine, compose_volume, attrs.evolve(manifest, compose_project=name)) is not Owner.COMPOSE
     ):
         return []
-    return [_describe_unused(composes, Owner.COMPOSE, own, mount)]
+    return [_describe_unused(compose_volume, Owner.COMPOSE, cluster_volume, mount)]
 
 
-def _describe_unused(unused: str, owner: Owner, own: str, mount: Mount) -> str:
-    taken = f"volume {unused} was created by {owner.value}, so this cluster uses {own}"
-    return f"{taken}; to use {unused}, set it as the `name` of {mount.source} under the top-level `volumes`"
+def _describe_unused(unused_name: str, owner: Owner, used_name: str, mount: Mount) -> str:
+    problem = f"volume {unused_name} was created by {owner.value}, so this cluster uses {used_name}"
+    return f"{problem}; to use {unused_name}, set it as the `name` of {mount.source} under the top-level `volumes`"
 
 
 async def _volume_notes(engine: Engine, mount: Mount, env: TaskEnvironment, *, running: bool) -> list[str]:
     """Warn if a volume lacks its Compose-style name, because a backup script may then save the wrong volume."""
-    volume, usual = await find_volume(engine, mount, env.manifest), compose_name(mount.source, env.manifest)
+    volume, usual_name = await find_volume(engine, mount, env.manifest), compose_name(mount.source, env.manifest)
     if running and volume.owner is not None:
         return []
     if not running and volume.owner is None:  # two new clusters may compete for the name, so create the volume now
         volume = await create_volume(engine, mount, engine_mount(mount, env), env)
-    if volume.name == usual:
+    if volume.name == usual_name:
         return []
-    if (owner := await volume_owner(engine, usual, env.manifest)) is None:
+    if (owner := await volume_owner(engine, usual_name, env.manifest)) is None:
         why = "is left to the main worktree" if env.manifest.is_linked_worktree else "was taken when it was created"
-        return [f"volume {mount.source} is named {volume.name}, because {usual} {why}"]
-    return [_describe_unused(usual, owner, volume.name, mount)]
+        return [f"volume {mount.source} is named {volume.name}, because {usual_name} {why}"]
+    return [_describe_unused(usual_name, owner, volume.name, mount)]
 
 
 async def _network_name_notes(engine: Engine, manifest: Manifest, services: Collection[ServiceSpec]) -> list[str]:
@@ -91,15 +91,15 @@ async def _network_name_notes(engine: Engine, manifest: Manifest, services: Coll
 
 
 async def _container_name_notes(engine: Engine, manifest: Manifest, services: Collection[ServiceSpec]) -> list[str]:
-    wanted = {name for service in services for name in _container_names(service, manifest)}
-    taken = set[str]()
-    for container in await engine.list_containers({}) if wanted else ():
+    wanted_names = {name for service in services for name in _container_names(service, manifest)}
+    taken_names = set[str]()
+    for container in await engine.list_containers({}) if wanted_names else ():
         labels = container.get("Labels") or {}
         if labels.get(CLUSTER) != manifest.id:
-            taken.update(name.lstrip("/") for name in container["Names"])
+            taken_names.update(name.lstrip("/") for name in container["Names"])
         elif container["State"] == "running":
-            wanted.discard(labels.get(NAME_LABEL, ""))
-    names = ", ".join(sorted(wanted & taken))
+            wanted_names.discard(labels.get(NAME_LABEL, ""))
+    names = ", ".join(sorted(wanted_names & taken_names))
     return [f"these container names are taken, so this cluster uses generated ones: {names}"] if names else []
 
 
