@@ -50,9 +50,11 @@ async def apply_and_wait(
     Raises CommandFailed after --wait-timeout without progress. After `health_timeout_s`, returns without an error even
     if the project is not healthy yet.
     """
-    project, limit_s = deployment.project, deployment.options.timeout_s
+    project = deployment.project
+    limit_s = deployment.options.timeout_s
     progress = UpProgress(context.out, deployment.manifest.name)
-    is_applied, refused_count = False, 0
+    is_applied = False
+    refused_count = 0
     with trio.move_on_after(limit_s) as timeout:
 
         def extend_deadline(progress_at: float) -> None:
@@ -85,7 +87,10 @@ async def apply_and_wait(
         with trio.move_on_after(health_timeout_s):
             outcome = await health.wait(has_written=has_written)
             untried_services = set(awaited_services or ())
-            while outcome.troubles and (lost_services := await start_lost_services(context, untried_services)):
+            while outcome.troubles:
+                lost_services = await start_lost_services(context, untried_services)
+                if not lost_services:
+                    break
                 untried_services -= lost_services
                 outcome = await health.wait()
             progress.finish()
@@ -99,8 +104,10 @@ async def apply_and_wait(
     if is_applied and health_timeout_s < math.inf:
         context.out.show(Note(f"not healthy yet: {reasons}"))
         return refused_count
-    if not is_applied and (advice := await quorum_advice(context.cluster)):
-        reasons += f"; {advice}"
+    if not is_applied:
+        advice = await quorum_advice(context.cluster)
+        if advice:
+            reasons += f"; {advice}"
     raise CommandFailed(
         f"not healthy after {limit_s:g} s: {reasons}",
         advice="the cluster is still running; check it with: swarmtui status",
@@ -137,6 +144,7 @@ async def _apply_file(
 
 
 def _has_kept_files(deployment: Deployment) -> bool:
+    """Whether the command reads all the files that the cluster keeps, or else just the default ones."""
     project = deployment.project
     if project.selection is None or project.selection.files == project.selection.defaults:
         return True
@@ -145,6 +153,7 @@ def _has_kept_files(deployment: Deployment) -> bool:
 
 
 def _compare_settings(context: Context, deployment: Deployment, file: ClusterFile, tables: TableSnapshot) -> int:
+    """Show where the file's settings and nodes differ from the cluster's, and return the number of errors."""
     for line in describe_node_differences(file, deployment.manifest, tables.nodes):
         context.out.show(Note(line))
     # A limit that was changed by hand is not reported while the file has the one that the cluster began with.

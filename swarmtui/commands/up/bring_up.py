@@ -53,10 +53,12 @@ async def prepare(context: Context, options: UpOptions, project: LoadedProject) 
     survey, plan = await _decide(context, options, project)
     if project.introduction:
         context.out.show(Line(project.introduction))
-    for note in (*(project.file.notes if project.file is not None else ()), *survey.notes):
+    file_notes = project.file.notes if project.file is not None else ()
+    for note in (*file_notes, *survey.notes):
         context.out.show(Note(note))
     if plan.provides_images:  # a build can take minutes, after which the facts may be outdated
-        survey, plan = await _decide(context, options, await provide_project_images(context, options, project))
+        project = await provide_project_images(context, options, project)
+        survey, plan = await _decide(context, options, project)
     deployment = await prepare_cluster(context, options, survey.project, survey.facts.state, plan.prepare)
     return replace(deployment, shared_data=tuple(warning_texts(survey.facts.uses))), plan
 
@@ -129,7 +131,8 @@ async def _apply_project(context: Context, deployment: Deployment, plan: UpPlan,
 
 
 async def _start_or_upgrade_host(context: Context, deployment: Deployment, plan: UpPlan) -> None:
-    directory, timeout_s = deployment.project.directory, deployment.options.timeout_s
+    directory = deployment.project.directory
+    timeout_s = deployment.options.timeout_s
     was_running = deployment.was_running
     context.interrupted = STILL_RUNNING if was_running else MAY_START
     await start_host(context, directory, timeout_s)

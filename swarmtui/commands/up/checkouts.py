@@ -16,7 +16,7 @@ LATER_CHECKOUT_S = 60.0
 class Checkout:
     are_volumes_taken: bool = False  # another cluster uses them
     compose_ran_here: bool = False  # a container of Compose's names this directory
-    compose_ran_elsewhere: bool = False  # one names another directory, which still exists
+    compose_ran_elsewhere: bool = False  # a container of Compose's names another directory, which still exists
     is_linked_worktree: bool = False  # and the main worktree's project has the same name
     younger_than_volumes_s: float = 0.0
 

@@ -70,7 +70,8 @@ async def provide_project_images(context: Context, options: UpOptions, project: 
 
 
 def _record_project(context: Context, options: UpOptions, project: LoadedProject, state: DirectoryState) -> None:
-    directory, is_running = project.directory, state is DirectoryState.RUNNING
+    directory = project.directory
+    is_running = state is DirectoryState.RUNNING
     remember_project_files(context, options, project, is_new=not state.has_cluster)
     _record_skipped_services(options, project, is_running, existed=state.has_cluster)
     update_run_marker(directory, for_run=options.for_run, is_new=not is_running)
@@ -123,13 +124,14 @@ def _create_cluster(context: Context, project: LoadedProject) -> None:
 
 def _warn_of_lost_secrets(context: Context, project: LoadedProject) -> None:
     """Warn about each secret that has no value in the backup, unless the project's file provides it again."""
-    provided_names = (
-        {source.name for source in project.file.sources if not source.external} if project.file is not None else set()
-    )
-    for name in project.backup.lost_secrets if project.backup is not None else ():
+    if project.backup is None:
+        return
+    sources = project.file.sources if project.file is not None else ()
+    provided_names = {source.name for source in sources if not source.external}
+    for name in project.backup.lost_secrets:
         if name not in provided_names:
-            what = f"secret {name} has no value because the backup was saved without --with-secrets"
-            context.out.show(Note(f"{what}; set it again with: swarmtui secret update {name} FILE"))
+            problem = f"secret {name} has no value because the backup was saved without --with-secrets"
+            context.out.show(Note(f"{problem}; set it again with: swarmtui secret update {name} FILE"))
 
 
 def _describe_cluster(manifest: Manifest) -> str:

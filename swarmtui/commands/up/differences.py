@@ -65,16 +65,15 @@ def _node_differences(
 ) -> list[str]:
     lines = []
     by_name = {entry.name: entry for entry in entries}
-    absent = (definition for definition in definitions if definition.name not in by_name)
-    lines += [
-        f"node {one.name} is in the file but not in the cluster; run: {_swarm_join_command(one)}" for one in absent
-    ]
+    for definition in definitions:
+        if definition.name not in by_name:
+            command = _swarm_join_command(definition)
+            lines.append(f"node {definition.name} is in the file but not in the cluster; run: {command}")
     defined_names = {definition.name for definition in definitions}
-    lines += [
-        f"node {name} is in the cluster but not in the file; run: swarmtui swarm leave {_leave_flags(known)}{name}"
-        for name, known in by_name.items()
-        if name not in defined_names
-    ]
+    for name in by_name:
+        if name not in defined_names:
+            command = f"swarmtui swarm leave {_leave_flags(by_name[name])}{name}"
+            lines.append(f"node {name} is in the cluster but not in the file; run: {command}")
     for definition in definitions:
         entry = by_name.get(definition.name)
         if entry is None:
@@ -112,7 +111,9 @@ def _leave_flags(entry: NodeEntry) -> str:
 
 def _swarm_join_command(definition: NodeDefinition) -> str:
     words = ["swarmtui swarm join", f"--role {definition.role}", f"--name {definition.name}"]
-    words += [f"--availability {definition.availability}"] if definition.availability is not Availability.ACTIVE else []
-    words += [f"--address {definition.address}"] if definition.address is not None else []
+    if definition.availability is not Availability.ACTIVE:
+        words.append(f"--availability {definition.availability}")
+    if definition.address is not None:
+        words.append(f"--address {definition.address}")
     words += [f"--label {key}={value}" for key, value in definition.labels.items()]
     return " ".join(words)

@@ -35,6 +35,7 @@ def _container_specs(services: Iterable[ServiceSpec]) -> list[ContainerSpec]:
 
 
 def named_mounts(services: Iterable[ServiceSpec]) -> list[Mount]:
+    """Return a mount for each named volume of the services' containers."""
     mounts = [mount for spec in _container_specs(services) for mount in spec.mounts if is_named_volume(mount)]
     return list({(mount.source, mount.external): mount for mount in mounts}.values())
 
@@ -47,7 +48,9 @@ def first_node_environment(project: LoadedProject, manifest: Manifest) -> TaskEn
 async def read_uses(
     context: Context, project: LoadedProject, manifest: Manifest, shared: SharedVolumes
 ) -> list[DataUse]:
-    specs, env = _container_specs(project.services.values()), first_node_environment(project, manifest)
+    """Return other containers' mounts of the project's volumes and directories."""
+    specs = _container_specs(project.services.values())
+    env = first_node_environment(project, manifest)
     return await ask_engine(context, lambda engine: find_data_uses(engine, specs, env, shared)) or []
 
 
@@ -56,15 +59,23 @@ async def with_compose_history(context: Context, checkout: Checkout, name: str, 
 
     async def ask(engine: Engine) -> Checkout:
         containers = await engine.list_containers({COMPOSE_PROJECT: name})
-        places = {directory_id(Path(place)) for one in containers if (place := one["Labels"].get(COMPOSE_DIRECTORY))}
-        volumes = [one for one in await engine.list_volumes({COMPOSE_PROJECT: name}) if CLUSTER not in one["Labels"]]
-        created = [datetime.fromisoformat(one["CreatedAt"]).timestamp() for one in volumes if one.get("CreatedAt")]
-        own = directory_id(base)
+        paths = (container["Labels"].get(COMPOSE_DIRECTORY) for container in containers)
+        compose_directories = {directory_id(Path(path)) for path in paths if path}
+        volumes = await engine.list_volumes({COMPOSE_PROJECT: name})
+        creation_times = [
+            datetime.fromisoformat(volume["CreatedAt"]).timestamp()
+            for volume in volumes
+            if CLUSTER not in volume["Labels"] and volume.get("CreatedAt")
+        ]
+        this_directory = directory_id(base)
+        younger_than_volumes_s = 0.0
+        if this_directory is not None and creation_times:
+            younger_than_volumes_s = this_directory.born_ns / 1e9 - max(creation_times)
         return attrs.evolve(
             checkout,
-            compose_ran_here=own in places,
-            compose_ran_elsewhere=bool(places - {own, None}),
-            younger_than_volumes_s=own.born_ns / 1e9 - max(created) if own is not None and created else 0.0,
+            compose_ran_here=this_directory in compose_directories,
+            compose_ran_elsewhere=bool(compose_directories - {this_directory, None}),
+            younger_than_volumes_s=younger_than_volumes_s,
         )
 
     return await ask_engine(context, ask) or checkout
@@ -77,12 +88,13 @@ async def describe_existing_data(
 
     async def ask(engine: Engine) -> list[str]:
         volumes = [await find_volume(engine, mount, manifest) for mount in named_mounts(project.services.values())]
-        composes = [one.name for one in volumes if one.owner is Owner.COMPOSE and manifest.uses_compose_volumes]
-        notes = [f"using volumes created by Docker Compose: {', '.join(composes)}"] if composes else []
-        if state is DirectoryState.DELETED and (
-            own := [one.name for one in volumes if one.owner is Owner.THIS_CLUSTER]
-        ):
-            notes.append(f"using the volumes of this directory's earlier cluster: {', '.join(own)}")
+        notes = []
+        compose_volumes = [volume.name for volume in volumes if volume.owner is Owner.COMPOSE]
+        if compose_volumes and manifest.uses_compose_volumes:
+            notes.append(f"using volumes created by Docker Compose: {', '.join(compose_volumes)}")
+        earlier_volumes = [volume.name for volume in volumes if volume.owner is Owner.THIS_CLUSTER]
+        if earlier_volumes and state is DirectoryState.DELETED:
+            notes.append(f"using the volumes of this directory's earlier cluster: {', '.join(earlier_volumes)}")
         if not state.has_cluster:
             notes += await _orphan_volume_notes(context, engine, manifest)
             notes += await _anonymous_volume_notes(engine, manifest)
@@ -95,19 +107,24 @@ async def _orphan_volume_notes(context: Context, engine: Engine, manifest: Manif
     """Report volumes left by an unregistered cluster of the same name, which may have been moved and not deleted."""
     known_ids = {manifest.id[:8], *(cluster.id[:8] for cluster in context.machine.clusters())}
     pattern = re.compile(rf"{re.escape(manifest.name)}-([a-z0-9]{{8}})_.+")
-    names = (one["Name"] for one in await engine.list_volumes({}))
-    orphans = [name for name in names if (match := pattern.fullmatch(name)) and match[1] not in known_ids]
-    earlier = f"an earlier cluster named {manifest.name} left volumes that this one does not use"
-    return [f"{earlier}: {', '.join(orphans)}; {HOW_TO_USE}"] if orphans else []
+    orphans = []
+    for volume in await engine.list_volumes({}):
+        match = pattern.fullmatch(volume["Name"])
+        if match and match[1] not in known_ids:
+            orphans.append(volume["Name"])
+    if not orphans:
+        return []
+    problem = f"an earlier cluster named {manifest.name} left volumes that this one does not use"
+    return [f"{problem}: {', '.join(orphans)}; {HOW_TO_USE}"]
 
 
 async def _anonymous_volume_notes(engine: Engine, manifest: Manifest) -> list[str]:
-    project = manifest.compose_project
-    containers = await engine.list_containers({COMPOSE_PROJECT: project}) if project else []
-    volumes = [
-        f"{mount['Name']} ({container['Names'][0].lstrip('/')}:{mount['Destination']})"
-        for container in containers
-        for mount in container.get("Mounts") or ()
-        if RANDOM_NAME.fullmatch(mount.get("Name") or "")
-    ]
+    if not manifest.compose_project:
+        return []
+    volumes = []
+    for container in await engine.list_containers({COMPOSE_PROJECT: manifest.compose_project}):
+        for mount in container.get("Mounts") or ():
+            if RANDOM_NAME.fullmatch(mount.get("Name") or ""):
+                container_name = container["Names"][0].lstrip("/")
+                volumes.append(f"{mount['Name']} ({container_name}:{mount['Destination']})")
     return [f"not using Docker Compose's anonymous volumes: {', '.join(volumes)}; {HOW_TO_USE}"] if volumes else []

@@ -56,25 +56,32 @@ async def read_up_facts(context: Context, project: LoadedProject) -> tuple[UpFac
     survey = await survey_data(context, project, state)
     services = project.file.services if project.file is not None else {}
     is_running = state is DirectoryState.RUNNING
-    is_writable = not state.has_cluster or os.access(project.directory, os.W_OK)
-    unwritable = "" if is_writable else f"{project.directory} is not writable: {permission_advice(project.directory)}"
+    permission_problem = ""
+    if state.has_cluster and not os.access(project.directory, os.W_OK):
+        permission_problem = f"{project.directory} is not writable: {permission_advice(project.directory)}"
+    port_problem = ""
+    if not is_running:
+        port_problem = await _find_port_problem(context, services, project.directory)
     facts = UpFacts(
         data=survey.facts,
         has_file=project.file_to_apply is not None,
         has_containers=project.has_containers,
         needs_images=project.file is not None and _needs_images(project.file),
         host_version=host_version,
-        permission_problem=unwritable,
-        port_problem="" if is_running else await _find_port_problem(context, services, project.directory),
+        permission_problem=permission_problem,
+        port_problem=port_problem,
     )
     earlier = earlier_cluster_beside_target(context, project.first_path) if project.first_path else None
-    hints = (
-        f"this is a new cluster; the one in {earlier} keeps its data, and --cluster selects it" if earlier else "",
-        "" if is_running else hosts_hint(services),
-        inactive_venv_note(project.base, project.services, context.place.environment),
-        changed_shell_note(project, context.place.environment) if is_running else "",
-        unwritable and f"{unwritable}; otherwise its managers will eventually fail",
-    )
+    hints = []
+    if earlier:
+        hints.append(f"this is a new cluster; the one in {earlier} keeps its data, and --cluster selects it")
+    if not is_running:
+        hints.append(hosts_hint(services))
+    hints.append(inactive_venv_note(project.base, project.services, context.place.environment))
+    if is_running:
+        hints.append(changed_shell_note(project, context.place.environment))
+    if permission_problem:
+        hints.append(f"{permission_problem}; otherwise its managers will eventually fail")
     return facts, attrs.evolve(survey, notes=(*survey.notes, *filter(None, hints)))
 
 
@@ -86,8 +93,10 @@ async def read_state(context: Context, project: LoadedProject) -> DirectoryState
     if project.copied is not None:
         return DirectoryState.COPY
     # A deleted cluster that is not taken back may still be stopping too, and holds the project's ports until then.
-    last = project.former or (None if project.cluster_exists else next(iter(former_clusters(project.base)), None))
-    has_ended = last is None or await wait_until_ended(context, last, project.directory)
+    former = project.former
+    if former is None and not project.cluster_exists:
+        former = next(iter(former_clusters(project.base)), None)
+    has_ended = former is None or await wait_until_ended(context, former, project.directory)
     if project.cluster_exists:  # checked last, because another `up` may have created it meanwhile
         return DirectoryState.RUNNING if context.machine.is_running(project.directory) else DirectoryState.STOPPED
     if not has_ended:
@@ -111,7 +120,8 @@ async def _ask_host(context: Context, project: LoadedProject) -> tuple[Directory
                 await trio.sleep(POLL_S)
                 state = await read_state(context, project)
             else:
-                return DirectoryState.STOPPING if report.is_shutting_down else DirectoryState.RUNNING, report.version
+                state = DirectoryState.STOPPING if report.is_shutting_down else DirectoryState.RUNNING
+                return state, report.version
     return state, None
 
 
@@ -122,7 +132,8 @@ async def survey_data(context: Context, project: LoadedProject, state: Directory
     """
     if state is DirectoryState.NO_CLUSTER:
         project = await _with_compose_volumes_decided(context, project)
-    manifest, file = _manifest_after_creation(context, project, state), project.file
+    manifest = _manifest_after_creation(context, project, state)
+    file = project.file
     rename_problems = find_changed_volume_names(project.directory, file) if file is not None else []
     facts = DataFacts(name=manifest.name, state=state, identity=project.identity, missing=tuple(rename_problems))
     notes = project.identity.notes if project.identity is not None else ()
@@ -130,15 +141,18 @@ async def survey_data(context: Context, project: LoadedProject, state: Directory
         return DataSurvey(facts, project, notes)
     from swarmtui.commands.up import engine_facts  # loads an HTTP client
 
-    services, is_running = file.services.values(), state is DirectoryState.RUNNING
-    network = await find_network_problem(context, services, manifest if is_running else None)
+    services = file.services.values()
+    is_running = state is DirectoryState.RUNNING
+    running_manifest = manifest if is_running else None
+    network_problem = await find_network_problem(context, services, running_manifest)
     volume_problems, warnings = await find_declared_volume_problems(context, services, project.base, manifest)
     uses = await engine_facts.read_uses(context, project, manifest, shared_volumes_of(file))
-    existing = [] if is_running else await engine_facts.describe_existing_data(context, project, manifest, state)
-    facts = attrs.evolve(
-        facts, uses=tuple(uses), missing=tuple(filter(None, (network, *volume_problems, *rename_problems)))
-    )
-    return DataSurvey(facts, project, (*notes, *warnings, *existing, *warning_texts(uses)))
+    existing_data_notes = []
+    if not is_running:
+        existing_data_notes = await engine_facts.describe_existing_data(context, project, manifest, state)
+    problems = (network_problem, *volume_problems, *rename_problems)
+    facts = attrs.evolve(facts, uses=tuple(uses), missing=tuple(filter(None, problems)))
+    return DataSurvey(facts, project, (*notes, *warnings, *existing_data_notes, *warning_texts(uses)))
 
 
 def _manifest_after_creation(context: Context, project: LoadedProject, state: DirectoryState) -> Manifest:
@@ -185,7 +199,8 @@ async def _with_compose_volumes_decided(context: Context, project: LoadedProject
 
 def _name_in_main_worktree(context: Context, project: LoadedProject) -> str | None:
     """Return the name that the same files give the project in Git's main worktree, if this is a linked one."""
-    if (main_worktree := in_main_worktree(project.base)) is None or context.place.project.name:
+    main_worktree = in_main_worktree(project.base)
+    if main_worktree is None or context.place.project.name:
         return None
     files = tuple(main_worktree / os.path.relpath(path, project.base) for path in project.paths)
     stated = stated_name(context, Selection(main_worktree / DIRECTORY_NAME, files))
@@ -198,15 +213,20 @@ def _needs_images(file: ClusterFile) -> bool:
 
 async def _find_port_problem(context: Context, services: Mapping[str, ServiceSpec], directory: Path) -> str:
     """Describe a dependency's published port that another cluster holds, or return ""."""
-    needed_by = {other: name for name, others in dependency_graph(services.values()).items() for other in others}
+    graph = dependency_graph(services.values())
+    needed_by = {dependency: name for name, dependencies in graph.items() for dependency in dependencies}
     for name in sorted(needed_by.keys() & services.keys()):
-        fixed = (one for one in services[name].endpoint_spec.ports if not one.published_range)
-        for port in (one.published_port for one in fixed if one.protocol == "tcp"):
-            other = context.machine.cluster_at_port(port) if await context.machine.is_port_open(port) else None
-            if other is not None and not is_same_directory(other, directory):
+        for config in services[name].endpoint_spec.ports:
+            if config.published_range or config.protocol != "tcp":
+                continue
+            port = config.published_port
+            if not await context.machine.is_port_open(port):
+                continue
+            holder = context.machine.cluster_at_port(port)
+            if holder is not None and not is_same_directory(holder, directory):
                 return (
-                    f"port {port} of {name} is taken by the cluster in {other.parent}, and {needed_by[name]} "
+                    f"port {port} of {name} is taken by the cluster in {holder.parent}, and {needed_by[name]} "
                     "would connect to that cluster; publish another port, "
-                    f"or stop that cluster with: swarmtui down --cluster {shlex.quote(str(other.parent))}"
+                    f"or stop that cluster with: swarmtui down --cluster {shlex.quote(str(holder.parent))}"
                 )
     return ""

@@ -37,7 +37,9 @@ class _FailSafeOutput:
     """
 
     def __init__(self, out: Output, on_error: Callable[[], None]) -> None:
-        self._out, self._on_error, self._has_failed = out, on_error, False
+        self._out = out
+        self._on_error = on_error
+        self._has_failed = False
 
     def show(self, item: Item) -> None:
         if self._has_failed:
@@ -55,7 +57,8 @@ class _QuietOnShutdown:
     """An output that shows only task logs once shutdown has begun, because connection errors are expected then."""
 
     def __init__(self, out: Output, stopping: trio.Event) -> None:
-        self._out, self._stopping = out, stopping
+        self._out = out
+        self._stopping = stopping
 
     def show(self, item: Item) -> None:
         if isinstance(item, Document) or not self._stopping.is_set():
@@ -68,7 +71,9 @@ async def stay_in_foreground(context: Context, deployment: Deployment, start: St
     Raises SomeFailed with that service's exit code unless it is 0. A run that is cut short never counts as a success.
     """
     directory = deployment.project.directory
-    options, stopping, applied = deployment.options, trio.Event(), trio.Event()
+    options = deployment.options
+    stopping = trio.Event()
+    applied = trio.Event()
     exit_code = 1 if options.awaits_exit else 0
     fail_safe = attrs.evolve(context, out=_FailSafeOutput(context.out, stopping.set))
     quiet = attrs.evolve(fail_safe, out=_QuietOnShutdown(fail_safe.out, stopping))
@@ -91,9 +96,8 @@ async def stay_in_foreground(context: Context, deployment: Deployment, start: St
             connected = attrs.evolve(quiet, connected_cluster=cluster)
             nursery.start_soon(watch_exits, connected)
             nursery.start_soon(follow_output, connected)
-            succeeded = await _run_until_stopping(
-                stopping, partial(_run_showing_errors, lambda one: bring_up(one, applied.set)), connected
-            )
+            bring_up_step = partial(_run_showing_errors, lambda step_context: bring_up(step_context, applied.set))
+            succeeded = await _run_until_stopping(stopping, bring_up_step, connected)
             exits.cannot_start = not succeeded
             applied.set()
 
@@ -176,7 +180,7 @@ async def _run_showing_errors(step: Step, context: Context) -> bool:
 
 
 async def _follow_output(options: UpOptions, started_at: float, context: Context) -> None:
-    """Follow the output since the command `began`. On a running cluster, older lines would pass for this run's."""
+    """Follow the output since the command started. On a running cluster, older lines would pass for this run's."""
     arguments = Arguments.of(
         LOG_OPTIONS, follow=True, since=lambda _: started_at, raw=options.no_log_prefix, timestamps=options.timestamps
     )

@@ -35,10 +35,14 @@ async def apply_with_free_port(
     if spec is None:
         return await apply_project(context, request, tables, record_project)
     config = spec.endpoint_spec.ports[0]
-    usual_port, last_port = config.published_port, config.published_port + PORTS_TRIED_MAX
-    same_name = (service for service in tables.services if service.name == spec.name)
-    before = [port.published_port for one in same_name for port in (one.file_spec or one.spec).endpoint_spec.ports]
-    port = before[0] if before else await _next_free_port(context, usual_port, last_port)
+    usual_port = config.published_port
+    last_port = config.published_port + PORTS_TRIED_MAX
+    earlier_specs = (service.file_spec or service.spec for service in tables.services if service.name == spec.name)
+    earlier_ports = [port.published_port for earlier in earlier_specs for port in earlier.endpoint_spec.ports]
+    if earlier_ports:
+        port = earlier_ports[0]
+    else:
+        port = await _next_free_port(context, usual_port, last_port)
     async for _ in Poller():
         moved_spec = attrs.evolve(spec, endpoint_spec=EndpointSpec((attrs.evolve(config, published_port=port),)))
         file = attrs.evolve(request.file, services={**services, spec.name: moved_spec})
@@ -62,6 +66,7 @@ async def _next_free_port(context: Context, port: int, last_port: int) -> int:
 
 
 async def _is_port_taken(context: Context, port: int) -> bool:
+    """Wait until the host has tried to bind the port, and return whether another program holds it."""
     services = (await fetch(context, "service")).services
     if not any(config.published_port == port for service in services for config in service.spec.endpoint_spec.ports):
         return False  # the user has changed the port by hand

@@ -95,8 +95,10 @@ def plan_up(facts: UpFacts, options: UpOptions) -> UpPlan | CommandRefusal:
 
 def data_refusal(facts: DataFacts) -> CommandRefusal | None:
     """Refuse another project's cluster, data that is still in use, and a missing volume or network."""
-    if facts.identity is not None and (refusal := identity_refusal(facts.identity, Intent.CHANGE)):
-        return refusal
+    if facts.identity is not None:
+        refusal = identity_refusal(facts.identity, Intent.CHANGE)
+        if refusal:
+            return refusal
     if facts.state is DirectoryState.ENDING:
         return CommandRefusal(
             RefusalReason.STOPPING, f"the deleted cluster {facts.name} has not stopped yet; try again later"
@@ -111,7 +113,8 @@ def data_refusal(facts: DataFacts) -> CommandRefusal | None:
 
 
 def _start_refusal(facts: UpFacts) -> CommandRefusal | None:
-    name, state = facts.data.name, facts.data.state
+    name = facts.data.name
+    state = facts.data.state
     if state is DirectoryState.STOPPING:
         return CommandRefusal(RefusalReason.STOPPING, f"the cluster {name} is stopping; try again when it is down")
     if state is DirectoryState.RUNNING:

@@ -32,17 +32,23 @@ def changed_shell_note(project: LoadedProject, shell: Mapping[str, str]) -> str:
     """Return a warning if the project's processes would get other values from `shell` than from the host, or ""."""
     templates = (spec.task_template for spec in project.services.values())
     processes = [template.container_spec for template in templates if not template.is_container]
-    if project.file is None or not processes or not (inherited := _host_environment(project)):
+    if project.file is None or not processes:
         return ""
-    dot_env, secret = read_dot_env(project.env_file.parent, shell)[0], secret_variables(project.file.sources)
+    inherited = _host_environment(project)
+    if not inherited:
+        return ""
+    dot_env = read_dot_env(project.env_file.parent, shell)[0]
+    secret_names = secret_variables(project.file.sources)
     names: set[str] = set()
     for process in processes:
         set_by_service = [entry.partition("=")[0] for entry in process.env]
         from_dot_env = () if NO_DOT_ENV_LABEL in process.labels else dot_env
-        names |= changed_variables(inherited, shell, {*set_by_service, *from_dot_env, *secret})
+        names |= changed_variables(inherited, shell, {*set_by_service, *from_dot_env, *secret_names})
     if not names:
         return ""
-    shown = ", ".join([*sorted(names)[:NAMES_SHOWN_MAX], *(["…"] if len(names) > NAMES_SHOWN_MAX else [])])
+    shown = ", ".join(sorted(names)[:NAMES_SHOWN_MAX])
+    if len(names) > NAMES_SHOWN_MAX:
+        shown += ", …"
     problem = (
         f"processes keep the variables of the shell that started the cluster, which differ from this one's ({shown})"
     )

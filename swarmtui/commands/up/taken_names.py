@@ -27,10 +27,13 @@ async def claim_names(context: Context, project: LoadedProject, *, was_running: 
     """Create the named volumes, and report the name conflicts of what the cluster does not have yet."""
     manifest = context.machine.manifest(project.directory)
     services = [service for service in project.services.values() if service.task_template.is_container]
-    env, notes = first_node_environment(project, manifest), []
+    env = first_node_environment(project, manifest)
+    notes = []
 
     async def claim(engine: Engine) -> None:
-        for mount in (one for one in named_mounts(services) if not one.external):
+        for mount in named_mounts(services):
+            if mount.external:
+                continue
             if manifest.uses_compose_names:
                 notes.extend(await _volume_notes(engine, mount, env, running=was_running))
             notes.extend(await _other_compose_volume_notes(engine, mount, manifest, project))
@@ -50,11 +53,12 @@ async def _other_compose_volume_notes(
     name = project.name_in_compose
     if not name or (name == manifest.compose_project and manifest.uses_compose_names):
         return []
-    compose_volume, cluster_volume = f"{name}_{mount.source}", (await find_volume(engine, mount, manifest)).name
-    if (
-        compose_volume == cluster_volume
-        or await volume_owner(engine, compose_volume, attrs.evolve(manifest, compose_project=name)) is not Owner.COMPOSE
-    ):
+    compose_volume = f"{name}_{mount.source}"
+    cluster_volume = (await find_volume(engine, mount, manifest)).name
+    if compose_volume == cluster_volume:
+        return []
+    owner = await volume_owner(engine, compose_volume, attrs.evolve(manifest, compose_project=name))
+    if owner is not Owner.COMPOSE:
         return []
     return [_describe_unused(compose_volume, Owner.COMPOSE, cluster_volume, mount)]
 
@@ -66,34 +70,45 @@ def _describe_unused(unused_name: str, owner: Owner, used_name: str, mount: Moun
 
 async def _volume_notes(engine: Engine, mount: Mount, env: TaskEnvironment, *, running: bool) -> list[str]:
     """Warn if a volume lacks its Compose-style name, because a backup script may then save the wrong volume."""
-    volume, usual_name = await find_volume(engine, mount, env.manifest), compose_name(mount.source, env.manifest)
+    volume = await find_volume(engine, mount, env.manifest)
+    usual_name = compose_name(mount.source, env.manifest)
     if running and volume.owner is not None:
         return []
     if not running and volume.owner is None:  # two new clusters may compete for the name, so create the volume now
         volume = await create_volume(engine, mount, engine_mount(mount, env), env)
     if volume.name == usual_name:
         return []
-    if (owner := await volume_owner(engine, usual_name, env.manifest)) is None:
-        why = "is left to the main worktree" if env.manifest.is_linked_worktree else "was taken when it was created"
-        return [f"volume {mount.source} is named {volume.name}, because {usual_name} {why}"]
-    return [_describe_unused(usual_name, owner, volume.name, mount)]
+    owner = await volume_owner(engine, usual_name, env.manifest)
+    if owner is not None:
+        return [_describe_unused(usual_name, owner, volume.name, mount)]
+    if env.manifest.is_linked_worktree:
+        return [f"volume {mount.source} is named {volume.name}, because {usual_name} is left to the main worktree"]
+    return [f"volume {mount.source} is named {volume.name}, because {usual_name} was taken when it was created"]
 
 
 async def _network_name_notes(engine: Engine, manifest: Manifest, services: Collection[ServiceSpec]) -> list[str]:
-    networks = (one.network for service in services for one in service.task_template.container_spec.attachments)
-    keys = {name: network.key for network in networks if (name := preferred_name(network, manifest, ""))}
-    owners = {one["Name"]: owner_from_labels(one.get("Labels"), manifest) for one in await engine.list_networks({})}
-    return [
-        f"network {name} was created by {owner.value}, so this cluster uses {name_with_id(key, manifest)}"
-        for name, key in keys.items()
-        if (owner := owners.get(name)) and owner is not Owner.THIS_CLUSTER and name_with_id(key, manifest) not in owners
-    ]
+    keys_by_name = {}
+    for service in services:
+        for attachment in service.task_template.container_spec.attachments:
+            if name := preferred_name(attachment.network, manifest, ""):
+                keys_by_name[name] = attachment.network.key
+    networks = await engine.list_networks({})
+    owners = {network["Name"]: owner_from_labels(network.get("Labels"), manifest) for network in networks}
+    notes = []
+    for name, key in keys_by_name.items():
+        owner = owners.get(name)
+        fallback_name = name_with_id(key, manifest)
+        if owner and owner is not Owner.THIS_CLUSTER and fallback_name not in owners:
+            notes.append(f"network {name} was created by {owner.value}, so this cluster uses {fallback_name}")
+    return notes
 
 
 async def _container_name_notes(engine: Engine, manifest: Manifest, services: Collection[ServiceSpec]) -> list[str]:
     wanted_names = {name for service in services for name in _container_names(service, manifest)}
+    if not wanted_names:
+        return []
     taken_names = set[str]()
-    for container in await engine.list_containers({}) if wanted_names else ():
+    for container in await engine.list_containers({}):
         labels = container.get("Labels") or {}
         if labels.get(CLUSTER) != manifest.id:
             taken_names.update(name.lstrip("/") for name in container["Names"])
