@@ -63,15 +63,15 @@ async def running_dependencies(
     directory = project.directory
     marker = run_marker(directory)
     context = attrs.evolve(context, out=StderrOutput(context.out))
-    needs = _Dependencies(context, options, project, name)
+    dependencies = _Dependencies(context, options, project, name)
     try:
         with ExitStack() as locks:
             async with _raising_on_signal():
                 await _wait_for_shared_lock(context, marker, locks)
-                if not await needs.are_met():
-                    await needs.start()
+                if not await dependencies.are_met():
+                    await dependencies.start()
                     _try_lock(marker, fcntl.LOCK_SH, locks)  # `start` may have just created the marker
-                    await needs.wait()
+                    await dependencies.wait()
                 yield
     finally:
         with ExitStack() as locks, trio.CancelScope(shield=True):
@@ -84,15 +84,17 @@ async def running_dependencies(
 @asynccontextmanager
 async def _raising_on_signal() -> AsyncIterator[None]:
     """Turn SIGTERM and SIGHUP into an exception, except while the block forwards them to a program."""
-    handled = [one for one in (signal.SIGTERM, signal.SIGHUP) if signal.getsignal(one) is not signal.SIG_IGN]
-    if not handled:
+    handled_signals = [
+        number for number in (signal.SIGTERM, signal.SIGHUP) if signal.getsignal(number) is not signal.SIG_IGN
+    ]
+    if not handled_signals:
         yield
         return
 
     async def raise_on_signal() -> None:
         raise FailedWith("", SIGNALED + await anext(signals))
 
-    with trio.open_signal_receiver(*handled) as signals:
+    with trio.open_signal_receiver(*handled_signals) as signals:
         async with open_unwrapping_nursery() as nursery:
             nursery.start_soon(raise_on_signal)
             yield
@@ -133,7 +135,9 @@ class _Dependencies:
     def __init__(self, context: Context, options: UpOptions, project: LoadedProject, name: str) -> None:
         self._context, self._options, self._project, self._name = context, options, project, name
         self._directory, self._services = project.directory, project.services
-        self._direct = tuple(one for one in project.services[name].depends_on if one.service in project.services)
+        self._direct = tuple(
+            dependency for dependency in project.services[name].depends_on if dependency.service in project.services
+        )
         self._advice = f"run it alone with: swarmtui run --no-deps {name}"
 
     async def are_met(self) -> bool:
@@ -142,7 +146,11 @@ class _Dependencies:
             return not names
         async with machine.connect(self._directory) as cluster:
             tables = await fetch(attrs.evolve(self._context, connected_cluster=cluster), "service", "task", "node")
-        deployed = [one for one in tables.services if one.name in names and one.run_state is not RunState.LEFT_OUT]
+        deployed = [
+            service
+            for service in tables.services
+            if service.name in names and service.run_state is not RunState.LEFT_OUT
+        ]
         if len(deployed) < len(names) or self._unmet_dependencies(tables) or self._find_trouble(tables, self._direct):
             return False
         if await self._any_differs_from_file(deployed):
@@ -155,7 +163,9 @@ class _Dependencies:
         if self._options.build or self._options.pull:
             return True
         assert self._project.file is not None
-        file = attrs.evolve(self._project.file, services={one.name: self._services[one.name] for one in services})
+        file = attrs.evolve(
+            self._project.file, services={service.name: self._services[service.name] for service in services}
+        )
         file = await provide_images(self._context, file, self._project.env_file.parent, self._options)
         async with self._context.machine.connect(self._directory) as cluster:
             context = attrs.evolve(self._context, connected_cluster=cluster)
@@ -163,12 +173,12 @@ class _Dependencies:
         return any(map(_is_outdated, decide_services(ApplyRequest(verb=Verb.RUN, file=file), facts)))
 
     async def start(self) -> None:
-        names = tuple(one.service for one in self._direct)
-        up = attrs.evolve(self._options, names=names, detach=True, wait_timeout=STALL_TIMEOUT_S, for_run=True)
+        names = tuple(dependency.service for dependency in self._direct)
+        up_options = attrs.evolve(self._options, names=names, detach=True, wait_timeout=STALL_TIMEOUT_S, for_run=True)
         try:
-            await bring_up(self._context, up)
+            await bring_up(self._context, up_options)
         except SomeFailed:
-            if all(one.required for one in self._direct):
+            if all(dependency.required for dependency in self._direct):
                 raise CommandFailed(f"the dependencies of {self._name} failed to start; {self._advice}") from None
 
     async def wait(self) -> None:
@@ -186,7 +196,7 @@ class _Dependencies:
                     context.out.show(Note(last_note))
 
     def _all_dependency_names(self, dependencies: tuple[Dependency, ...]) -> set[str]:
-        return set(select_services(self._services, [one.service for one in dependencies]))
+        return set(select_services(self._services, [dependency.service for dependency in dependencies]))
 
     def _unmet_dependencies(self, tables: TableSnapshot) -> tuple[Dependency, ...]:
         lookup = make_lookup(tables.services, tables.tasks, tables.nodes, self._context.wall())
@@ -195,9 +205,9 @@ class _Dependencies:
     def _find_trouble(self, tables: TableSnapshot, dependencies: tuple[Dependency, ...]) -> str:
         """Return why one of the dependencies cannot become ready, or "" if all still can."""
         names, tasks = self._all_dependency_names(dependencies), tables.tasks_by_service()
-        missing = {one.service for one in self._unmet_dependencies(tables)}
+        missing = {dependency.service for dependency in self._unmet_dependencies(tables)}
         lookup = make_lookup(tables.services, tables.tasks, tables.nodes, self._context.wall())
-        for service in (one for one in tables.services if one.name in names):
+        for service in (service for service in tables.services if service.name in names):
             if service.name in missing and service.stopped:
                 return str(diagnose_unmet(service, lookup, tables.nodes))
             verdict = judge_service(service, tasks[service.id], tables.nodes)
