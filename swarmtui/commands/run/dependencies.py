@@ -78,7 +78,8 @@ async def running_dependencies(
             if _try_lock(marker, fcntl.LOCK_EX, locks) and context.machine.is_running(directory):
                 run = await read_run(context, directory)
                 await shut_down(context, directory, context.machine.manifest(directory).name)
-                save_run(context, directory, run, only_logs=True)  # any earlier, the containers would stay too
+                # Save the run only now. If it were saved before the shutdown, its containers would be kept too.
+                save_run(context, directory, run, only_logs=True)
 
 
 @asynccontextmanager
@@ -123,7 +124,7 @@ def _try_lock(path: Path, lock_mode: int, exit_stack: ExitStack) -> bool:
 
 
 def _is_outdated(decision: ServiceDecision) -> bool:
-    """`run` applies the plan to ready dependencies only if the file has changed, so a migration does not repeat."""
+    """Whether `run` must update a ready dependency: only if the file has changed, so a migration does not repeat."""
     if decision.stored is None or decision.action is Action.UPDATE:
         return True
     return not is_written_from_file(decision.file, decision.stored.spec)
@@ -133,17 +134,25 @@ class _Dependencies:
     """The dependencies of a service. Stopped ones stay stopped, because the user may be running them by hand."""
 
     def __init__(self, context: Context, options: UpOptions, project: LoadedProject, name: str) -> None:
-        self._context, self._options, self._project, self._name = context, options, project, name
-        self._directory, self._services = project.directory, project.services
+        self._context = context
+        self._options = options
+        self._project = project
+        self._name = name
+        self._directory = project.directory
+        self._services = project.services
         self._direct = tuple(
             dependency for dependency in project.services[name].depends_on if dependency.service in project.services
         )
         self._advice = f"run it alone with: swarmtui run --no-deps {name}"
 
     async def are_met(self) -> bool:
-        machine, names = self._context.machine, self._all_dependency_names(self._direct)
-        if not names or not machine.is_running(self._directory):
-            return not names
+        """Whether all dependencies are ready and up to date, so that no `up` is needed."""
+        machine = self._context.machine
+        names = self._all_dependency_names(self._direct)
+        if not names:
+            return True
+        if not machine.is_running(self._directory):
+            return False
         async with machine.connect(self._directory) as cluster:
             tables = await fetch(attrs.evolve(self._context, connected_cluster=cluster), "service", "task", "node")
         deployed = [
@@ -192,7 +201,9 @@ class _Dependencies:
                     return
                 if trouble := self._find_trouble(tables, missing):
                     raise CommandFailed(f"{trouble}\n{self._name} depends on it; {self._advice}")
-                if last_note != (last_note := f"{self._name} {describe_waiting(missing)}"):
+                note = f"{self._name} {describe_waiting(missing)}"
+                if note != last_note:
+                    last_note = note
                     context.out.show(Note(last_note))
 
     def _all_dependency_names(self, dependencies: tuple[Dependency, ...]) -> set[str]:
@@ -204,10 +215,13 @@ class _Dependencies:
 
     def _find_trouble(self, tables: TableSnapshot, dependencies: tuple[Dependency, ...]) -> str:
         """Return why one of the dependencies cannot become ready, or "" if all still can."""
-        names, tasks = self._all_dependency_names(dependencies), tables.tasks_by_service()
+        names = self._all_dependency_names(dependencies)
+        tasks = tables.tasks_by_service()
         missing = {dependency.service for dependency in self._unmet_dependencies(tables)}
         lookup = make_lookup(tables.services, tables.tasks, tables.nodes, self._context.wall())
-        for service in (service for service in tables.services if service.name in names):
+        for service in tables.services:
+            if service.name not in names:
+                continue
             if service.name in missing and service.stopped:
                 return str(diagnose_unmet(service, lookup, tables.nodes))
             verdict = judge_service(service, tasks[service.id], tables.nodes)

@@ -45,8 +45,9 @@ async def prepared_for_run(
     if isinstance(plan, CommandRefusal):
         raise plan.error
     # The `up` that starts the dependencies of a stopped cluster shows its own notes.
-    for note in () if plan.starts_dependencies and not context.machine.is_running(project.directory) else survey.notes:
-        context.out.show(Note(note))
+    if not plan.starts_dependencies or context.machine.is_running(project.directory):
+        for note in survey.notes:
+            context.out.show(Note(note))
     if plan.prepare:
         await prepare_cluster(
             quiet, attrs.evolve(options, names=(name,), for_run=True), survey.project, state, plan.prepare
@@ -68,7 +69,8 @@ def _narrowed(project: LoadedProject, name: str, *, no_deps: bool) -> LoadedProj
     if project.file is None:
         return project
     services = select_services(project.file.services, [name], no_deps)
-    others = (*project.file.others, *(one for one in project.file.services if one not in services))
+    unselected = [other for other in project.file.services if other not in services]
+    others = (*project.file.others, *unselected)
     return attrs.evolve(project, file=attrs.evolve(project.file, services=services, others=others))
 
 
