@@ -35,26 +35,32 @@ async def delete_data(
     with _without_host(directory) if has_directory else nullcontext():
         # Look again, because a task may have created a volume while the cluster was stopping.
         volumes = await find_volumes(context, record, directory if has_directory else None, rules)
-        kept = {volume: why for volume in volumes if (why := why_kept(volume, rules))}
-        await _remove_from_engines(record, [volume for volume in volumes if volume not in kept])
+        kept_volumes = {volume: why for volume in volumes if (why := why_kept(volume, rules))}
+        await _remove_from_engines(record, [volume for volume in volumes if volume not in kept_volumes])
         # The record of a deleted cluster may be older than its first tag.
-        tagged = record.image_engines if target is DownTarget.CLUSTER else {*record.engines, *record.image_engines}
-        await remove_pin_tags(context, tagged, record.manifest)
+        engines_with_tags = (
+            record.image_engines if target is DownTarget.CLUSTER else {*record.engines, *record.image_engines}
+        )
+        await remove_pin_tags(context, engines_with_tags, record.manifest)
 
-        own = [volume for volume in kept if volume.owner is Owner.THIS_CLUSTER and target is not DownTarget.ABANDONED]
-        left = _record_of_kept(record, {volume: kept[volume] for volume in own}, target) if own else None
+        own = [
+            volume
+            for volume in kept_volumes
+            if volume.owner is Owner.THIS_CLUSTER and target is not DownTarget.ABANDONED
+        ]
+        left = _record_of_kept(record, {volume: kept_volumes[volume] for volume in own}, target) if own else None
         if target is DownTarget.CLUSTER:
             remove_output(directory)
         if has_directory:
             # Leave no directory in the way of one that is moved back.
-            remainder = None if all(kept[volume] is Kept.MOVED for volume in own) else left
+            remainder = None if all(kept_volumes[volume] is Kept.MOVED for volume in own) else left
             context.machine.remove(directory, remainder, [volume.name for volume in own if not volume.engine])
         if target is not DownTarget.COPY:  # a copy's ID and output are the original's
             remove_output_left_by(record.directory)
             forget_record(record.manifest.id)
             if left is not None:
                 save_record(left)
-        return kept
+        return kept_volumes
 
 
 async def delete_volumes(context: Context, directory: Path, record: ClusterRecord, rules: Rules) -> list[Volume]:
@@ -100,15 +106,15 @@ def _owns(directory: Path, record: ClusterRecord) -> bool:
     return remainder is not None and remainder.manifest.id == record.manifest.id
 
 
-def _record_of_kept(record: ClusterRecord, kept: Mapping[Volume, Kept], target: DownTarget) -> ClusterRecord:
-    names = {volume.name for volume in kept}
-    protected = {volume.name for volume, why in kept.items() if why is Kept.PROTECTED}
+def _record_of_kept(record: ClusterRecord, kept_volumes: Mapping[Volume, Kept], target: DownTarget) -> ClusterRecord:
+    names = {volume.name for volume in kept_volumes}
+    protected = {volume.name for volume, reason in kept_volumes.items() if reason is Kept.PROTECTED}
     if "" in names:  # an unreachable engine may have any of the recorded volumes
         names, protected = {*record.adopted}, {*protected, *record.kept}
     return attrs.evolve(
         record,
         project=None if target is DownTarget.COPY else record.project,  # no cluster may take over the original's ID
-        engines=tuple(sorted({volume.engine for volume in kept} - {""})),
+        engines=tuple(sorted({volume.engine for volume in kept_volumes} - {""})),
         kept=tuple(sorted(protected)),
         adopted={name: key for name, key in record.adopted.items() if name in names},
     )

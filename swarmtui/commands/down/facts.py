@@ -53,8 +53,8 @@ async def find_target(context: Context, options: DownOptions) -> Found:
     except UntrustedCluster:
         raise
     except NoCluster:
-        if found := await _find_deleted_cluster(context) or _find_abandoned_cluster(context):
-            return found
+        if subject := await _find_deleted_cluster(context) or _find_abandoned_cluster(context):
+            return subject
         raise
     return Found(DownTarget.CLUSTER, directory, describe_cluster(directory, context.machine.manifest(directory)))
 
@@ -80,65 +80,65 @@ def _find_abandoned_cluster(context: Context) -> Found | None:
     return None
 
 
-async def read_down_facts(context: Context, found: Found, options: DownOptions) -> DownFacts:
-    manifest = found.record.manifest
-    facts = DownFacts(name=manifest.name, target=found.target, origin_problem=_origin_problem(context, found))
-    if found.target is not DownTarget.ABANDONED:
-        identity = read_identity(context, found.directory, manifest, found.selection)
+async def read_down_facts(context: Context, subject: Found, options: DownOptions) -> DownFacts:
+    manifest = subject.record.manifest
+    facts = DownFacts(name=manifest.name, target=subject.target, origin_problem=_origin_problem(context, subject))
+    if subject.target is not DownTarget.ABANDONED:
+        identity = read_identity(context, subject.directory, manifest, subject.selection)
         # A copy has the original's name until its first `up`, and that name leads to no data.
         facts = attrs.evolve(
             facts,
             identity=attrs.evolve(identity, other_name=None, new_name=None)
-            if found.target is DownTarget.COPY
+            if subject.target is DownTarget.COPY
             else identity,
         )
     if not options.volumes:
-        return attrs.evolve(facts, compose_advice=_compose_advice(context, found))
+        return attrs.evolve(facts, compose_advice=_compose_advice(context, subject))
     from swarmtui.commands.down.rules import UNKNOWN_FILES, read_rules  # loads the project's parsers
 
-    if found.target is DownTarget.ABANDONED:  # its path may hold another project by now
+    if subject.target is DownTarget.ABANDONED:  # its path may hold another project by now
         return attrs.evolve(
-            facts, rules=UNKNOWN_FILES, volumes=await find_volumes(context, found.record, None, UNKNOWN_FILES)
+            facts, rules=UNKNOWN_FILES, volumes=await find_volumes(context, subject.record, None, UNKNOWN_FILES)
         )
-    selection = found.selection or select_files_of(context, found.directory)
+    selection = subject.selection or select_files_of(context, subject.directory)
     rules, problem = read_rules(context, selection, manifest)
     if facts.keeps_cluster:
-        rules = await _only_of_second_file(context, found, selection, rules)
-    volumes = await find_volumes(context, found.record, found.directory, rules)
-    rules = attrs.evolve(rules, unmounted=await find_unmounted(found.record, volumes, rules))
+        rules = await _only_of_second_file(context, subject, selection, rules)
+    volumes = await find_volumes(context, subject.record, subject.directory, rules)
+    rules = attrs.evolve(rules, unmounted=await find_unmounted(subject.record, volumes, rules))
     return attrs.evolve(facts, rules=rules, volumes=volumes, file_problem=problem)
 
 
-async def _only_of_second_file(context: Context, found: Found, selection: Selection, rules: Rules) -> Rules:
+async def _only_of_second_file(context: Context, subject: Found, selection: Selection, rules: Rules) -> Rules:
     from swarmtui.commands.down.second_file import without_other_files
     from swarmtui.commands.down.unsaved_state import read_records
 
-    records = await read_records(context, found.directory) if holds_cluster(found.directory) else ()
+    records = await read_records(context, subject.directory) if holds_cluster(subject.directory) else ()
     if records is None:
         context.out.show(Note("cannot read the cluster's state, so it is unknown which volumes its services use"))
         return Rules()
     stored = [record for record in records if isinstance(record, Service)]
-    return without_other_files(context, selection, found.record.manifest, rules, stored)
+    return without_other_files(context, selection, subject.record.manifest, rules, stored)
 
 
-def _origin_problem(context: Context, found: Found) -> str:
-    if found.target is not DownTarget.CLUSTER:
+def _origin_problem(context: Context, subject: Found) -> str:
+    if subject.target is not DownTarget.CLUSTER:
         return ""
-    manifest = context.machine.manifest(found.directory)  # unlike the record, it has the path of the last start
-    origin = judge_origin(read_origin_facts(found.directory, manifest, registered_directory(manifest.id)))
-    return uncertain_origin_message(found.directory, manifest) if origin is Origin.PROBABLY_MOVED else ""
+    manifest = context.machine.manifest(subject.directory)  # unlike the record, it has the path of the last start
+    origin = judge_origin(read_origin_facts(subject.directory, manifest, registered_directory(manifest.id)))
+    return uncertain_origin_message(subject.directory, manifest) if origin is Origin.PROBABLY_MOVED else ""
 
 
-def _compose_advice(context: Context, found: Found) -> str:
+def _compose_advice(context: Context, subject: Found) -> str:
     """Return a warning if `docker compose up` in this directory would start on other volumes than the cluster's."""
-    manifest = found.record.manifest
-    if found.target is not DownTarget.CLUSTER or not found.record.engines or not is_yaml(manifest.cluster_file):
+    manifest = subject.record.manifest
+    if subject.target is not DownTarget.CLUSTER or not subject.record.engines or not is_yaml(manifest.cluster_file):
         return ""
     problem = "Docker Compose would not find this cluster's volumes"
     if not manifest.uses_compose_names:
         return f"{problem}, which have its ID in their names; to go back to Compose, give each one that `name`"
     project = manifest.compose_project
-    if context.place.selector or compose_name(entered_project(context, found.directory.parent).name) == project:
+    if context.place.selector or compose_name(entered_project(context, subject.directory.parent).name) == project:
         return ""
-    is_stated = stated_name(context, select_files_of(context, found.directory)) is not None
+    is_stated = stated_name(context, select_files_of(context, subject.directory)) is not None
     return "" if is_stated else f"{problem}; to go back to it, add `name: {project}` to the Compose file"

@@ -49,62 +49,64 @@ from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.normalize.services import ALL_PROFILES
 
 
-async def bring_down_services(context: Context, found: Found, options: DownOptions) -> None:
+async def bring_down_services(context: Context, subject: Found, options: DownOptions) -> None:
     if options.volumes:  # a service in an inactive profile can be named, or can share a volume
         project = replace(context.place.project, profiles=(ALL_PROFILES,))
         context = attrs.evolve(context, place=attrs.evolve(context.place, project=project))
-    file = _read_file(context, found, options.services)
-    _check_second_file(context, found, options.services)
-    named = {name: spec for name, spec in file.services.items() if name in options.services}
-    with try_lock(found.directory, alone=True) if options.volumes else nullcontext(True) as is_free:
-        facts = await read_down_facts(context, found, options)
+    file = _read_file(context, subject, options.services)
+    _check_second_file(context, subject, options.services)
+    named_specs = {name: spec for name, spec in file.services.items() if name in options.services}
+    with try_lock(subject.directory, alone=True) if options.volumes else nullcontext(True) as is_free:
+        facts = await read_down_facts(context, subject, options)
         facts = attrs.evolve(facts, is_busy=not is_free, names_services=True)
         if options.volumes:
-            stored = await _stored_services(context, found)
-            every = [*file.services.values(), *(service.spec for service in stored)]
-            facts = _without_earlier_anonymous_volumes(facts, stored, found.record.manifest)
-            facts = attrs.evolve(facts, rules=only_of_services(facts.rules, named, every, found.directory))
+            stored = await _stored_services(context, subject)
+            all_specs = [*file.services.values(), *(service.spec for service in stored)]
+            facts = _without_earlier_anonymous_volumes(facts, stored, subject.record.manifest)
+            facts = attrs.evolve(facts, rules=only_of_services(facts.rules, named_specs, all_specs, subject.directory))
         if refusal := down_refusal(facts, options):
             raise refusal.error
         if options.volumes:
-            await confirm_deletion(context, found, facts, is_confirmed=options.yes)
-        if found.target is DownTarget.CLUSTER and await context.machine.wake_host(found.directory):
-            async with context.machine.connect(found.directory) as cluster:
+            await confirm_deletion(context, subject, facts, is_confirmed=options.yes)
+        if subject.target is DownTarget.CLUSTER and await context.machine.wake_host(subject.directory):
+            async with context.machine.connect(subject.directory) as cluster:
                 await _remove_from_running(
-                    attrs.evolve(context, connected_cluster=cluster), found, file, facts, options
+                    attrs.evolve(context, connected_cluster=cluster), subject, file, facts, options
                 )
         else:
-            await _remove_from_stopped(context, found, facts, options)
-    _report_volumes(context, facts, rules_of_services(named, found.directory))
-    if options.rmi and found.target is DownTarget.CLUSTER:
-        await remove_images(context, found.directory, options)
+            await _remove_from_stopped(context, subject, facts, options)
+    _report_volumes(context, facts, rules_of_services(named_specs, subject.directory))
+    if options.rmi and subject.target is DownTarget.CLUSTER:
+        await remove_images(context, subject.directory, options)
 
 
-def _check_second_file(context: Context, found: Found, names: Collection[str]) -> None:
-    manifest = found.record.manifest
-    selection = found.selection or select_files_of(context, found.directory)
-    identity = read_identity(context, found.directory, manifest, selection)
+def _check_second_file(context: Context, subject: Found, names: Collection[str]) -> None:
+    manifest = subject.record.manifest
+    selection = subject.selection or select_files_of(context, subject.directory)
+    identity = read_identity(context, subject.directory, manifest, selection)
     if identity.names_second_file and not identity.other_name:  # another name is refused later
         refuse_services_of_other_files(context, selection, manifest, names)
 
 
 def only_of_services(
-    rules: Rules, named: Mapping[str, ServiceSpec], every: Sequence[ServiceSpec], directory: Path
+    rules: Rules, named_specs: Mapping[str, ServiceSpec], all_specs: Sequence[ServiceSpec], directory: Path
 ) -> Rules:
     """Narrow the rules to the volumes that only the named services use. `every` may have two specs of one service."""
-    others = [spec for spec in every if spec.name not in named]
-    for spec in others:  # The list grows during the loop, because `volumes_from` shares all of a service's volumes.
+    other_specs = [spec for spec in all_specs if spec.name not in named_specs]
+    for (
+        spec
+    ) in other_specs:  # The list grows during the loop, because `volumes_from` shares all of a service's volumes.
         owners = volume_owners(spec.task_template.container_spec.engine_options)
-        others += [owner for owner in every if owner.name in owners and owner not in others]
-    own = rules_of_services(named, directory)
+        other_specs += [owner for owner in all_specs if owner.name in owners and owner not in other_specs]
+    named_rules = rules_of_services(named_specs, directory)
     rules = attrs.evolve(
         rules,
         is_full_reset=False,
-        services=rules.services & own.services,
-        container_volumes=rules.container_volumes & own.container_volumes,
-        process_volumes=rules.process_volumes & own.process_volumes,
+        services=rules.services & named_rules.services,
+        container_volumes=rules.container_volumes & named_rules.container_volumes,
+        process_volumes=rules.process_volumes & named_rules.process_volumes,
     )
-    for spec in others:
+    for spec in other_specs:
         rules = rules.without(rules_of_services({spec.name: spec}, directory))
     return rules
 
@@ -125,41 +127,41 @@ def _without_earlier_anonymous_volumes(facts: DownFacts, stored: Sequence[Servic
     )
 
 
-def _read_file(context: Context, found: Found, names: Collection[str]) -> ClusterFile:
+def _read_file(context: Context, subject: Found, names: Collection[str]) -> ClusterFile:
     """Read the command's files. Raises CommandFailed unless they have these services."""
-    manifest = found.record.manifest
-    if found.target in (DownTarget.COPY, DownTarget.ABANDONED):
+    manifest = subject.record.manifest
+    if subject.target in (DownTarget.COPY, DownTarget.ABANDONED):
         raise CommandFailed(f"the services of {manifest.name} belong to another directory, so nothing was removed")
-    selection = found.selection or select_files_of(context, found.directory)
+    selection = subject.selection or select_files_of(context, subject.directory)
     if not (context.place.selector or context.place.project.name):  # else COMPOSE_FILE may be another project's
         selection = files_in_compose(context, selection, manifest)
     if not selection.files:
         raise CommandFailed(f"{manifest.name} has no project file; remove a service with: swarmtui service rm SERVICE")
     file = read_cluster_project(context, selection, manifest)
-    known = [*file.services, *file.others]
+    names_in_file = [*file.services, *file.others]
     for name in names:
-        if name not in known:
-            raise CommandFailed(f"no such service in the file: {name}; {typo_hint(name, known)}")
+        if name not in names_in_file:
+            raise CommandFailed(f"no such service in the file: {name}; {typo_hint(name, names_in_file)}")
     return file
 
 
-async def _stored_services(context: Context, found: Found) -> list[Service]:
-    if found.target is not DownTarget.CLUSTER:
+async def _stored_services(context: Context, subject: Found) -> list[Service]:
+    if subject.target is not DownTarget.CLUSTER:
         return []
-    records = await read_records(context, found.directory)
+    records = await read_records(context, subject.directory)
     if records is None:
         raise TryLater("cannot read which volumes the cluster's other services use, so nothing was removed")
     return [record for record in records if isinstance(record, Service)]
 
 
 async def _remove_from_running(
-    context: Context, found: Found, file: ClusterFile, facts: DownFacts, options: DownOptions
+    context: Context, subject: Found, file: ClusterFile, facts: DownFacts, options: DownOptions
 ) -> None:
-    every = (await fetch(context, "service", consistent=True)).services
-    chosen = [service for service in every if service.name in options.services]
-    for group in reversed(starting_order(chosen, every)):
+    all_services = (await fetch(context, "service", consistent=True)).services
+    named_services = [service for service in all_services if service.name in options.services]
+    for group in reversed(starting_order(named_services, all_services)):
         for service in group:
-            remove = partial(remove_in_order, context, [service], every)
+            remove = partial(remove_in_order, context, [service], all_services)
             await stop_with_timeout(context, options.timeout_s, remove, service.id)
     if options.remove_orphans:
         await remove_orphans(context, file, facts.identity)
@@ -169,8 +171,8 @@ async def _remove_from_running(
             raise TryLater(f"{problem}, so no volume was deleted; repeat the command once that node is back")
         context.out.show(Note(f"warning: {problem}"))
         return
-    await remove_stopped_containers(found.directory, found.record.manifest.id, options.services)
-    await remove_volumes(found.directory, found.record, volumes)
+    await remove_stopped_containers(subject.directory, subject.record.manifest.id, options.services)
+    await remove_volumes(subject.directory, subject.record, volumes)
 
 
 async def _wait_for_last_tasks(context: Context, names: Collection[str]) -> str:
@@ -185,30 +187,30 @@ async def _wait_for_last_tasks(context: Context, names: Collection[str]) -> str:
     return ""
 
 
-async def _remove_from_stopped(context: Context, found: Found, facts: DownFacts, options: DownOptions) -> None:
+async def _remove_from_stopped(context: Context, subject: Found, facts: DownFacts, options: DownOptions) -> None:
     """Remove containers and volumes. The services' records stay, because only a running cluster can change them."""
     context.out.show(Note(f"{facts.name} is not running"))
-    if found.target is DownTarget.DELETED:
-        await remove_leftovers(context, found.record)
-    elif run := LastRun.load(found.directory):
-        await remove_stopped_containers(found.directory, found.record.manifest.id, options.services)
+    if subject.target is DownTarget.DELETED:
+        await remove_leftovers(context, subject.record)
+    elif run := LastRun.load(subject.directory):
+        await remove_stopped_containers(subject.directory, subject.record.manifest.id, options.services)
         services = (await fetch(attrs.evolve(context, swarm_reader=run), "service")).services
         run.remove_tasks({service.id for service in services if service.name in options.services})
     else:
-        await context.machine.kill_leftovers(found.directory)  # tasks can outlive a host that crashed
+        await context.machine.kill_leftovers(subject.directory)  # tasks can outlive a host that crashed
     if options.volumes:
-        await delete_volumes(context, found.directory, found.record, facts.rules)
+        await delete_volumes(context, subject.directory, subject.record, facts.rules)
 
 
-def _report_volumes(context: Context, facts: DownFacts, own: Rules) -> None:
+def _report_volumes(context: Context, facts: DownFacts, named_rules: Rules) -> None:
     """Say what became of each volume that the named services use, according to `own`."""
     for volume in facts.volumes:
-        if not own.uses(volume) and volume.name not in own.mounted_by_name:
+        if not named_rules.uses(volume) and volume.name not in named_rules.mounted_by_name:
             continue
-        why = why_kept(volume, facts.rules)
-        if why is None:
+        reason = why_kept(volume, facts.rules)
+        if reason is None:
             context.out.show(Line(f"deleted volume {volume.name}"))
-        elif why is Kept.UNUSED:
+        elif reason is Kept.UNUSED:
             context.out.show(Note(f"kept volume {volume.name}, which another service or file uses"))
         else:
-            context.out.show(Note(f"kept volume {volume.name}, one of those {KEPT_REASONS[why]}"))
+            context.out.show(Note(f"kept volume {volume.name}, one of those {KEPT_REASONS[reason]}"))

@@ -38,8 +38,8 @@ def _read_cluster_project(context: Context, directory: Path, options: DownOption
     place = attrs.evolve(context.place, selector=str(directory))
     if context.place.selector or place.project.name:  # COMPOSE_FILE may be another project's
         place = attrs.evolve(place, environment={**place.environment, COMPOSE_FILE: ""})
-    chosen = UpOptions(profile=options.profiles, names=options.services, no_deps=True)
-    return read_project(attrs.evolve(context, place=place), chosen)[0]
+    up_options = UpOptions(profile=options.profiles, names=options.services, no_deps=True)
+    return read_project(attrs.evolve(context, place=place), up_options)[0]
 
 
 async def stop_with_options(context: Context, directory: Path, facts: DownFacts, options: DownOptions) -> None:
@@ -76,6 +76,6 @@ async def remove_images(context: Context, directory: Path, options: DownOptions)
     images = used_images(file) if options.rmi == "all" else local_images(file)
     services = [name for name, spec in file.services.items() if tagged_image(spec) in images]
     await remove_pin_tags(context, image_engines(directory), context.machine.manifest(directory), services)
-    others = await images_built_elsewhere(context, images & built_images(file), directory.parent)
-    present = images - others - await missing_images(context, images)
-    await run_docker_per_image(context, "rmi", present, quiet=False, may_fail=True)
+    foreign_images = await images_built_elsewhere(context, images & built_images(file), directory.parent)
+    removable_images = images - foreign_images - await missing_images(context, images)
+    await run_docker_per_image(context, "rmi", removable_images, quiet=False, may_fail=True)

@@ -76,16 +76,16 @@ def _file_sizes(path: Path) -> Iterator[int]:
                 continue
 
 
-async def _measure(found: Found, volumes: Sequence[Volume]) -> list[MeasuredVolume]:
+async def _measure(subject: Found, volumes: Sequence[Volume]) -> list[MeasuredVolume]:
     sizes: dict[str, Mapping[str, int]] = {}
     for address in sorted({volume.engine for volume in volumes} - {""}):
         with trio.move_on_after(SIZES_TIMEOUT_S), suppress(CommandFailed):
-            async with engine_of_volumes(address, found.record) as engine:
+            async with engine_of_volumes(address, subject.record) as engine:
                 sizes[address] = await engine.volume_sizes()
     return [
         MeasuredVolume(_name_with_engine(one), sizes.get(one.engine, {}).get(one.name))
         if one.engine
-        else measure_directory(found.directory / VOLUMES_DIRECTORY / one.name)
+        else measure_directory(subject.directory / VOLUMES_DIRECTORY / one.name)
         for one in volumes
     ]
 
@@ -94,18 +94,18 @@ def _name_with_engine(volume: Volume) -> str:
     return f"{volume.name} in {docker_host(volume.engine)}" if volume.is_elsewhere else volume.name
 
 
-async def confirm_deletion(context: Context, found: Found, facts: DownFacts, *, is_confirmed: bool) -> None:
+async def confirm_deletion(context: Context, subject: Found, facts: DownFacts, *, is_confirmed: bool) -> None:
     """List the volumes to be deleted. In a terminal, also list other unsaved data and ask for confirmation.
 
     Raises CommandFailed if the user declines.
     """
-    volumes = await _measure(found, [one for one in facts.volumes if why_kept(one, facts.rules) is None])
+    volumes = await _measure(subject, [volume for volume in facts.volumes if why_kept(volume, facts.rules) is None])
     if volumes:
         context.out.show(Note(f"volumes to be deleted: {', '.join(map(str, volumes))}"))
     if is_confirmed or context.confirm is None or not is_interactive():
         return
-    has_state = found.target in (DownTarget.CLUSTER, DownTarget.COPY) and not facts.keeps_cluster
-    if unsaved := await describe_unsaved_data(context, found.directory) if has_state else "":
+    has_state = subject.target in (DownTarget.CLUSTER, DownTarget.COPY) and not facts.keeps_cluster
+    if unsaved := await describe_unsaved_data(context, subject.directory) if has_state else "":
         context.out.show(Note(unsaved))
     if (volumes or unsaved) and not context.confirm("Delete them?"):
         raise CommandFailed("nothing was changed")

@@ -45,30 +45,30 @@ def read_rules(context: Context, selection: Selection, cluster: Manifest) -> tup
     try:
         rules = attrs.evolve(read_file_rules(context, selection, cluster), is_full_reset=is_full_reset)
     except CommandFailed as error:
-        unknown = Rules(is_full_reset=is_full_reset, protected=None)
+        unknown_rules = Rules(is_full_reset=is_full_reset, protected=None)
         is_selected = is_full_reset or explicit_selector(context) or context.place.project.name
         if not is_selected and (
             _may_name_another_project(context, selection) or not _unset_variables(context, selection)
         ):
-            return unknown, str(error)
+            return unknown_rules, str(error)
         context.out.show(Note(str(error)))
-        return unknown, ""  # the cluster must stay deletable, so keep whatever the files might protect
+        return unknown_rules, ""  # the cluster must stay deletable, so keep whatever the files might protect
     if selection.defaults in ((), selection.files):
         return rules, ""
     try:
-        usual = read_file_rules(context, replace(selection, files=selection.defaults), cluster)
+        default_rules = read_file_rules(context, replace(selection, files=selection.defaults), cluster)
     except CommandFailed:  # these files are not the command's, so their errors are not either
         return rules, ""
-    rules = attrs.evolve(rules, protected=(rules.protected or frozenset()) | (usual.protected or set()))
+    rules = attrs.evolve(rules, protected=(rules.protected or frozenset()) | (default_rules.protected or set()))
     if selection.is_named or explicit_selector(context) or not is_yaml(selection.files[0].name):
         return rules, ""
     # The command names no files. The cluster means those that it keeps, but Compose would read the default ones.
     return attrs.evolve(
         rules,
-        services=rules.services & usual.services,
-        containers=(*rules.containers, *usual.containers),
-        container_volumes=rules.container_volumes & usual.container_volumes,
-        process_volumes=rules.process_volumes & usual.process_volumes,
+        services=rules.services & default_rules.services,
+        containers=(*rules.containers, *default_rules.containers),
+        container_volumes=rules.container_volumes & default_rules.container_volumes,
+        process_volumes=rules.process_volumes & default_rules.process_volumes,
     ), ""
 
 
@@ -109,15 +109,15 @@ def _may_name_another_project(context: Context, selection: Selection) -> bool:
 
 def rules_of_services(services: Mapping[str, ServiceSpec], directory: Path) -> Rules:
     templates = [service.task_template for service in services.values()]
-    mounts = [mount for one in templates if one.is_container for mount in one.container_spec.mounts]
+    mounts = [mount for template in templates if template.is_container for mount in template.container_spec.mounts]
     volumes = [mount for mount in mounts if mount.type is MountType.VOLUME and mount.source]
-    existing = [path.name for path in volume_directories(directory)]
-    processes = (one.container_spec for one in templates if not one.is_container)
+    existing_volumes = [path.name for path in volume_directories(directory)]
+    processes = (template.container_spec for template in templates if not template.is_container)
     return Rules(
         services=frozenset(services),
-        containers=({name: one.task_template.container_spec for name, one in services.items()},),
+        containers=({name: service.task_template.container_spec for name, service in services.items()},),
         container_volumes=frozenset(mount.source for mount in volumes if not mount.external),
-        process_volumes=frozenset(name for process in processes for name in used_volumes(process, existing)),
+        process_volumes=frozenset(name for process in processes for name in used_volumes(process, existing_volumes)),
         mounted_by_name=frozenset(mount.source for mount in volumes if mount.external),
     )
 

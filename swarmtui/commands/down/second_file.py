@@ -29,13 +29,16 @@ def without_other_files(
 ) -> Rules:
     """Drop the services and volumes of the cluster's own files, of the default ones and of other `stored` services."""
     selection = files_in_compose(context, selection, cluster)
-    strangers = {service.name: service.spec for service in stored if service.name not in rules.services}
+    other_specs = {service.name: service.spec for service in stored if service.name not in rules.services}
     try:
-        others = [rules_of_services(strangers, selection.directory), *_read_other_files(context, selection, cluster)]
+        other_rules = [
+            rules_of_services(other_specs, selection.directory),
+            *_read_other_files(context, selection, cluster),
+        ]
     except CommandFailed as error:
         context.out.show(Note(f"cannot tell what the project's other files use: {error}"))
         return UNKNOWN_FILES
-    for other in others:
+    for other in other_rules:
         rules = rules.without(other)
     return rules
 
@@ -44,8 +47,8 @@ def refuse_services_of_other_files(
     context: Context, selection: Selection, cluster: Manifest, names: Collection[str]
 ) -> None:
     """Raise CommandFailed unless only this file has these services. Its `db` may be the development one."""
-    own = without_other_files(context, selection, cluster, Rules(services=frozenset(names)), ()).services
-    if shared := ", ".join(name for name in names if name not in own):
+    exclusive_names = without_other_files(context, selection, cluster, Rules(services=frozenset(names)), ()).services
+    if shared := ", ".join(name for name in names if name not in exclusive_names):
         problem = f"the project's other files also have {shared}, so nothing was removed"
         raise CommandFailed(f"{problem}; without -f, this would remove it for them too")
 
@@ -54,11 +57,13 @@ def _read_other_files(context: Context, selection: Selection, cluster: Manifest)
     """Read what a command without options would, with every profile. Raises CommandFailed."""
     shell = {name: value for name, value in context.place.environment.items() if name != COMPOSE_FILE}
     place = attrs.evolve(context.place, environment=shell, project=ProjectOptions(profiles=(ALL_PROFILES,)))
-    plain = attrs.evolve(context, place=place)
-    surroundings = Surroundings(plain, ())
-    kept, piped = surroundings.cluster_files(selection.directory, cluster)
-    lists = {kept.paths if kept else (), surroundings.default_paths(selection.base)} - {(), selection.files}
-    found = [read_file_rules(plain, replace(selection, files=paths, piped=piped), cluster) for paths in lists]
-    if any(ANY_VALUE in key for rules in found for key in rules.container_volumes | rules.process_volumes):
+    plain_context = attrs.evolve(context, place=place)
+    surroundings = Surroundings(plain_context, ())
+    kept_files, piped = surroundings.cluster_files(selection.directory, cluster)
+    lists = {kept_files.paths if kept_files else (), surroundings.default_paths(selection.base)} - {(), selection.files}
+    file_rules = [
+        read_file_rules(plain_context, replace(selection, files=paths, piped=piped), cluster) for paths in lists
+    ]
+    if any(ANY_VALUE in key for rules in file_rules for key in rules.container_volumes | rules.process_volumes):
         raise CommandFailed("a volume's name depends on a variable that is not set")
-    return found
+    return file_rules

@@ -36,19 +36,19 @@ async def describe_unsaved_data(context: Context, directory: Path) -> str:
 
 def describe_unsaved_records(records: Sequence[object], file: ClusterFile | None) -> list[str]:
     """Return a phrase like `2 keys (a, b)` for each kind of unsaved record. Leased keys are skipped, as they expire."""
-    services = {*file.services, *file.others} if file else set()
-    values = {(one.kind, one.name) for one in (file.sources if file else ()) if _is_readable(one)}
-    found: dict[str, set[str]] = {"key": set(), Secret.TABLE: set(), Config.TABLE: set(), Service.TABLE: set()}
+    saved_services = {*file.services, *file.others} if file else set()
+    saved_values = {(one.kind, one.name) for one in (file.sources if file else ()) if _is_readable(one)}
+    unsaved: dict[str, set[str]] = {"key": set(), Secret.TABLE: set(), Config.TABLE: set(), Service.TABLE: set()}
     for record in records:
         match record:
             case KeyValue(lease=""):
-                found["key"].add(record.key)
+                unsaved["key"].add(record.key)
             # A replaced value (generation above 1) counts as unsaved, because it may come from `secret update`.
-            case Secret() | Config() if (record.TABLE, record.name) not in values or record.generation > 1:
-                found[record.TABLE].add(record.name)
-            case Service() if record.name not in services or _is_changed_by_hand(record):
-                found[record.TABLE].add(record.name)
-    return [f"{counted(len(names), kind)} ({_abbreviate_names(names)})" for kind, names in found.items() if names]
+            case Secret() | Config() if (record.TABLE, record.name) not in saved_values or record.generation > 1:
+                unsaved[record.TABLE].add(record.name)
+            case Service() if record.name not in saved_services or _is_changed_by_hand(record):
+                unsaved[record.TABLE].add(record.name)
+    return [f"{counted(len(names), kind)} ({_abbreviate_names(names)})" for kind, names in unsaved.items() if names]
 
 
 def _abbreviate_names(names: set[str]) -> str:

@@ -51,19 +51,21 @@ async def find_volumes(
         is_elsewhere = not is_selected_engine(address, context.place.environment)
         try:
             async with engine_of_volumes(address, record) as engine:
-                found = await _engine_volumes(engine, record, rules.mounted_by_name)
+                engine_volumes = await _engine_volumes(engine, record, rules.mounted_by_name)
         except CommandFailed:
             if rules.is_full_reset or not is_elsewhere:
                 raise
-            found = [Volume(name="", engine=address)]
-        volumes += [replace(volume, is_elsewhere=is_elsewhere, is_of_moved_cluster=is_moved) for volume in found]
+            engine_volumes = [Volume(name="", engine=address)]
+        volumes += [
+            replace(volume, is_elsewhere=is_elsewhere, is_of_moved_cluster=is_moved) for volume in engine_volumes
+        ]
     return tuple(volumes)
 
 
 async def find_unmounted(record: ClusterRecord, volumes: Collection[Volume], rules: Rules) -> frozenset[str]:
     """Return the slot keys of the anonymous volumes that the services do not mount with these files."""
     unmounted = set()
-    anonymous = [one for one in volumes if one.service in rules.services and not one.is_elsewhere]
+    anonymous = [volume for volume in volumes if volume.service in rules.services and not volume.is_elsewhere]
     for address in () if rules.is_full_reset else {one.engine for one in anonymous}:
         async with engine_of_volumes(address, record) as engine:
             for volume, specs in itertools.product(anonymous, rules.containers):
@@ -95,8 +97,8 @@ async def _engine_volumes(engine: Engine, record: ClusterRecord, mounted_by_name
         if (container.get("Labels") or {}).get(CLUSTER) != manifest.id
         for mount in container.get("Mounts") or ()
     }
-    for found in await engine.list_volumes({}):
-        name, labels = found["Name"], found.get("Labels") or {}
+    for listed_volume in await engine.list_volumes({}):
+        name, labels = listed_volume["Name"], listed_volume.get("Labels") or {}
         owner = Owner.THIS_CLUSTER if name in record.adopted else owner_from_labels(labels, manifest)
         is_mounted = name in mounted_by_name or (owner is Owner.COMPOSE and manifest.uses_compose_volumes)
         if owner is Owner.THIS_CLUSTER or is_mounted:
