@@ -42,13 +42,15 @@ async def bring_down(context: Context, options: DownOptions) -> None:
 
         await bring_down_services(context, subject, options)
         return
-    with try_lock(subject.directory, alone=True) if options.volumes else nullcontext(True) as is_free:
+    volume_lock = try_lock(subject.directory, alone=True) if options.volumes else nullcontext(True)
+    with volume_lock as is_free:
         facts = attrs.evolve(await read_down_facts(context, subject, options), is_busy=not is_free)
         plan = plan_down(facts, options)
         if isinstance(plan, CommandRefusal):
             raise plan.error
-        for note in facts.identity.notes if facts.identity is not None else ():
-            context.out.show(Note(note))
+        if facts.identity is not None:
+            for note in facts.identity.notes:
+                context.out.show(Note(note))
         for step in plan:
             await _carry_out(context, step, subject, facts, options)
 
@@ -101,7 +103,8 @@ async def _stop(context: Context, directory: Path, name: str) -> None:
 async def _delete(context: Context, subject: Found, facts: DownFacts) -> None:
     from swarmtui.commands.down.report import describe_deleted, describe_kept
 
-    directory, record = subject.directory, subject.record
+    directory = subject.directory
+    record = subject.record
     if subject.target is DownTarget.CLUSTER:
         record = describe_cluster(directory, record.manifest)  # stopping may have recorded more
     kept_volumes = await delete_data(context, subject.target, directory, record, facts.rules)

@@ -32,10 +32,15 @@ async def delete_data(
     has_directory = target in (DownTarget.CLUSTER, DownTarget.COPY) or (
         target is DownTarget.DELETED and _owns(directory, record)
     )
-    with _without_host(directory) if has_directory else nullcontext():
+    host_guard = _without_host(directory) if has_directory else nullcontext()
+    with host_guard:
         # Look again, because a task may have created a volume while the cluster was stopping.
-        volumes = await find_volumes(context, record, directory if has_directory else None, rules)
-        kept_volumes = {volume: why for volume in volumes if (why := why_kept(volume, rules))}
+        existing_directory = directory if has_directory else None
+        volumes = await find_volumes(context, record, existing_directory, rules)
+        kept_volumes = {}
+        for volume in volumes:
+            if reason := why_kept(volume, rules):
+                kept_volumes[volume] = reason
         await _remove_from_engines(record, [volume for volume in volumes if volume not in kept_volumes])
         # The record of a deleted cluster may be older than its first tag.
         engines_with_tags = (
@@ -43,23 +48,23 @@ async def delete_data(
         )
         await remove_pin_tags(context, engines_with_tags, record.manifest)
 
-        own = [
-            volume
-            for volume in kept_volumes
-            if volume.owner is Owner.THIS_CLUSTER and target is not DownTarget.ABANDONED
-        ]
-        left = _record_of_kept(record, {volume: kept_volumes[volume] for volume in own}, target) if own else None
+        own_volumes = {}
+        if target is not DownTarget.ABANDONED:
+            own_volumes = {
+                volume: reason for volume, reason in kept_volumes.items() if volume.owner is Owner.THIS_CLUSTER
+            }
+        kept_record = _record_of_kept(record, own_volumes, target) if own_volumes else None
         if target is DownTarget.CLUSTER:
             remove_output(directory)
         if has_directory:
             # Leave no directory in the way of one that is moved back.
-            remainder = None if all(kept_volumes[volume] is Kept.MOVED for volume in own) else left
-            context.machine.remove(directory, remainder, [volume.name for volume in own if not volume.engine])
+            remainder = None if all(reason is Kept.MOVED for reason in own_volumes.values()) else kept_record
+            context.machine.remove(directory, remainder, [volume.name for volume in own_volumes if not volume.engine])
         if target is not DownTarget.COPY:  # a copy's ID and output are the original's
             remove_output_left_by(record.directory)
             forget_record(record.manifest.id)
-            if left is not None:
-                save_record(left)
+            if kept_record is not None:
+                save_record(kept_record)
         return kept_volumes
 
 
@@ -75,7 +80,10 @@ async def delete_volumes(context: Context, directory: Path, record: ClusterRecor
 async def remove_volumes(directory: Path, record: ClusterRecord, volumes: Collection[Volume]) -> None:
     """Remove volumes that no task uses. Raises CommandFailed."""
     await _remove_from_engines(record, volumes)
-    for path in (directory / VOLUMES_DIRECTORY / volume.name for volume in volumes if not volume.engine):
+    for volume in volumes:
+        if volume.engine:
+            continue
+        path = directory / VOLUMES_DIRECTORY / volume.name
         try:
             remove_tree(path)
         except OSError as error:
@@ -107,10 +115,12 @@ def _owns(directory: Path, record: ClusterRecord) -> bool:
 
 
 def _record_of_kept(record: ClusterRecord, kept_volumes: Mapping[Volume, Kept], target: DownTarget) -> ClusterRecord:
+    """Return the record with which a later command finds the kept volumes again."""
     names = {volume.name for volume in kept_volumes}
     protected = {volume.name for volume, reason in kept_volumes.items() if reason is Kept.PROTECTED}
     if "" in names:  # an unreachable engine may have any of the recorded volumes
-        names, protected = {*record.adopted}, {*protected, *record.kept}
+        names = {*record.adopted}
+        protected = {*protected, *record.kept}
     return attrs.evolve(
         record,
         project=None if target is DownTarget.COPY else record.project,  # no cluster may take over the original's ID

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
 
@@ -40,7 +41,7 @@ class Found(Struct, frozen=True):
 
 
 async def find_target(context: Context, options: DownOptions) -> Found:
-    """Raises NoCluster if the command selects nothing."""
+    """Return the cluster that `down` acts on, which may be a copy or deleted. Raises NoCluster if there is none."""
     try:
         directory = select(context, SCOPES["down"], stopped_default=True).directory
     except CopiedCluster as copy:
@@ -71,11 +72,16 @@ async def _find_deleted_cluster(context: Context) -> Found | None:
 
 
 def _find_abandoned_cluster(context: Context) -> Found | None:
-    if not (name := context.place.project.name) or context.place.selector or context.place.project.paths:
+    """Find the cluster that -p names, if its project directory is gone."""
+    name = context.place.project.name
+    if not name or context.place.selector or context.place.project.paths:
         return None
-    living = context.machine.clusters()
-    for record in abandoned_clusters() if name not in {one.name for one in living} else ():
-        if name == record.manifest.name and record.manifest.id not in {one.id for one in living}:
+    clusters = context.machine.clusters()
+    if any(cluster.name == name for cluster in clusters):
+        return None
+    cluster_ids = {cluster.id for cluster in clusters}
+    for record in abandoned_clusters():
+        if name == record.manifest.name and record.manifest.id not in cluster_ids:
             return Found(DownTarget.ABANDONED, record.directory, record)
     return None
 
@@ -86,12 +92,9 @@ async def read_down_facts(context: Context, subject: Found, options: DownOptions
     if subject.target is not DownTarget.ABANDONED:
         identity = read_identity(context, subject.directory, manifest, subject.selection)
         # A copy has the original's name until its first `up`, and that name leads to no data.
-        facts = attrs.evolve(
-            facts,
-            identity=attrs.evolve(identity, other_name=None, new_name=None)
-            if subject.target is DownTarget.COPY
-            else identity,
-        )
+        if subject.target is DownTarget.COPY:
+            identity = attrs.evolve(identity, other_name=None, new_name=None)
+        facts = attrs.evolve(facts, identity=identity)
     if not options.volumes:
         return attrs.evolve(facts, compose_advice=_compose_advice(context, subject))
     from swarmtui.commands.down.rules import UNKNOWN_FILES, read_rules  # loads the project's parsers
@@ -113,7 +116,9 @@ async def _only_of_second_file(context: Context, subject: Found, selection: Sele
     from swarmtui.commands.down.second_file import without_other_files
     from swarmtui.commands.down.unsaved_state import read_records
 
-    records = await read_records(context, subject.directory) if holds_cluster(subject.directory) else ()
+    records: Sequence[object] | None = ()
+    if holds_cluster(subject.directory):
+        records = await read_records(context, subject.directory)
     if records is None:
         context.out.show(Note("cannot read the cluster's state, so it is unknown which volumes its services use"))
         return Rules()
@@ -122,6 +127,7 @@ async def _only_of_second_file(context: Context, subject: Found, selection: Sele
 
 
 def _origin_problem(context: Context, subject: Found) -> str:
+    """Return an error message if nothing shows whether the cluster's directory was moved or copied, or else ""."""
     if subject.target is not DownTarget.CLUSTER:
         return ""
     manifest = context.machine.manifest(subject.directory)  # unlike the record, it has the path of the last start

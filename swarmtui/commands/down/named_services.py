@@ -56,7 +56,8 @@ async def bring_down_services(context: Context, subject: Found, options: DownOpt
     file = _read_file(context, subject, options.services)
     _check_second_file(context, subject, options.services)
     named_specs = {name: spec for name, spec in file.services.items() if name in options.services}
-    with try_lock(subject.directory, alone=True) if options.volumes else nullcontext(True) as is_free:
+    volume_lock = try_lock(subject.directory, alone=True) if options.volumes else nullcontext(True)
+    with volume_lock as is_free:
         facts = await read_down_facts(context, subject, options)
         facts = attrs.evolve(facts, is_busy=not is_free, names_services=True)
         if options.volumes:
@@ -91,7 +92,7 @@ def _check_second_file(context: Context, subject: Found, names: Collection[str])
 def only_of_services(
     rules: Rules, named_specs: Mapping[str, ServiceSpec], all_specs: Sequence[ServiceSpec], directory: Path
 ) -> Rules:
-    """Narrow the rules to the volumes that only the named services use. `every` may have two specs of one service."""
+    """Narrow the rules to the volumes that only the named services use. `all_specs` may have a service twice."""
     other_specs = [spec for spec in all_specs if spec.name not in named_specs]
     for (
         spec
@@ -182,7 +183,8 @@ async def _wait_for_last_tasks(context: Context, names: Collection[str]) -> str:
             await stops_in_time(context, task.service_id, task.spec)
     nodes = await nodes_with_process(context)
     for task in (await fetch(context, "task", consistent=True)).tasks:
-        if task.service_name in names and has_process(task) and (node := nodes.get(task.node_id)):
+        node = nodes.get(task.node_id)
+        if task.service_name in names and has_process(task) and node:
             return f"{task.name_on(node)} may still run on {node}"
     return ""
 
@@ -203,7 +205,7 @@ async def _remove_from_stopped(context: Context, subject: Found, facts: DownFact
 
 
 def _report_volumes(context: Context, facts: DownFacts, named_rules: Rules) -> None:
-    """Say what became of each volume that the named services use, according to `own`."""
+    """Say what became of each volume that the named services use, according to `named_rules`."""
     for volume in facts.volumes:
         if not named_rules.uses(volume) and volume.name not in named_rules.mounted_by_name:
             continue

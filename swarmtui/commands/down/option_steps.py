@@ -64,7 +64,9 @@ async def _stop_services(context: Context, timeout_s: float) -> None:
 
     async def stop(id: str) -> None:
         tables = await fetch(context, "service", "task", "node", service_id=id)
-        for service in (one for one in tables.services if one.id == id and not one.is_job):
+        for service in tables.services:
+            if service.id != id or service.is_job:
+                continue
             if not compute_convergence(service, tables.tasks, tables.nodes).ended:
                 await stop_with_timeout(context, timeout_s, partial(stop_service, context, service), id)
 

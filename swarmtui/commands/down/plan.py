@@ -73,6 +73,8 @@ class Rules:
 
 
 class Kept(enum.Enum):
+    """Why `down --volumes` keeps a volume."""
+
     CREATED_BY_COMPOSE = enum.auto()
     PROTECTED = enum.auto()  # it is or was `external`, has or had a `name`, or something else created it
     MOVED = enum.auto()  # a `.swarmtui/` that was moved away needs it if it returns
@@ -158,8 +160,10 @@ def plan_down(facts: DownFacts, options: DownOptions) -> tuple[DownStep, ...] | 
 
 def down_refusal(facts: DownFacts, options: DownOptions) -> CommandRefusal | None:
     intent = Intent.DELETE if options.volumes else Intent.STOP
-    if facts.identity is not None and (refusal := identity_refusal(facts.identity, intent)):
-        return refusal
+    if facts.identity is not None:
+        refusal = identity_refusal(facts.identity, intent)
+        if refusal:
+            return refusal
     if facts.target is DownTarget.ENDING:
         return CommandRefusal(
             RefusalReason.STOPPING, f"the deleted cluster {facts.name} has not stopped yet; try again later"

@@ -46,7 +46,9 @@ class MeasuredVolume:
     def __str__(self) -> str:
         if self.size_bytes is None:
             return f"{self.name} (size unknown)"
-        return f"{self.name} ({'more than ' if self.is_lower_bound else ''}{format_size(self.size_bytes)})"
+        if self.is_lower_bound:
+            return f"{self.name} (more than {format_size(self.size_bytes)})"
+        return f"{self.name} ({format_size(self.size_bytes)})"
 
 
 def format_size(size_bytes: float) -> str:
@@ -59,8 +61,10 @@ def format_size(size_bytes: float) -> str:
 
 
 def measure_directory(path: Path) -> MeasuredVolume:
+    if path.is_symlink():
+        return MeasuredVolume(path.name, 0)
     total = 0
-    for count, size in enumerate(() if path.is_symlink() else _file_sizes(path)):
+    for count, size in enumerate(_file_sizes(path)):
         if count >= FILES_MAX:
             return MeasuredVolume(path.name, total, is_lower_bound=True)
         total += size
@@ -82,12 +86,14 @@ async def _measure(subject: Found, volumes: Sequence[Volume]) -> list[MeasuredVo
         with trio.move_on_after(SIZES_TIMEOUT_S), suppress(CommandFailed):
             async with engine_of_volumes(address, subject.record) as engine:
                 sizes[address] = await engine.volume_sizes()
-    return [
-        MeasuredVolume(_name_with_engine(one), sizes.get(one.engine, {}).get(one.name))
-        if one.engine
-        else measure_directory(subject.directory / VOLUMES_DIRECTORY / one.name)
-        for one in volumes
-    ]
+    measured_volumes = []
+    for volume in volumes:
+        if volume.engine:
+            size_bytes = sizes.get(volume.engine, {}).get(volume.name)
+            measured_volumes.append(MeasuredVolume(_name_with_engine(volume), size_bytes))
+        else:
+            measured_volumes.append(measure_directory(subject.directory / VOLUMES_DIRECTORY / volume.name))
+    return measured_volumes
 
 
 def _name_with_engine(volume: Volume) -> str:
@@ -105,34 +111,54 @@ async def confirm_deletion(context: Context, subject: Found, facts: DownFacts, *
     if is_confirmed or context.confirm is None or not is_interactive():
         return
     has_state = subject.target in (DownTarget.CLUSTER, DownTarget.COPY) and not facts.keeps_cluster
-    if unsaved := await describe_unsaved_data(context, subject.directory) if has_state else "":
+    unsaved = ""
+    if has_state:
+        unsaved = await describe_unsaved_data(context, subject.directory)
+    if unsaved:
         context.out.show(Note(unsaved))
     if (volumes or unsaved) and not context.confirm("Delete them?"):
         raise CommandFailed("nothing was changed")
 
 
-def describe_kept(kept: Mapping[Volume, Kept], directory: Path, *, are_found_again: bool) -> list[str]:
+def describe_kept(kept_volumes: Mapping[Volume, Kept], directory: Path, *, are_found_again: bool) -> list[str]:
     """Return a line for each reason, with the commands that delete those volumes."""
-    unreachable = (docker_host(volume.engine) for volume in kept if not volume.name)
+    unreachable = (docker_host(volume.engine) for volume in kept_volumes if not volume.name)
     lines = [f"kept any volumes in the engine at {address}, which is unreachable" for address in unreachable]
-    for why, which in KEPT_REASONS.items():
-        volumes = [volume for volume in kept if kept[volume] is why and volume.name]
-        words: dict[tuple[str, ...], list[str]] = {}
-        for one in volumes:
-            if one.engine:  # this shell's engine may have a volume of the same name
-                host = ("--host", docker_host(one.engine)) if one.is_elsewhere else ()
-                words.setdefault(("docker", *host, "volume", "rm"), []).append(one.name)
-        words["rm", "-r"] = [str(directory / VOLUMES_DIRECTORY / one.name) for one in volumes if not one.engine]
-        if commands := [shlex.join((*command, *targets)) for command, targets in words.items() if targets]:
-            there = " with that engine" if why is Kept.ELSEWHERE else ""
-            again = f", and the next `up`{there} uses them again" if are_found_again else ""
-            lines.append(f"kept the volumes {which}{again}; delete them with: {' && '.join(commands)}")
+    for reason, description in KEPT_REASONS.items():
+        volumes = [volume for volume in kept_volumes if kept_volumes[volume] is reason and volume.name]
+        if not volumes:
+            continue
+        if not are_found_again:
+            statement = f"kept the volumes {description}"
+        elif reason is Kept.ELSEWHERE:
+            statement = f"kept the volumes {description}, and the next `up` with that engine uses them again"
+        else:
+            statement = f"kept the volumes {description}, and the next `up` uses them again"
+        lines.append(f"{statement}; delete them with: {_deletion_command(volumes, directory)}")
     return lines
+
+
+def _deletion_command(volumes: Sequence[Volume], directory: Path) -> str:
+    """Return a shell command that deletes the volumes: first those in engines, then the directories."""
+    names_by_command: dict[tuple[str, ...], list[str]] = {}
+    paths = []
+    for volume in volumes:
+        if volume.engine:  # this shell's engine may have a volume of the same name
+            host = ("--host", docker_host(volume.engine)) if volume.is_elsewhere else ()
+            names_by_command.setdefault(("docker", *host, "volume", "rm"), []).append(volume.name)
+        else:
+            paths.append(str(directory / VOLUMES_DIRECTORY / volume.name))
+    commands = [(*command, *names) for command, names in names_by_command.items()]
+    if paths:
+        commands.append(("rm", "-r", *paths))
+    return " && ".join(map(shlex.join, commands))
 
 
 def describe_deleted(name: str, directory: Path, original: Path | None, *, has_kept: bool) -> str:
     """Return the last line. `original` is the cluster of which `directory` was a copy."""
-    but = ", except for the kept volumes" if has_kept else ""
-    if original is not None:
-        return f"deleted the copy {directory}{but}; the cluster in {original.parent} is unchanged"
-    return f"deleted {name}'s data: {directory}{but}"
+    deleted = f"deleted {name}'s data: {directory}" if original is None else f"deleted the copy {directory}"
+    if has_kept:
+        deleted += ", except for the kept volumes"
+    if original is None:
+        return deleted
+    return f"{deleted}; the cluster in {original.parent} is unchanged"

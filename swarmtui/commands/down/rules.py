@@ -36,12 +36,13 @@ ANY_VALUE = "65431"  # valid as a text, a name, an image's tag and a port
 
 
 def read_rules(context: Context, selection: Selection, cluster: Manifest) -> tuple[Rules, str]:
-    """Return the rules, and the error for which the command should rather be refused, or ""."""
+    """Return the rules, and an error in the files that is a reason to refuse the command, or ""."""
     if not (context.place.selector or context.place.project.name):  # else COMPOSE_FILE may be another project's
         selection = files_in_compose(context, selection, cluster)
     is_full_reset = _is_full_reset(selection, cluster)
     if not selection.files:
-        return Rules(is_full_reset=True) if is_full_reset else UNKNOWN_FILES, ""
+        rules = Rules(is_full_reset=True) if is_full_reset else UNKNOWN_FILES
+        return rules, ""
     try:
         rules = attrs.evolve(read_file_rules(context, selection, cluster), is_full_reset=is_full_reset)
     except CommandFailed as error:

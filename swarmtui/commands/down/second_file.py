@@ -60,9 +60,10 @@ def _read_other_files(context: Context, selection: Selection, cluster: Manifest)
     plain_context = attrs.evolve(context, place=place)
     surroundings = Surroundings(plain_context, ())
     kept_files, piped = surroundings.cluster_files(selection.directory, cluster)
-    lists = {kept_files.paths if kept_files else (), surroundings.default_paths(selection.base)} - {(), selection.files}
+    kept_paths = kept_files.paths if kept_files else ()
+    file_lists = {kept_paths, surroundings.default_paths(selection.base)} - {(), selection.files}
     file_rules = [
-        read_file_rules(plain_context, replace(selection, files=paths, piped=piped), cluster) for paths in lists
+        read_file_rules(plain_context, replace(selection, files=paths, piped=piped), cluster) for paths in file_lists
     ]
     if any(ANY_VALUE in key for rules in file_rules for key in rules.container_volumes | rules.process_volumes):
         raise CommandFailed("a volume's name depends on a variable that is not set")

@@ -7,7 +7,7 @@ import itertools
 from collections.abc import AsyncIterator, Collection
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
 
@@ -42,9 +42,9 @@ async def find_volumes(
 
     Raises CommandFailed if an engine whose volumes may be deleted is unreachable.
     """
+    paths = volume_directories(directory) if directory is not None else []
     volumes = [
-        Volume(name=path.name, key=path.name, is_recorded_as_protected=path.name in record.kept)
-        for path in (volume_directories(directory) if directory is not None else ())
+        Volume(name=path.name, key=path.name, is_recorded_as_protected=path.name in record.kept) for path in paths
     ]
     is_moved = has_moved_home(record.manifest.id, record.directory)
     for address in record.engines:
@@ -64,19 +64,24 @@ async def find_volumes(
 
 async def find_unmounted(record: ClusterRecord, volumes: Collection[Volume], rules: Rules) -> frozenset[str]:
     """Return the slot keys of the anonymous volumes that the services do not mount with these files."""
+    if rules.is_full_reset:
+        return frozenset()
     unmounted = set()
     anonymous = [volume for volume in volumes if volume.service in rules.services and not volume.is_elsewhere]
-    for address in () if rules.is_full_reset else {one.engine for one in anonymous}:
+    for address in {volume.engine for volume in anonymous}:
         async with engine_of_volumes(address, record) as engine:
             for volume, specs in itertools.product(anonymous, rules.containers):
                 spec = specs[volume.service]
-                image = await engine.image(spec.image) if spec.image else {}
+                image: dict[str, Any] | None = {}
+                if spec.image:
+                    image = await engine.image(spec.image)
                 if not has_anonymous_volume(spec, image, partial(_is_path_of, volume)):
                     unmounted.add(volume.slot_key)
     return frozenset(unmounted)
 
 
 def _is_path_of(volume: Volume, target: str) -> bool:
+    """Whether this is the anonymous volume that its slot mounts at `target`."""
     return slot_volume_key(volume.slot_key.rpartition(".")[0], target) == volume.slot_key
 
 
@@ -90,15 +95,16 @@ def volume_directories(directory: Path) -> list[Path]:
 
 
 async def _engine_volumes(engine: Engine, record: ClusterRecord, mounted_by_name: Collection[str]) -> list[Volume]:
-    manifest, volumes = record.manifest, []
-    users = {
-        mount.get("Name"): container["Names"][0].lstrip("/")
-        for container in await engine.list_containers({})
-        if (container.get("Labels") or {}).get(CLUSTER) != manifest.id
-        for mount in container.get("Mounts") or ()
-    }
+    manifest = record.manifest
+    volumes = []
+    outside_users = {}  # for each volume's name, a container outside this cluster that mounts it
+    for container in await engine.list_containers({}):
+        if (container.get("Labels") or {}).get(CLUSTER) != manifest.id:
+            for mount in container.get("Mounts") or ():
+                outside_users[mount.get("Name")] = container["Names"][0].lstrip("/")
     for listed_volume in await engine.list_volumes({}):
-        name, labels = listed_volume["Name"], listed_volume.get("Labels") or {}
+        name = listed_volume["Name"]
+        labels = listed_volume.get("Labels") or {}
         owner = Owner.THIS_CLUSTER if name in record.adopted else owner_from_labels(labels, manifest)
         is_mounted = name in mounted_by_name or (owner is Owner.COMPOSE and manifest.uses_compose_volumes)
         if owner is Owner.THIS_CLUSTER or is_mounted:
@@ -113,7 +119,7 @@ async def _engine_volumes(engine: Engine, record: ClusterRecord, mounted_by_name
                     service=slot.service if slot else "",
                     slot_key=slot.key if slot else "",
                     is_recorded_as_protected=name in record.kept,
-                    outside_user=users.get(name, ""),
+                    outside_user=outside_users.get(name, ""),
                 )
             )
     return volumes
@@ -128,6 +134,7 @@ async def engine_of_volumes(address: str, record: ClusterRecord) -> AsyncIterato
         async with connect_to_engine(address) as engine:
             yield engine
     except TaskUnreachable as error:
-        problem, marker = "cannot delete the container volumes", record.directory / VOLUME_ENGINES_NAME
+        marker = record.directory / VOLUME_ENGINES_NAME
+        problem = f"cannot delete the container volumes, so the cluster's data was kept: {error}"
         advice = f". To leave them behind, delete {marker}" if marker.exists() else ""
-        raise CommandFailed(f"{problem}, so the cluster's data was kept: {error}{advice}") from None
+        raise CommandFailed(f"{problem}{advice}") from None
