@@ -82,7 +82,7 @@ async def apply_project(
         await release_held_services(context)
     for text in describe_rest(request, facts, plan.decisions):
         context.out.show(Note(text))
-    errors = [*facts.value_errors, *(f"{name}: {why}" for name, why in (writer.refused | rejected).items())]
+    errors = [*facts.value_errors, *(f"{name}: {reason}" for name, reason in (writer.refused | rejected).items())]
     for text in errors:
         context.out.show(Failure(text))
     return Rejections(rejected.keys(), len(errors))

@@ -26,25 +26,25 @@ def find_changed_processes(
     """
     if previous_path is None:
         return {}
-    cluster, assumed = context.cluster, {"PATH": previous_path}
+    cluster, assumed_shell = context.cluster, {"PATH": previous_path}
     new_path = context.place.environment.get("PATH", os.defpath)
-    nodes = {node.id: Layout(cluster.directory).node(node.name) for node in cluster.manifest.nodes}
+    node_layouts = {node.id: Layout(cluster.directory).node(node.name) for node in cluster.manifest.nodes}
 
     def path_of(task: Task) -> str:
-        directory = TaskDirectory(nodes[task.node_id].tasks, task.id).path
-        return with_saved_shell(directory, assumed).get("PATH", os.defpath)
+        directory = TaskDirectory(node_layouts[task.node_id].tasks, task.id).path
+        return with_saved_shell(directory, assumed_shell).get("PATH", os.defpath)
 
-    by_service = tables.tasks_by_service()
-    records = {node.id: node for node in tables.nodes}
-    found = {}
+    tasks_by_service = tables.tasks_by_service()
+    nodes = {node.id: node for node in tables.nodes}
+    new_programs = {}
     for service in (service for service in services if not service.is_job):
-        running = (
+        running_tasks = (
             task
-            for task in by_service[service.id]
-            if has_process(task) and matches_spec(task, service, records.get(task.node_id))
+            for task in tasks_by_service[service.id]
+            if has_process(task) and matches_spec(task, service, nodes.get(task.node_id))
         )
-        for old_path in {path_of(task) for task in running if task.node_id in nodes} - {new_path}:
+        for old_path in {path_of(task) for task in running_tasks if task.node_id in node_layouts} - {new_path}:
             if program := find_changed_programs({service.name: service.spec}, old_path, new_path).get(service.name):
-                found[service.name] = program
+                new_programs[service.name] = program
                 break
-    return found
+    return new_programs

@@ -25,9 +25,13 @@ async def find_common_data(
 ) -> list[SecondWriter]:
     """Return what the service would begin to share with `old`. `present` is how it runs now, if it does."""
     new = service.task_template
-    taken = _process_volumes(old).keys() - _process_volumes(present).keys() - {*map(volume_variable, shared.allowed)}
-    found = [
-        SecondWriter(service.name, "volume", name, True) for key, name in _process_volumes(new).items() if key in taken
+    old_volume_keys = (
+        _process_volumes(old).keys() - _process_volumes(present).keys() - {*map(volume_variable, shared.allowed)}
+    )
+    second_writers = [
+        SecondWriter(service.name, "volume", name, True)
+        for key, name in _process_volumes(new).items()
+        if key in old_volume_keys
     ]
 
     cluster = context.cluster
@@ -41,10 +45,10 @@ async def find_common_data(
             continue
         writers = [(old.container_spec.image, old_mounts[place].target), (new.container_spec.image, mount.target)]
         kind = "directory" if isinstance(place, Path) else "volume"
-        found.append(
+        second_writers.append(
             SecondWriter(service.name, kind, mount.source, await _holds_database(context, env, mount, writers))
         )
-    return found
+    return second_writers
 
 
 async def _holds_database(context: Context, env: TaskEnvironment, mount: Mount, writers: list[tuple[str, str]]) -> bool:

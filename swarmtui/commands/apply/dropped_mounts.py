@@ -36,8 +36,8 @@ async def with_dropped_mounts(context: Context, request: ApplyRequest, stored: I
             continue
         if service.file_spec is None or not is_compose_container(services[name].task_template):
             continue
-        before, now = (spec.task_template.container_spec for spec in (service.file_spec, services[name]))
-        for mount in await _replaced_by_anonymous_volumes(context, before, now):
+        old_spec, new_spec = (spec.task_template.container_spec for spec in (service.file_spec, services[name]))
+        for mount in await _replaced_by_anonymous_volumes(context, old_spec, new_spec):
             place = f"{mount.source} at {mount.target}"
             if may_keep and not service.left_out:
                 services[name] = _with_mount(services[name], mount)
@@ -48,21 +48,23 @@ async def with_dropped_mounts(context: Context, request: ApplyRequest, stored: I
     return attrs.evolve(request.file, services=services)
 
 
-async def _replaced_by_anonymous_volumes(context: Context, before: ContainerSpec, now: ContainerSpec) -> list[Mount]:
+async def _replaced_by_anonymous_volumes(
+    context: Context, old_spec: ContainerSpec, new_spec: ContainerSpec
+) -> list[Mount]:
     def is_replaced(mount: Mount, image: dict[str, object] | None) -> bool:
-        return bool(mount.source) and has_anonymous_volume(now, image, normalize_target(mount.target).__eq__)
+        return bool(mount.source) and has_anonymous_volume(new_spec, image, normalize_target(mount.target).__eq__)
 
-    if not (dropped := [mount for mount in before.mounts if is_replaced(mount, None)]):
+    if not (dropped := [mount for mount in old_spec.mounts if is_replaced(mount, None)]):
         return []
     from swarmtui.commands.resources.declared_volumes import ask_engine  # loads an HTTP client
 
-    image = await ask_engine(context, lambda engine: engine.image(now.image))
+    image = await ask_engine(context, lambda engine: engine.image(new_spec.image))
     return [mount for mount in dropped if is_replaced(mount, image or {})]
 
 
 def _with_mount(spec: ServiceSpec, mount: Mount) -> ServiceSpec:
     """Put the mount in the place of any other at its path."""
     container, path = spec.task_template.container_spec, normalize_target(mount.target)
-    mounts = (*(one for one in container.mounts if normalize_target(one.target) != path), mount)
+    mounts = (*(other for other in container.mounts if normalize_target(other.target) != path), mount)
     template = attrs.evolve(spec.task_template, container_spec=attrs.evolve(container, mounts=mounts))
     return attrs.evolve(spec, task_template=template)

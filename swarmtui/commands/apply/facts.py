@@ -46,8 +46,8 @@ async def read_facts(context: Context, request: ApplyRequest, tables: TableSnaps
 
 async def read_wanted(context: Context, file: ClusterFile, tables: TableSnapshot) -> ApplyFacts:
     """Return only the facts about what the file asks for: its services, ports, secrets and configs."""
-    wanted, port_notes = await plan_ports(context, file.services, tables.services)
-    facts = ApplyFacts(tables=tables, wanted=wanted, port_notes=port_notes)
+    wanted_specs, port_notes = await plan_ports(context, file.services, tables.services)
+    facts = ApplyFacts(tables=tables, wanted=wanted_specs, port_notes=port_notes)
     return _with_values(context, file, facts) if file.sources else facts
 
 
@@ -65,17 +65,19 @@ def _with_values(context: Context, file: ClusterFile, facts: ApplyFacts) -> Appl
             unavailable.remove((source.kind, source.name))
 
     values = [*facts.tables.values, *(value.operation.record for value in new_values)]
-    wanted = dict(facts.wanted)
-    lacking = {}
+    wanted_specs = dict(facts.wanted)
+    lacking_values = {}
     for name, spec in facts.wanted.items():
         try:
-            wanted[name] = bind_references(values, spec)
+            wanted_specs[name] = bind_references(values, spec)
         except Refused as error:
-            lacking[name] = str(error)
+            lacking_values[name] = str(error)
         for kind, reference in service_references(spec):
             if (kind, reference.name) in unavailable:
-                lacking[name] = f"not applied: {kind} {reference.name} is unavailable"
-    return replace(facts, wanted=wanted, new_values=new_values, value_errors=errors, lacking_values=lacking)
+                lacking_values[name] = f"not applied: {kind} {reference.name} is unavailable"
+    return replace(
+        facts, wanted=wanted_specs, new_values=new_values, value_errors=errors, lacking_values=lacking_values
+    )
 
 
 async def _find_newer_images(context: Context, services: Sequence[Service]) -> dict[str, str]:

@@ -71,5 +71,5 @@ def _last_applied_spec(service: Service, file: ServiceSpec) -> ServiceSpec:
         return file
     count = service.spec.labels.get(COUNT_LABEL)
     template = attrs.evolve(service.spec.task_template, force_update=0)
-    before = attrs.evolve(without_file_labels(service.spec), task_template=template)
-    return before if count is None else attrs.evolve(before, mode=ReplicatedMode(int(count)))
+    spec = attrs.evolve(without_file_labels(service.spec), task_template=template)
+    return spec if count is None else attrs.evolve(spec, mode=ReplicatedMode(int(count)))

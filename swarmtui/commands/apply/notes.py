@@ -65,9 +65,9 @@ def describe_rest(request: ApplyRequest, facts: ApplyFacts, decisions: Sequence[
 def _manual_changes(decision: ServiceDecision) -> list[str]:
     changes = list(differing_keys(decision.file, decision.spec))
     mode = decision.spec.mode
-    written = decision.file.mode
-    if "replicas" in changes and isinstance(mode, ReplicatedMode) and isinstance(written, ReplicatedMode):
-        changes[changes.index("replicas")] = f"replicas {mode.replicas} (the file says {written.replicas})"
+    file_mode = decision.file.mode
+    if "replicas" in changes and isinstance(mode, ReplicatedMode) and isinstance(file_mode, ReplicatedMode):
+        changes[changes.index("replicas")] = f"replicas {mode.replicas} (the file says {file_mode.replicas})"
     return changes
 
 

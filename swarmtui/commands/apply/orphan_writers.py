@@ -26,27 +26,29 @@ async def find_orphan_writers(
     context: Context, file: ClusterFile, stack: str, tables: TableSnapshot
 ) -> tuple[list[OrphanData], list[OldTask]]:
     # A file outside the project cannot remove the project's services, but shares their volumes.
-    of_project = [
-        one for one in tables.services if is_from(one, stack, "") and one.name not in (*file.services, *file.others)
+    project_orphans = [
+        service
+        for service in tables.services
+        if is_from(service, stack, "") and service.name not in (*file.services, *file.others)
     ]
-    orphans = {service.id: service for service in (*find_orphans(tables.services, file, stack), *of_project)}
-    shared = []
+    orphans = {service.id: service for service in (*find_orphans(tables.services, file, stack), *project_orphans)}
+    orphan_data = []
     for orphan in orphans.values():
         if not orphan.left_out:
             writers = await _find_second_writers(context, file, tables, orphan.spec.task_template)
-            shared += [OrphanData(orphan, _may_write(orphan, tables), writer) for writer in writers]
+            orphan_data += [OrphanData(orphan, _may_write(orphan, tables), writer) for writer in writers]
 
-    staying = {service.id for service in tables.services} - set(orphans)
+    staying_ids = {service.id for service in tables.services} - set(orphans)
     old_tasks = []
     for task in tables.tasks:
-        is_old = task.service_id not in staying and task.service_name not in file.services
+        is_old = task.service_id not in staying_ids and task.service_name not in file.services
         may_run = bool(task.node_id) and not task.status.state.is_terminal
         if is_old and may_run and stack_of(task.spec.container_spec.labels) == stack:
             databases = [one for one in await _find_second_writers(context, file, tables, task.spec) if one.is_database]
             is_down = task.node_id in down_nodes(tables.nodes)
             if databases and (node := await _node_that_runs(context, task, STOP_MARGIN_S if is_down else 0)):
                 old_tasks.append(OldTask(task, node, is_down, databases[0]))
-    return shared, old_tasks
+    return orphan_data, old_tasks
 
 
 async def _node_that_runs(context: Context, task: Task, wait_s: float) -> str:
@@ -70,9 +72,9 @@ async def _node_that_runs(context: Context, task: Task, wait_s: float) -> str:
 
 def _may_write(service: Service, tables: TableSnapshot) -> bool:
     """Whether the service has a task, or will get one without a command."""
-    down = down_nodes(tables.nodes)
-    live = (task for task in tables.tasks if task.service_id == service.id and not task.status.state.is_terminal)
-    has_task = any(task.desired_state <= TaskState.RUNNING or task.node_id not in down for task in live)
+    down_node_ids = down_nodes(tables.nodes)
+    live_tasks = (task for task in tables.tasks if task.service_id == service.id and not task.status.state.is_terminal)
+    has_task = any(task.desired_state <= TaskState.RUNNING or task.node_id not in down_node_ids for task in live_tasks)
     return has_task or (bool(service.schedule) and not service.stopped)
 
 

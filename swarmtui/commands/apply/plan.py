@@ -61,11 +61,11 @@ def plan_apply(
 ) -> ApplyPlan | CommandRefusal:
     """An earlier plan of the same command may have made the preparation, and written the services that are `done`."""
     services = facts.tables.services
-    removed = find_orphans(services, request.file, request.stack) if request.remove_orphans else []
-    if refusal := _refusal(facts, [*removed, *facts.left_while_down], is_prepared):
+    removed_orphans = find_orphans(services, request.file, request.stack) if request.remove_orphans else []
+    if refusal := _refusal(facts, [*removed_orphans, *facts.left_while_down], is_prepared):
         return refusal
     decisions = decide_services(request, facts)
-    preparation = [] if is_prepared else _preparation(request, facts, removed)
+    preparation = [] if is_prepared else _preparation(request, facts, removed_orphans)
     steps: list[Step] = [MarkerFile.PROJECT, *facts.new_values, MarkerFile.SERVICES]
     if not request.stack:
         steps += find_port_moves(services, facts.wanted)
@@ -129,7 +129,7 @@ def _stopped_services_to_start(request: ApplyRequest, facts: ApplyFacts) -> list
 
 
 def _decide(
-    request: ApplyRequest, facts: ApplyFacts, file: ServiceSpec, verdict: ServiceVerdict | None, starts: bool
+    request: ApplyRequest, facts: ApplyFacts, file: ServiceSpec, verdict: ServiceVerdict | None, should_start: bool
 ) -> ServiceDecision:
     stored = verdict.service if verdict else None
     decision = ServiceDecision(action=Action.CREATE, reason="it is new", file=file, spec=file, stored=stored)
@@ -147,11 +147,11 @@ def _decide(
     if (limit := why_limited_to_one_task(spec)) and not why_limited_to_one_task(stored.spec):
         return _rejection(file, stored, f"the file conflicts with a change made by hand: {limit}")
 
-    action, reason, again = _action_for_same_spec(request, facts, verdict, starts)
+    action, reason, run_again = _action_for_same_spec(request, facts, verdict, should_start)
     if spec != without_file_labels(stored.spec):  # a new value of a secret has a new ID, which is part of the spec
         action = Action.UPDATE
         reason = "the file, a secret or a config has changed"
-    return replace(decision, action=action, reason=reason, spec=spec, again=again, overridden=overridden)
+    return replace(decision, action=action, reason=reason, spec=spec, again=run_again, overridden=overridden)
 
 
 def _why_incompatible(stored: Service, file: ServiceSpec) -> str:
@@ -178,19 +178,19 @@ def _with_manual_changes(
 
 
 def _action_for_same_spec(
-    request: ApplyRequest, facts: ApplyFacts, verdict: ServiceVerdict, starts: bool
+    request: ApplyRequest, facts: ApplyFacts, verdict: ServiceVerdict, should_start: bool
 ) -> tuple[Action, str, RunAgain]:
     """Decide which tasks the service gets again even if its spec stays the same, and why."""
     service = verdict.service
-    again = RunAgain(image_id=facts.newer_images.get(service.name, ""), renewal=request.recreate)
-    if starts or service.left_out:
+    run_again = RunAgain(image_id=facts.newer_images.get(service.name, ""), renewal=request.recreate)
+    if should_start or service.left_out:
         if not service.schedule:  # a scheduled job only resumes its schedule
-            again = replace(again, ended=verdict.tasks)
-        return Action.RUN_AGAIN, "it is stopped", again
+            run_again = replace(run_again, ended=verdict.tasks)
+        return Action.RUN_AGAIN, "it is stopped", run_again
 
     action = Action.LEAVE
     reason = "it is up to date"
-    if again.image_id:
+    if run_again.image_id:
         action = Action.RECREATE
         reason = "there is a newer image"
     elif service.name in request.recreate.names and not request.is_restore:
@@ -199,22 +199,22 @@ def _action_for_same_spec(
     elif program := facts.changed_programs.get(service.name):
         action = Action.RESTART
         reason = f"its command now resolves to {program}"
-    again = replace(again, running=action is not Action.LEAVE)
+    run_again = replace(run_again, running=action is not Action.LEAVE)
 
     # As in Compose, a finished migration runs again. `up --restore`, however, keeps what the backup had completed.
     if verdict.has_ended and not (request.is_restore and verdict.has_completed):
-        return Action.RUN_AGAIN, "it has ended", replace(again, ended=verdict.tasks)
-    return action, reason, again
+        return Action.RUN_AGAIN, "it has ended", replace(run_again, ended=verdict.tasks)
+    return action, reason, run_again
 
 
 # ---- the whole project ----
 
 
-def _refusal(facts: ApplyFacts, ending: Collection[Service], is_prepared: bool) -> CommandRefusal | None:
+def _refusal(facts: ApplyFacts, ending_orphans: Collection[Service], is_prepared: bool) -> CommandRefusal | None:
     """Refuse to start a service on the database or the port of an orphan, unless this command ends that orphan."""
     for shared in facts.orphan_data:
         writer = shared.writer
-        if writer.is_database and shared.is_running and shared.orphan not in ending:
+        if writer.is_database and shared.is_running and shared.orphan not in ending_orphans:
             name = shared.orphan.name
             problem = (
                 f"{name} is not in the file, but still writes to {writer.data}, on which {writer.name} would start"
@@ -226,27 +226,27 @@ def _refusal(facts: ApplyFacts, ending: Collection[Service], is_prepared: bool) 
             problem = f"the old {old.task.name_on(old.node)} on {old.node} may still write to {old.writer.data}"
             advice = f"end that node with all its tasks, and then repeat this command: swarmtui kill {old.node}"
             return CommandRefusal(RefusalReason.IN_USE, f"{problem}, on which {old.writer.name} would start; {advice}")
-    for taken in facts.orphan_ports:
-        if taken.orphan not in ending:
-            name = taken.orphan.name
-            problem = (
-                f"{taken.taker} would get PORT {taken.port}, on which {name} listens although it has left the file"
-            )
+    for orphan_port in facts.orphan_ports:
+        if orphan_port.orphan not in ending_orphans:
+            name = orphan_port.orphan.name
+            problem = f"{orphan_port.taker} would get PORT {orphan_port.port}, on which {name} listens although it has left the file"
             return CommandRefusal(RefusalReason.PORT_TAKEN, f"{problem}; stop it first: swarmtui stop {name}")
     return None
 
 
-def _preparation(request: ApplyRequest, facts: ApplyFacts, removed: Sequence[Service]) -> list[Step]:
+def _preparation(request: ApplyRequest, facts: ApplyFacts, removed_orphans: Sequence[Service]) -> list[Step]:
     """Return the steps that free the orphans' ports and data, and that note which stopped services are to start."""
     steps: list[Step] = []
     for group in reversed(starting_order(facts.left_while_down, facts.tables.services)):
         steps += [LeaveOut(service, waits=True) for service in group if not service.stopped]
-    if removed:
-        steps.append(RemoveOrphans(removed, waits=request.verb is not Verb.DEPLOY))  # as in Compose and in Docker
+    if removed_orphans:
+        steps.append(
+            RemoveOrphans(removed_orphans, waits=request.verb is not Verb.DEPLOY)
+        )  # as in Compose and in Docker
     steps += facts.old_tasks
     # A `start` of all services must not bring an orphan back on a database that has a new writer.
     for shared in facts.orphan_data:
-        if shared.writer.is_database and not shared.is_running and shared.orphan not in removed:
+        if shared.writer.is_database and not shared.is_running and shared.orphan not in removed_orphans:
             steps.append(LeaveOut(shared.orphan))
     # End the user's stop of all of them first. If this command is then interrupted, the next `up` starts the rest.
     steps += map(LeaveOut, _stopped_services_to_start(request, facts))

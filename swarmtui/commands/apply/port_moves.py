@@ -32,18 +32,20 @@ class PortMove(Struct, frozen=True):
         return attrs.evolve(owner, spec=self._without_port(owner.spec), file_spec=file_spec)
 
     def _without_port(self, spec: ServiceSpec) -> ServiceSpec:
-        kept = tuple(port for port in spec.endpoint_spec.ports if (port.published_port, port.protocol) != self.port)
-        return attrs.evolve(spec, endpoint_spec=attrs.evolve(spec.endpoint_spec, ports=kept))
+        other_ports = tuple(
+            port for port in spec.endpoint_spec.ports if (port.published_port, port.protocol) != self.port
+        )
+        return attrs.evolve(spec, endpoint_spec=attrs.evolve(spec.endpoint_spec, ports=other_ports))
 
     def __str__(self) -> str:
         return f"port {self.port[0]} moves from {self.owner.name}, which is stopped, to {self.taker}"
 
 
-def find_port_moves(services: Collection[Service], wanted: Mapping[str, ServiceSpec]) -> list[PortMove]:
-    takers = {port: name for name, spec in wanted.items() for port in published_ports(spec)}
+def find_port_moves(services: Collection[Service], wanted_specs: Mapping[str, ServiceSpec]) -> list[PortMove]:
+    takers = {port: name for name, spec in wanted_specs.items() for port in published_ports(spec)}
     moves = []
     for service in services:
-        if service.stopped and service.name not in wanted and is_from_project(service):
+        if service.stopped and service.name not in wanted_specs and is_from_project(service):
             moves += [PortMove(port, service, takers[port]) for port in published_ports(service.spec) if port in takers]
     return moves
 
@@ -53,13 +55,13 @@ async def find_orphan_ports(context: Context, file: ClusterFile, services: Colle
     takers = {port: name for name, spec in file.services.items() for port in slot_ports(spec)}
     ports = {service.name: slot_ports(service.spec) for service in services if not service.stopped}
     is_open = context.machine.is_port_open
-    found = []
+    orphan_ports = []
     for orphan in find_orphans(services, file):
         for port in ports.get(orphan.name, ()):
-            present = ports.get(takers.get(port, ""), [])
-            if present and port not in present and await is_open(port) and await is_open(present[0]):
-                found.append(OrphanPort(orphan, port, takers[port]))
-    return found
+            taker_ports = ports.get(takers.get(port, ""), [])
+            if taker_ports and port not in taker_ports and await is_open(port) and await is_open(taker_ports[0]):
+                orphan_ports.append(OrphanPort(orphan, port, takers[port]))
+    return orphan_ports
 
 
 def published_ports(spec: ServiceSpec) -> list[Port]:

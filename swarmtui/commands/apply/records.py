@@ -41,31 +41,31 @@ def operation_for(decision: ServiceDecision) -> Create | Update:
     return Update(_changed(service, spec, decision.again), version=stored.version)
 
 
-def _changed(service: Service, spec: ServiceSpec, again: RunAgain) -> Service:
-    if service.left_out and again.image_id:
-        service = with_newer_image(service, again.image_id, service.spec)
+def _changed(service: Service, spec: ServiceSpec, run_again: RunAgain) -> Service:
+    if service.left_out and run_again.image_id:
+        service = with_newer_image(service, run_again.image_id, service.spec)
         if not service.schedule:
             spec = with_forced_update(spec)  # as that has done to the stored spec
     before = service
     if before.left_out:
-        service = again.renewal.apply(attrs.evolve(service, run_state=RunState.RUNNING))
-    if again.ended and _can_revive(before, again.ended):
-        service = with_slots_revived(service, again.ended)
-    elif again.ended is not None:
+        service = run_again.renewal.apply(attrs.evolve(service, run_state=RunState.RUNNING))
+    if run_again.ended and _can_revive(before, run_again.ended):
+        service = with_slots_revived(service, run_again.ended)
+    elif run_again.ended is not None:
         spec = with_forced_update(spec)
 
     service = _with_new_spec(service, spec)
     if spec.task_template != before.spec.task_template:  # this replaces every task
-        return again.renewal.apply(with_current_image(service))
-    if not again.running:
+        return run_again.renewal.apply(with_current_image(service))
+    if not run_again.running:
         return service
     if spec.endpoint_spec.ports != before.spec.endpoint_spec.ports:  # a restart would leave that update unmonitored
-        service = attrs.evolve(service, image_id=again.image_id or service.image_id)
-    elif again.image_id:
-        service = with_newer_image(service, again.image_id, spec)
+        service = attrs.evolve(service, image_id=run_again.image_id or service.image_id)
+    elif run_again.image_id:
+        service = with_newer_image(service, run_again.image_id, spec)
     else:
         service = apply_recreate(service)
-    return again.renewal.apply(service)
+    return run_again.renewal.apply(service)
 
 
 def _with_new_spec(service: Service, spec: ServiceSpec) -> Service:
