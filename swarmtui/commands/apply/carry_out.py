@@ -71,7 +71,8 @@ async def apply_project(
         plan = plan_apply(request, facts, is_prepared=is_prepared, done=writer.done)
         if isinstance(plan, CommandRefusal):
             raise plan.error
-        if await writer.perform(plan.preparation or plan.steps, plan, tables) and not plan.preparation:
+        is_complete = await writer.perform(plan.preparation or plan.steps, plan, tables)
+        if is_complete and not plan.preparation:
             break
         is_prepared = True
         tables = await read_snapshot(context, request.file)

@@ -26,7 +26,8 @@ def find_changed_processes(
     """
     if previous_path is None:
         return {}
-    cluster, assumed_shell = context.cluster, {"PATH": previous_path}
+    cluster = context.cluster
+    assumed_shell = {"PATH": previous_path}
     new_path = context.place.environment.get("PATH", os.defpath)
     node_layouts = {node.id: Layout(cluster.directory).node(node.name) for node in cluster.manifest.nodes}
 
@@ -37,7 +38,9 @@ def find_changed_processes(
     tasks_by_service = tables.tasks_by_service()
     nodes = {node.id: node for node in tables.nodes}
     new_programs = {}
-    for service in (service for service in services if not service.is_job):
+    for service in services:
+        if service.is_job:
+            continue
         running_tasks = (
             task
             for task in tasks_by_service[service.id]

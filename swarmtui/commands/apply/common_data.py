@@ -29,7 +29,7 @@ async def find_common_data(
         _process_volumes(old).keys() - _process_volumes(present).keys() - {*map(volume_variable, shared.allowed)}
     )
     second_writers = [
-        SecondWriter(service.name, "volume", name, True)
+        SecondWriter(service.name, "volume", name, is_database=True)
         for key, name in _process_volumes(new).items()
         if key in old_volume_keys
     ]
@@ -45,9 +45,8 @@ async def find_common_data(
             continue
         writers = [(old.container_spec.image, old_mounts[place].target), (new.container_spec.image, mount.target)]
         kind = "directory" if isinstance(place, Path) else "volume"
-        second_writers.append(
-            SecondWriter(service.name, kind, mount.source, await _holds_database(context, env, mount, writers))
-        )
+        is_database = await _holds_database(context, env, mount, writers)
+        second_writers.append(SecondWriter(service.name, kind, mount.source, is_database))
     return second_writers
 
 

@@ -36,7 +36,8 @@ async def with_dropped_mounts(context: Context, request: ApplyRequest, stored: I
             continue
         if service.file_spec is None or not is_compose_container(services[name].task_template):
             continue
-        old_spec, new_spec = (spec.task_template.container_spec for spec in (service.file_spec, services[name]))
+        old_spec = service.file_spec.task_template.container_spec
+        new_spec = services[name].task_template.container_spec
         for mount in await _replaced_by_anonymous_volumes(context, old_spec, new_spec):
             place = f"{mount.source} at {mount.target}"
             if may_keep and not service.left_out:
@@ -54,7 +55,8 @@ async def _replaced_by_anonymous_volumes(
     def is_replaced(mount: Mount, image: dict[str, object] | None) -> bool:
         return bool(mount.source) and has_anonymous_volume(new_spec, image, normalize_target(mount.target).__eq__)
 
-    if not (dropped := [mount for mount in old_spec.mounts if is_replaced(mount, None)]):
+    dropped = [mount for mount in old_spec.mounts if is_replaced(mount, None)]
+    if not dropped:
         return []
     from swarmtui.commands.resources.declared_volumes import ask_engine  # loads an HTTP client
 
@@ -64,7 +66,8 @@ async def _replaced_by_anonymous_volumes(
 
 def _with_mount(spec: ServiceSpec, mount: Mount) -> ServiceSpec:
     """Put the mount in the place of any other at its path."""
-    container, path = spec.task_template.container_spec, normalize_target(mount.target)
+    container = spec.task_template.container_spec
+    path = normalize_target(mount.target)
     mounts = (*(other for other in container.mounts if normalize_target(other.target) != path), mount)
     template = attrs.evolve(spec.task_template, container_spec=attrs.evolve(container, mounts=mounts))
     return attrs.evolve(spec, task_template=template)

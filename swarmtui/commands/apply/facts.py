@@ -52,6 +52,7 @@ async def read_wanted(context: Context, file: ClusterFile, tables: TableSnapshot
 
 
 def _with_values(context: Context, file: ClusterFile, facts: ApplyFacts) -> ApplyFacts:
+    """Add the secrets and configs that must be stored, and bind the services to their newest values."""
     from swarmtui.client.secrets import bind_references  # slow to import
 
     sources = own_sources(file.services.values(), file.sources)
@@ -81,7 +82,7 @@ def _with_values(context: Context, file: ClusterFile, facts: ApplyFacts) -> Appl
 
 
 async def _find_newer_images(context: Context, services: Sequence[Service]) -> dict[str, str]:
-    """Skip the images that the project builds, because a new one of those changes the spec."""
+    """Return the newer image of each service that has one. Built images are skipped: a new one changes the spec."""
     pulled = [service for service in services if service.image_id != built_image(service.spec)]
     by_id = await newer_images(context, pulled)
     return {service.name: by_id[service.id] for service in services if service.id in by_id}

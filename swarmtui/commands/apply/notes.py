@@ -19,8 +19,9 @@ def describe_write(decision: ServiceDecision) -> Iterator[Item]:
     action = decision.action
     if decision.stored is not None and decision.stored.schedule and action is not Action.UPDATE:
         action = Action.UPDATE if decision.again.image_id else Action.LEAVE  # nothing runs until its next time
-    if action not in (Action.LEAVE, Action.UPDATE) and (text := _describe_idle_service(decision)):
-        yield Line(text)
+    idle_text = "" if action in (Action.LEAVE, Action.UPDATE) else _describe_idle_service(decision)
+    if idle_text:
+        yield Line(idle_text)
     elif action is Action.RESTART:
         yield Line(f"{action.value} {decision.name}: {decision.reason}")
     elif action is not Action.LEAVE:
@@ -42,7 +43,7 @@ def _describe_idle_service(decision: ServiceDecision) -> str:
 
 
 def describe_rest(request: ApplyRequest, facts: ApplyFacts, decisions: Sequence[ServiceDecision]) -> Iterator[str]:
-    """Tell where the cluster still differs from the file, and how to end that."""
+    """Yield a note for each remaining difference between the cluster and the file, with the command that ends it."""
     yield from facts.port_notes
     for shared in facts.orphan_data:
         if shared.is_running:

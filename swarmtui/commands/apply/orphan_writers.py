@@ -25,6 +25,7 @@ from swarmtui.project.cluster_file import ClusterFile
 async def find_orphan_writers(
     context: Context, file: ClusterFile, stack: str, tables: TableSnapshot
 ) -> tuple[list[OrphanData], list[OldTask]]:
+    """Return the data that orphans share with the file's services, and the old tasks that may write to a database."""
     # A file outside the project cannot remove the project's services, but shares their volumes.
     project_orphans = [
         service
@@ -44,10 +45,14 @@ async def find_orphan_writers(
         is_old = task.service_id not in staying_ids and task.service_name not in file.services
         may_run = bool(task.node_id) and not task.status.state.is_terminal
         if is_old and may_run and stack_of(task.spec.container_spec.labels) == stack:
-            databases = [one for one in await _find_second_writers(context, file, tables, task.spec) if one.is_database]
+            writers = await _find_second_writers(context, file, tables, task.spec)
+            database_writers = [writer for writer in writers if writer.is_database]
+            if not database_writers:
+                continue
             is_down = task.node_id in down_nodes(tables.nodes)
-            if databases and (node := await _node_that_runs(context, task, STOP_MARGIN_S if is_down else 0)):
-                old_tasks.append(OldTask(task, node, is_down, databases[0]))
+            wait_s = STOP_MARGIN_S if is_down else 0
+            if node := await _node_that_runs(context, task, wait_s):
+                old_tasks.append(OldTask(task, node, is_down, database_writers[0]))
     return orphan_data, old_tasks
 
 

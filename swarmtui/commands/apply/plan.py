@@ -59,7 +59,10 @@ from swarmtui.project.compose.modes import with_setting
 def plan_apply(
     request: ApplyRequest, facts: ApplyFacts, *, is_prepared: bool = False, done: Collection[str] = ()
 ) -> ApplyPlan | CommandRefusal:
-    """An earlier plan of the same command may have made the preparation, and written the services that are `done`."""
+    """Return the plan, or why the command is refused.
+
+    An earlier plan of the same command may have made the preparation, and written the services that are `done`.
+    """
     services = facts.tables.services
     removed_orphans = find_orphans(services, request.file, request.stack) if request.remove_orphans else []
     if refusal := _refusal(facts, [*removed_orphans, *facts.left_while_down], is_prepared):
@@ -116,8 +119,9 @@ def _rejection(file: ServiceSpec, stored: Service | None, reason: str) -> Servic
 
 
 def _stopped_services_to_start(request: ApplyRequest, facts: ApplyFacts) -> list[Service]:
-    """The user may be running a stopped service by hand, so it starts only for one of two reasons.
+    """Return the services that start although the user has stopped them.
 
+    The user may be running such a service by hand, so it starts only for one of two reasons.
     Either `up` names it or a service that depends on it, or all selected services of a running Compose project are
     stopped, as after `docker compose stop`.
     """
@@ -144,7 +148,8 @@ def _decide(
     if reason := _why_incompatible(stored, file):
         return _rejection(file, stored, reason)
     spec, overridden = _with_manual_changes(request, stored, file)
-    if (limit := why_limited_to_one_task(spec)) and not why_limited_to_one_task(stored.spec):
+    limit = why_limited_to_one_task(spec)
+    if limit and not why_limited_to_one_task(stored.spec):
         return _rejection(file, stored, f"the file conflicts with a change made by hand: {limit}")
 
     action, reason, run_again = _action_for_same_spec(request, facts, verdict, should_start)
@@ -222,7 +227,8 @@ def _refusal(facts: ApplyFacts, ending_orphans: Collection[Service], is_prepared
             advice = f"that may be a database, so first stop {name} with: swarmtui stop {name}"
             return CommandRefusal(RefusalReason.IN_USE, f"{problem}; {advice}; {how_to_allow(writer.source)}")
     for old in facts.old_tasks:
-        if old.is_node_down or is_prepared:  # waiting will not end it, or has not
+        # Waiting cannot end a task on a node that is down, and the preparation has already waited for the others.
+        if old.is_node_down or is_prepared:
             problem = f"the old {old.task.name_on(old.node)} on {old.node} may still write to {old.writer.data}"
             advice = f"end that node with all its tasks, and then repeat this command: swarmtui kill {old.node}"
             return CommandRefusal(RefusalReason.IN_USE, f"{problem}, on which {old.writer.name} would start; {advice}")

@@ -51,7 +51,10 @@ def find_port_moves(services: Collection[Service], wanted_specs: Mapping[str, Se
 
 
 async def find_orphan_ports(context: Context, file: ClusterFile, services: Collection[Service]) -> list[OrphanPort]:
-    """Deleting a Procfile's line renumbers those below it. That harms only programs that use their `PORT`."""
+    """Return the ports on which an orphan listens and which a service of the file would get.
+
+    Deleting a Procfile's line renumbers those below it. That harms only programs that use their `PORT`.
+    """
     takers = {port: name for name, spec in file.services.items() for port in slot_ports(spec)}
     ports = {service.name: slot_ports(service.spec) for service in services if not service.stopped}
     is_open = context.machine.is_port_open

@@ -26,7 +26,7 @@ from swarmtui.objects.updates import apply_recreate, apply_resume, with_newer_im
 
 
 def needs_write(decision: ServiceDecision) -> bool:
-    """A service that is left alone may still need a newer copy of its entry in the file."""
+    """Whether the stored record changes. A service that is left alone may need a newer copy of its file entry."""
     if decision.action is Action.LEAVE:
         return operation_for(decision).record != decision.stored
     return decision.action is not Action.REJECT
@@ -42,10 +42,11 @@ def operation_for(decision: ServiceDecision) -> Create | Update:
 
 
 def _changed(service: Service, spec: ServiceSpec, run_again: RunAgain) -> Service:
+    """Return the service with the new spec, and with the fields that give it the tasks that `run_again` asks for."""
     if service.left_out and run_again.image_id:
         service = with_newer_image(service, run_again.image_id, service.spec)
         if not service.schedule:
-            spec = with_forced_update(spec)  # as that has done to the stored spec
+            spec = with_forced_update(spec)  # as `with_newer_image` has done to the stored spec
     before = service
     if before.left_out:
         service = run_again.renewal.apply(attrs.evolve(service, run_state=RunState.RUNNING))

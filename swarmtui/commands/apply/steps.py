@@ -15,7 +15,7 @@ from swarmtui.objects.specs import ServiceSpec
 
 
 class Action(enum.Enum):
-    """What happens to a service. The value reports it."""
+    """What happens to a service. The value is the word that reports it to the user."""
 
     CREATE = "created"
     UPDATE = "updated"
