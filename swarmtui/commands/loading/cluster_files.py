@@ -63,15 +63,15 @@ def read_project_texts(project: ResolvedProject) -> ProjectTexts:
     directory = project.paths[0].parent
     env_files = project.variables
     is_compose = is_yaml(project.paths[0].name)
-    named = env_files.variables_replacing_dot_env(is_compose=is_compose)
-    read = env_files.paths(is_compose=is_compose)
-    dot_envs = [one / ".env" for one in (*env_files.outer, directory)] if named is None else []
-    read += filter(os.path.isfile, dot_envs)
-    beside, notes = env_files.read_dot_envs(directory) if named is None else (named, [])
+    replacing_variables = env_files.variables_replacing_dot_env(is_compose=is_compose)
+    read_paths = env_files.paths(is_compose=is_compose)
+    dot_envs = [one / ".env" for one in (*env_files.outer, directory)] if replacing_variables is None else []
+    read_paths += filter(os.path.isfile, dot_envs)
+    beside, notes = env_files.read_dot_envs(directory) if replacing_variables is None else (replacing_variables, [])
 
     def read_file(file_name: str) -> str:
         text = decode_text(read_user_file(path := directory / os.path.expanduser(file_name)))
-        read.append(Path(os.path.normpath(path)))
+        read_paths.append(Path(os.path.normpath(path)))
         return text
 
     environment = {**beside, **env_files.shell}
@@ -79,9 +79,9 @@ def read_project_texts(project: ResolvedProject) -> ProjectTexts:
         FileText(path.name, project.piped[path]) if path in project.piped else _read_file(path, directory)
         for path in project.paths
     ]
-    listed = (name.strip() for name in environment.get("COMPOSE_PROFILES", "").split(","))
-    profiles = project.profiles or tuple(filter(None, listed))
-    return ProjectTexts(files, ServiceInputs(environment, read_file, named), profiles, notes, read)
+    listed_profiles = (name.strip() for name in environment.get("COMPOSE_PROFILES", "").split(","))
+    profiles = project.profiles or tuple(filter(None, listed_profiles))
+    return ProjectTexts(files, ServiceInputs(environment, read_file, replacing_variables), profiles, notes, read_paths)
 
 
 def read_project_files(
@@ -161,8 +161,8 @@ def _select_services(file: ClusterFile, choice: Choice) -> ClusterFile:
         if name not in file.services:
             raise CommandFailed(f"no such service: {name}; {typo_hint(name, [*file.services, *file.others])}")
     services = select_services(file.services, choice.services, choice.alone)
-    left = [name for name in file.services if name not in services]
-    return attrs.evolve(file, services=services, others=(*file.others, *left))
+    unselected = [name for name in file.services if name not in services]
+    return attrs.evolve(file, services=services, others=(*file.others, *unselected))
 
 
 def _read_file(path: Path, directory: Path) -> FileText:
@@ -209,8 +209,8 @@ def _with_mounted_directories(file: ClusterFile, project: Path) -> ClusterFile:
 
     The sources' paths must be absolute.
     """
-    found = (source for source in file.sources if os.path.isdir(source.file))
-    directories = {(source.kind, source.name): relative_if_inside(source.file, project) for source in found}
+    directory_sources = (source for source in file.sources if os.path.isdir(source.file))
+    directories = {(source.kind, source.name): relative_if_inside(source.file, project) for source in directory_sources}
     services = {
         name: _with_mounts(spec, directories) if spec.task_template.is_container else spec
         for name, spec in file.services.items()
@@ -220,16 +220,18 @@ def _with_mounted_directories(file: ClusterFile, project: Path) -> ClusterFile:
 
 def _with_mounts(spec: ServiceSpec, directories: Mapping[tuple[str, str], str]) -> ServiceSpec:
     container = spec.task_template.container_spec
-    taken = {mount.target.rstrip("/") for mount in container.mounts}  # in Compose, a volume at the same target wins
+    taken_targets = {
+        mount.target.rstrip("/") for mount in container.mounts
+    }  # in Compose, a volume at the same target wins
     mounts = [
         Mount(MountType.BIND, directories[kind, one.name], target_path(kind, one), read_only=True, create_source=False)
         for kind, one in references_of(container)
-        if (kind, one.name) in directories and target_path(kind, one) not in taken
+        if (kind, one.name) in directories and target_path(kind, one) not in taken_targets
     ]
     container = attrs.evolve(
         container,
         mounts=(*container.mounts, *mounts),
-        secrets=tuple(one for one in container.secrets if (SECRET, one.name) not in directories),
-        configs=tuple(one for one in container.configs if (CONFIG, one.name) not in directories),
+        secrets=tuple(reference for reference in container.secrets if (SECRET, reference.name) not in directories),
+        configs=tuple(reference for reference in container.configs if (CONFIG, reference.name) not in directories),
     )
     return attrs.evolve(spec, task_template=attrs.evolve(spec.task_template, container_spec=container))

@@ -36,20 +36,23 @@ def load_with_chosen_files(context: Context, options: UpOptions) -> LoadedProjec
         return project
     if options.for_run or project.copied is not None or (project.identity and project.identity.other_name):
         return project
-    kept, defaults = describe_files(selection.files, start), describe_files(selection.defaults, start)
-    difference = f"this cluster keeps the files of an earlier up, {kept}, instead of the default, {defaults}"
-    cluster, usual = context.machine.manifest(project.directory), replace(selection, files=selection.defaults)
-    if defaults_are_another_project(context, selection, cluster) and stated_name(context, usual):
+    kept_files, default_files = describe_files(selection.files, start), describe_files(selection.defaults, start)
+    difference = f"this cluster keeps the files of an earlier up, {kept_files}, instead of the default, {default_files}"
+    cluster, default_selection = (
+        context.machine.manifest(project.directory),
+        replace(selection, files=selection.defaults),
+    )
+    if defaults_are_another_project(context, selection, cluster) and stated_name(context, default_selection):
         delete = f"swarmtui -p {cluster.name} down --volumes"
-        way_back = f"that has another project name; to switch, first delete this cluster's data: {delete}"
-        context.out.show(Note(f"{difference}; {way_back}"))
+        advice = f"that has another project name; to switch, first delete this cluster's data: {delete}"
+        context.out.show(Note(f"{difference}; {advice}"))
     elif context.confirm is None or context.machine.is_running(project.directory):
-        words = _switch_flags(context, selection.defaults)
-        context.out.show(Note(f"{difference}; to return to the default: swarmtui up {words}"))
+        flags = _switch_flags(context, selection.defaults)
+        context.out.show(Note(f"{difference}; to return to the default: swarmtui up {flags}"))
     elif context.confirm(f"T{difference[1:]}.\nUse the default from now on?"):
         env_files = options.env_file or tuple(map(str, _env_files_to_name(context, selection.defaults[0])))
-        named = attrs.evolve(options, file=tuple(map(str, selection.defaults)), env_file=env_files)
-        return load_project(attrs.evolve(context, place=attrs.evolve(context.place, selector=None)), named)
+        default_options = attrs.evolve(options, file=tuple(map(str, selection.defaults)), env_file=env_files)
+        return load_project(attrs.evolve(context, place=attrs.evolve(context.place, selector=None)), default_options)
     return project
 
 
@@ -57,11 +60,11 @@ def refuse_unused_compose_file(context: Context, project: LoadedProject) -> None
     """Raise CommandFailed if `.env` names other files than the cluster keeps, which may mount other volumes."""
     selection, start = project.selection, context.place.start
     if selection is not None and selection.are_defaults_listed and selection.defaults not in ((), selection.files):
-        kept, listed = describe_files(selection.files, start), describe_files(selection.defaults, start)
-        words = _switch_flags(context, selection.defaults)
+        kept_files, listed_files = describe_files(selection.files, start), describe_files(selection.defaults, start)
+        flags = _switch_flags(context, selection.defaults)
         raise CommandFailed(
-            f"COMPOSE_FILE in .env names {listed}, but this cluster keeps the files of an earlier up, {kept}; "
-            f"name the files with -f, or switch with: swarmtui up {words}"
+            f"COMPOSE_FILE in .env names {listed_files}, but this cluster keeps the files of an earlier up, {kept_files}; "
+            f"name the files with -f, or switch with: swarmtui up {flags}"
         )
 
 
@@ -81,7 +84,7 @@ def remember_project_files(context: Context, options: UpOptions, project: Loaded
     """Save the project's file list for later commands, unless the old list still applies. The cluster must exist."""
     if (selection := project.selection) is None:
         return
-    kept = read_kept_files(project.directory, context.machine.manifest(project.directory))
+    kept_files = read_kept_files(project.directory, context.machine.manifest(project.directory))
     names = tuple(os.path.relpath(path, project.base) for path in selection.files)
     is_from_run = is_new and options.for_run
     is_named_by_run = is_from_run and project.states_name and (project.former is None or project.former.is_named_by_run)
@@ -89,7 +92,7 @@ def remember_project_files(context: Context, options: UpOptions, project: Loaded
     standard_input = texts.pop(PIPED_NAME, "")
     files = KeptFiles(names, standard_input, is_from_run, is_named_by_run, texts)
     are_defaults = selection.is_named and selection.files == selection.defaults
-    replaces = not options.for_run and (kept.is_from_run or are_defaults or names == kept.names)
-    if files != kept and (is_new or replaces):
+    replaces_kept_files = not options.for_run and (kept_files.is_from_run or are_defaults or names == kept_files.names)
+    if files != kept_files and (is_new or replaces_kept_files):
         with suppress(OSError):  # `up` reports a directory that is not writable
             write_kept_files(project.directory, files)

@@ -131,9 +131,9 @@ def read_project(context: Context, options: UpOptions) -> tuple[ClusterFile, Pat
 
 def _project_options(context: Context, options: UpOptions) -> ProjectOptions:
     """Return the project options. Options after the command name override options before it."""
-    before = context.place.project
-    files, name = options.file or before.files, options.project_name or before.name
-    return replace(before, files=files, name=name, env_files=options.env_file or before.env_files)
+    global_options = context.place.project
+    files, name = options.file or global_options.files, options.project_name or global_options.name
+    return replace(global_options, files=files, name=name, env_files=options.env_file or global_options.env_files)
 
 
 def _require_utf8_path(base: Path) -> None:
@@ -209,10 +209,12 @@ def _load_selected_project(context: Context, options: UpOptions) -> LoadedProjec
         except InvalidClusterFile as error:
             raise to_command_error(error, "") from None
         return attrs.evolve(project, file=file)
-    if unused := project_file_in(base):
-        named = shlex.quote(os.path.relpath(unused, context.place.start))
-        without = f"using the cluster in {base}, which was created without a file"
-        return attrs.evolve(project, introduction=f"{without}; to use {unused}: swarmtui up -f {named}")
+    if unused_file := project_file_in(base):
+        file_argument = shlex.quote(os.path.relpath(unused_file, context.place.start))
+        introduction = f"using the cluster in {base}, which was created without a file"
+        return attrs.evolve(
+            project, introduction=f"{introduction}; to use {unused_file}: swarmtui up -f {file_argument}"
+        )
     return project
 
 

@@ -41,12 +41,14 @@ async def show_config(context: Context, arguments: Arguments) -> None:
 
 
 def _requested_names(file: ClusterFile, arguments: Arguments) -> list[str] | None:
-    containers = [one.task_template.container_spec for one in file.services.values() if one.task_template.is_container]
-    volumes = {mount.source for one in containers for mount in one.mounts if mount.type is MountType.VOLUME}
+    containers = [
+        spec.task_template.container_spec for spec in file.services.values() if spec.task_template.is_container
+    ]
+    volumes = {mount.source for container in containers for mount in container.mounts if mount.type is MountType.VOLUME}
     if arguments.get_flag("services"):
         return list(file.services)
     if arguments.get_flag("images"):
-        return sorted({one.image for one in containers})
+        return sorted({container.image for container in containers})
     if arguments.get_flag("profiles"):
         return sorted(file.service_profiles)
     return sorted(volumes - {""}) if arguments.get_flag("volumes") else None

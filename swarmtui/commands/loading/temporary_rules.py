@@ -25,8 +25,8 @@ def refuse_project_files(cluster: Manifest | None) -> None:
 def refuse_shared_names(cluster: Manifest, stack: Iterable[ServiceSpec]) -> None:
     """Raise CommandFailed if the cluster is temporary, and the stack would use another cluster's volume or network."""
     containers = [spec.task_template.container_spec for spec in stack if spec.task_template.is_container]
-    networks = (attachment.network for one in containers for attachment in one.networks)
-    shared = {f"the volume {mount.source}" for one in containers for mount in one.mounts if mount.external}
+    networks = (attachment.network for container in containers for attachment in container.networks)
+    shared = {f"the volume {mount.source}" for container in containers for mount in container.mounts if mount.external}
     shared |= {f"the network {network.name}" for network in networks if network.name and not network.external}
     if cluster.is_temporary and shared:
         raise CommandFailed(

@@ -29,12 +29,12 @@ def with_timing_profile(
     if file is None or name not in PROFILES:
         return file
     times = attrs.asdict(PROFILES[name], recurse=False)
-    of_raft = times.pop("raft")
+    raft_times = times.pop("raft")
     raft = attrs.evolve(
         file.raft,
         timing=name,
-        heartbeat_s=of_raft.heartbeat_s,
-        election_timeout_s=of_raft.election_timeout_s,
-        hurry=of_raft.hurry,
+        heartbeat_s=raft_times.heartbeat_s,
+        election_timeout_s=raft_times.election_timeout_s,
+        hurry=raft_times.hurry,
     )
     return attrs.evolve(file, profile=name, raft=raft, **times)
