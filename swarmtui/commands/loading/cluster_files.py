@@ -65,16 +65,21 @@ def read_project_texts(project: ResolvedProject) -> ProjectTexts:
     is_compose = is_yaml(project.paths[0].name)
     replacing_variables = env_files.variables_replacing_dot_env(is_compose=is_compose)
     read_paths = env_files.paths(is_compose=is_compose)
-    dot_envs = [one / ".env" for one in (*env_files.outer, directory)] if replacing_variables is None else []
-    read_paths += filter(os.path.isfile, dot_envs)
-    beside, notes = env_files.read_dot_envs(directory) if replacing_variables is None else (replacing_variables, [])
+    if replacing_variables is None:
+        dot_envs = [parent / ".env" for parent in (*env_files.outer, directory)]
+        read_paths += filter(os.path.isfile, dot_envs)
+        file_variables, notes = env_files.read_dot_envs(directory)
+    else:
+        file_variables = replacing_variables
+        notes = []
 
     def read_file(file_name: str) -> str:
-        text = decode_text(read_user_file(path := directory / os.path.expanduser(file_name)))
+        path = directory / os.path.expanduser(file_name)
+        text = decode_text(read_user_file(path))
         read_paths.append(Path(os.path.normpath(path)))
         return text
 
-    environment = {**beside, **env_files.shell}
+    environment = {**file_variables, **env_files.shell}
     files = [
         FileText(path.name, project.piped[path]) if path in project.piped else _read_file(path, directory)
         for path in project.paths
@@ -93,8 +98,10 @@ def read_project_files(
     existing: Manifest | None = None,
 ) -> ClusterFile:
     """Parse the project's files. `name` is the default cluster name, and `existing` the project's cluster, if any."""
-    directory, texts = project.paths[0].parent, read_project_texts(project)
-    environment, entered = texts.surroundings.environment, project.entered or directory
+    directory = project.paths[0].parent
+    texts = read_project_texts(project)
+    environment = texts.surroundings.environment
+    entered = project.entered or directory
     try:
         naming = choose_project_name(texts.files, environment, project.name, entered.name, existing)
     except ValueError as error:
@@ -117,9 +124,10 @@ def read_project_files(
         )
     except InvalidClusterFile as error:
         raise texts.to_command_error(error) from None
-    sources = [
-        attrs.evolve(one, file=one.file and str(directory / os.path.expanduser(one.file))) for one in file.sources
-    ]
+    sources = []
+    for source in file.sources:
+        absolute_path = str(directory / os.path.expanduser(source.file)) if source.file else source.file
+        sources.append(attrs.evolve(source, file=absolute_path))
     file = _with_default_file_modes(attrs.evolve(file, sources=tuple(sources), compose_project=naming.compose_project))
     file = _with_mounted_directories(file, directory)
     if entered != directory:
@@ -149,9 +157,16 @@ def _with_paths_beside_link(file: ClusterFile, directory: Path, entered: Path) -
 
 
 def _unknown_profiles(project: ResolvedProject, file: ClusterFile) -> list[str]:
-    unknown = [name for name in project.profiles if name not in (ALL_PROFILES, *file.service_profiles)]
-    timings = '; timings are set by profile = "{}" in [cluster]'
-    return [f"no service has the profile {name}{timings.format(name) if name in PROFILES else ''}" for name in unknown]
+    """Return a note for each requested profile that no service has."""
+    notes = []
+    for name in project.profiles:
+        if name in (ALL_PROFILES, *file.service_profiles):
+            continue
+        if name in PROFILES:
+            notes.append(f'no service has the profile {name}; timings are set by profile = "{name}" in [cluster]')
+        else:
+            notes.append(f"no service has the profile {name}")
+    return notes
 
 
 def _select_services(file: ClusterFile, choice: Choice) -> ClusterFile:
@@ -223,11 +238,14 @@ def _with_mounts(spec: ServiceSpec, directories: Mapping[tuple[str, str], str]) 
     taken_targets = {
         mount.target.rstrip("/") for mount in container.mounts
     }  # in Compose, a volume at the same target wins
-    mounts = [
-        Mount(MountType.BIND, directories[kind, one.name], target_path(kind, one), read_only=True, create_source=False)
-        for kind, one in references_of(container)
-        if (kind, one.name) in directories and target_path(kind, one) not in taken_targets
-    ]
+    mounts = []
+    for kind, reference in references_of(container):
+        if (kind, reference.name) not in directories:
+            continue
+        source = directories[kind, reference.name]
+        target = target_path(kind, reference)
+        if target not in taken_targets:
+            mounts.append(Mount(MountType.BIND, source, target, read_only=True, create_source=False))
     container = attrs.evolve(
         container,
         mounts=(*container.mounts, *mounts),

@@ -31,17 +31,17 @@ def load_with_chosen_files(context: Context, options: UpOptions) -> LoadedProjec
     """Like `load_project`, but offer to switch to the directory's default files if the cluster uses different ones."""
     project = load_project(context, options)
     refuse_project_files(project.existing)
-    selection, start = project.selection, context.place.start
+    selection = project.selection
+    start = context.place.start
     if selection is None or selection.is_named or selection.defaults in ((), selection.files):
         return project
     if options.for_run or project.copied is not None or (project.identity and project.identity.other_name):
         return project
-    kept_files, default_files = describe_files(selection.files, start), describe_files(selection.defaults, start)
+    kept_files = describe_files(selection.files, start)
+    default_files = describe_files(selection.defaults, start)
     difference = f"this cluster keeps the files of an earlier up, {kept_files}, instead of the default, {default_files}"
-    cluster, default_selection = (
-        context.machine.manifest(project.directory),
-        replace(selection, files=selection.defaults),
-    )
+    cluster = context.machine.manifest(project.directory)
+    default_selection = replace(selection, files=selection.defaults)
     if defaults_are_another_project(context, selection, cluster) and stated_name(context, default_selection):
         delete = f"swarmtui -p {cluster.name} down --volumes"
         advice = f"that has another project name; to switch, first delete this cluster's data: {delete}"
@@ -58,9 +58,11 @@ def load_with_chosen_files(context: Context, options: UpOptions) -> LoadedProjec
 
 def refuse_unused_compose_file(context: Context, project: LoadedProject) -> None:
     """Raise CommandFailed if `.env` names other files than the cluster keeps, which may mount other volumes."""
-    selection, start = project.selection, context.place.start
+    selection = project.selection
+    start = context.place.start
     if selection is not None and selection.are_defaults_listed and selection.defaults not in ((), selection.files):
-        kept_files, listed_files = describe_files(selection.files, start), describe_files(selection.defaults, start)
+        kept_files = describe_files(selection.files, start)
+        listed_files = describe_files(selection.defaults, start)
         flags = _switch_flags(context, selection.defaults)
         raise CommandFailed(
             f"COMPOSE_FILE in .env names {listed_files}, but this cluster keeps the files of an earlier up, {kept_files}; "
@@ -69,8 +71,14 @@ def refuse_unused_compose_file(context: Context, project: LoadedProject) -> None
 
 
 def _switch_flags(context: Context, paths: Sequence[Path]) -> str:
-    named = [*(("-f", path) for path in paths), *(("--env-file", one) for one in _env_files_to_name(context, paths[0]))]
-    return shlex.join(word for flag, path in named for word in (flag, short_path(path, context.place.start)))
+    """Return the options of the `up` that switches the cluster to these files."""
+    start = context.place.start
+    words = []
+    for path in paths:
+        words += ["-f", short_path(path, start)]
+    for path in _env_files_to_name(context, paths[0]):
+        words += ["--env-file", short_path(path, start)]
+    return shlex.join(words)
 
 
 def _env_files_to_name(context: Context, first_file: Path) -> list[Path]:

@@ -132,7 +132,8 @@ def read_project(context: Context, options: UpOptions) -> tuple[ClusterFile, Pat
 def _project_options(context: Context, options: UpOptions) -> ProjectOptions:
     """Return the project options. Options after the command name override options before it."""
     global_options = context.place.project
-    files, name = options.file or global_options.files, options.project_name or global_options.name
+    files = options.file or global_options.files
+    name = options.project_name or global_options.name
     return replace(global_options, files=files, name=name, env_files=options.env_file or global_options.env_files)
 
 
@@ -179,7 +180,8 @@ def _load_restore(context: Context, options: UpOptions, backup_path: str) -> Loa
         if not project.is_second_file:
             advice += ", or delete this cluster's data with: swarmtui down --volumes"
         raise CommandFailed(f"a cluster already exists in {project.base}; {advice}")
-    if is_remainder(project.directory) and any((volumes := project.directory / VOLUMES_DIRECTORY).glob("*")):
+    volumes = project.directory / VOLUMES_DIRECTORY
+    if is_remainder(project.directory) and any(volumes.glob("*")):
         advice = "restore the backup in another directory, or move them away"
         raise CommandFailed(f"an earlier cluster has left volumes in {volumes}; {advice}")
     return attrs.evolve(project, backup=backup)
@@ -220,7 +222,8 @@ def _load_selected_project(context: Context, options: UpOptions) -> LoadedProjec
 
 def _identify(context: Context, selection: Selection, *, may_take_back: bool) -> tuple[LoadedProject, Manifest | None]:
     """Return the project without its file, and the cluster, present or former, after which it is named."""
-    directory, former = selection.directory, None
+    directory = selection.directory
+    former = None
     cluster = existing = _existing_manifest(context, selection.base)
     if cluster is None and may_take_back and not _has_cluster_files(directory):
         former = find_former_cluster(context, selection)
@@ -230,6 +233,9 @@ def _identify(context: Context, selection: Selection, *, may_take_back: bool) ->
     is_compose = bool(selection.files) and is_yaml(selection.files[0].name)
     stated = stated_name(context, selection)
     directory_name = entered_project(context, selection.base).name
+    name_in_compose = ""
+    if is_compose:
+        name_in_compose = compose_name(stated.name if stated else directory_name)
     project = LoadedProject(
         selection.base,
         None,
@@ -237,17 +243,20 @@ def _identify(context: Context, selection: Selection, *, may_take_back: bool) ->
         identity=identity,
         former=former,
         existing=existing,
-        name_in_compose=compose_name(stated.name if stated else directory_name) if is_compose else "",
+        name_in_compose=name_in_compose,
         directory_name=directory_name,
         states_name=stated is not None and compose_name(stated.name) != compose_name(directory_name),
     )
-    return project, None if identity is not None and identity.other_name else cluster
+    if identity is not None and identity.other_name:
+        return project, None
+    return project, cluster
 
 
 def _with_files(
     context: Context, options: UpOptions, project: LoadedProject, name: str, cluster: Manifest | None
 ) -> LoadedProject:
-    place, selection = context.place, project.selection
+    place = context.place
+    selection = project.selection
     assert selection is not None
     choice = Choice(services=options.names, alone=options.no_deps, awaited=options.exit_code_from)
     resolved = resolve_project(context, selection, options.profile)
@@ -265,6 +274,7 @@ def describe_files(paths: Sequence[Path], start: Path) -> str:
 
 
 def short_path(path: Path, start: Path) -> str:
+    """Return the file's name if it is in the directory `start`, or else its full path."""
     return path.name if path.parent == start.resolve() else str(path)
 
 

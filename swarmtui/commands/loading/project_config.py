@@ -41,6 +41,7 @@ async def show_config(context: Context, arguments: Arguments) -> None:
 
 
 def _requested_names(file: ClusterFile, arguments: Arguments) -> list[str] | None:
+    """Return the names that --services, --images, --profiles or --volumes asks for, or None without such an option."""
     containers = [
         spec.task_template.container_spec for spec in file.services.values() if spec.task_template.is_container
     ]
