@@ -109,30 +109,36 @@ def _parse_address_pool(pool: _Pool) -> AddressPool:
 
 def task_networks(task: TaskSpec, manifest: Manifest) -> Iterator[Network]:
     stack = stack_of(task.container_spec.labels)
-    for one in task.container_spec.attachments if task.is_container else ():
-        name = network_name(one.network, manifest, stack).removeprefix(name_with_id("", manifest))
-        is_attachable = not stack or one.network.attachable or one.network.external
-        yield Network(name, one.network, stack, is_attachable=is_attachable)
+    for attachment in task.container_spec.attachments if task.is_container else ():
+        name = network_name(attachment.network, manifest, stack).removeprefix(name_with_id("", manifest))
+        is_attachable = not stack or attachment.network.attachable or attachment.network.external
+        yield Network(name, attachment.network, stack, is_attachable=is_attachable)
 
 
 def service_using(network: Network, services: Iterable[Service], manifest: Manifest) -> Service | None:
     for service in services:
-        if any(one.name == network.name for one in task_networks(service.spec.task_template, manifest)):
+        if any(
+            used_network.name == network.name for used_network in task_networks(service.spec.task_template, manifest)
+        ):
             return service
     return None
 
 
 async def stored_networks(context: Context) -> list[Network]:
-    found = []
+    networks = []
     for record in await read_consistent(context.cluster.kv.list, KEY_PREFIX):
         with suppress(ValueError):  # skip invalid entries: any client can write keys
-            found.append(parse_network(record.value))
-    return found
+            networks.append(parse_network(record.value))
+    return networks
 
 
 async def cluster_networks(context: Context, services: Iterable[Service]) -> list[Network]:
-    found = [Network(name) for name in (DEFAULT_NETWORK, *BUILT_IN_NETWORKS)]
-    used = [one for service in services for one in task_networks(service.spec.task_template, context.cluster.manifest)]
+    networks = [Network(name) for name in (DEFAULT_NETWORK, *BUILT_IN_NETWORKS)]
+    used_networks = [
+        network
+        for service in services
+        for network in task_networks(service.spec.task_template, context.cluster.manifest)
+    ]
     # A network's own stack comes last, so that its definition wins over another stack's reference to it.
-    found += sorted(used, key=lambda network: not network.spec.name)
-    return list({network.name: network for network in (*found, *await stored_networks(context))}.values())
+    networks += sorted(used_networks, key=lambda network: not network.spec.name)
+    return list({network.name: network for network in (*networks, *await stored_networks(context))}.values())

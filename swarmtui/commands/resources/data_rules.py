@@ -35,13 +35,13 @@ def find_changed_volume_names(directory: Path, file: ClusterFile, stack: str = "
     """Return an error for each volume of a process whose directory holds the data of another `name`."""
     errors = []
     for key, name in _process_volume_names(file).items():
-        own = prefix_of(stack) + key
-        path, before = directory / VOLUMES_DIRECTORY / own, recorded_volume_name(directory, own)
-        if before not in ("", name) and path.exists():
+        full_key = prefix_of(stack) + key
+        path, recorded_name = directory / VOLUMES_DIRECTORY / full_key, recorded_volume_name(directory, full_key)
+        if recorded_name not in ("", name) and path.exists():
             errors.append(
-                f"volume {key} is now named {name}, but a process has one directory for it, with the data of {before}; "
+                f"volume {key} is now named {name}, but a process has one directory for it, with the data of {recorded_name}; "
                 f'for a directory per name, write the name in the service: {{{{.Volume "{name}"}}}}; '
-                f"to use the same data, run: rm {shlex.quote(str(directory / DIRECTORY_NAME / own))}"
+                f"to use the same data, run: rm {shlex.quote(str(directory / DIRECTORY_NAME / full_key))}"
             )
     return errors
 
@@ -52,6 +52,6 @@ def _process_volume_names(file: ClusterFile) -> dict[str, str]:
         return {}
     from swarmtui.agent.task.volumes import used_volumes  # most projects do not need it
 
-    processes = (one.task_template for one in file.services.values() if not one.task_template.is_container)
-    used = {key for one in processes for key in used_volumes(one.container_spec, file.volume_names)}
-    return {key: name for key, name in file.volume_names.items() if key in used and _VOLUME_NAME.fullmatch(key)}
+    processes = (spec.task_template for spec in file.services.values() if not spec.task_template.is_container)
+    used_keys = {key for process in processes for key in used_volumes(process.container_spec, file.volume_names)}
+    return {key: name for key, name in file.volume_names.items() if key in used_keys and _VOLUME_NAME.fullmatch(key)}

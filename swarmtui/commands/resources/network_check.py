@@ -23,44 +23,52 @@ async def with_cluster_networks(
     context: Context, services: Mapping[str, ServiceSpec], stack: str
 ) -> Mapping[str, ServiceSpec]:
     """Replace each external network that the engine lacks with the cluster's network of that name, if it has one."""
-    attached = (one for service in services.values() for one in service.task_template.container_spec.networks)
-    wanted = {one.network.name for one in attached if one.network.external} - set(BUILT_IN_NETWORKS)
-    if not wanted:
+    attachments = (
+        attachment for service in services.values() for attachment in service.task_template.container_spec.networks
+    )
+    external_names = {attachment.network.name for attachment in attachments if attachment.network.external} - set(
+        BUILT_IN_NETWORKS
+    )
+    if not external_names:
         return services
     from swarmtui.commands.resources.declared_volumes import ask_engine  # loads an HTTP client
 
-    manifest, found = context.cluster.manifest, {}
+    manifest, replacements = context.cluster.manifest, {}
     for network in await cluster_networks(context, (await fetch(context, "service", consistent=True)).services):
-        if network.name not in wanted or network.spec.external:
+        if network.name not in external_names or network.spec.external:
             continue
         if await ask_engine(context, methodcaller("network", network.name)):
-            own = network_name(network.spec, manifest, network.stack)
-            if own != network.name:
-                context.out.show(Note(f"external network {network.name} is the engine's, not the cluster's {own}"))
+            cluster_network_name = network_name(network.spec, manifest, network.stack)
+            if cluster_network_name != network.name:
+                context.out.show(
+                    Note(f"external network {network.name} is the engine's, not the cluster's {cluster_network_name}")
+                )
         else:
-            found[network.name] = network.spec_for_stack(stack, manifest)
-    return {name: _with_networks(service, found) for name, service in services.items()}
+            replacements[network.name] = network.spec_for_stack(stack, manifest)
+    return {name: _with_networks(service, replacements) for name, service in services.items()}
 
 
-def _with_networks(service: ServiceSpec, found: Mapping[str, NetworkSpec]) -> ServiceSpec:
+def _with_networks(service: ServiceSpec, replacements: Mapping[str, NetworkSpec]) -> ServiceSpec:
     task = service.task_template
     networks = tuple(
-        attrs.evolve(one, network=found.get(one.network.name, one.network)) if one.network.external else one
-        for one in task.container_spec.networks
+        attrs.evolve(attachment, network=replacements.get(attachment.network.name, attachment.network))
+        if attachment.network.external
+        else attachment
+        for attachment in task.container_spec.networks
     )
     container = attrs.evolve(task.container_spec, networks=networks)
     return attrs.evolve(service, task_template=attrs.evolve(task, container_spec=container))
 
 
 async def find_network_problem(
-    context: Context, services: Iterable[ServiceSpec], running: Manifest | None, stack: str = ""
+    context: Context, services: Iterable[ServiceSpec], running_manifest: Manifest | None, stack: str = ""
 ) -> str:
     """Return an error if an external network is missing or an existing one has different settings, or else ""."""
     networks = {
         (one.network.key, one.network.name): one.network
         for service in services
         for one in service.task_template.container_spec.attachments
-        if service.task_template.is_container and (running or one.network.external)
+        if service.task_template.is_container and (running_manifest or one.network.external)
     }
     if not networks:
         return ""
@@ -71,7 +79,7 @@ async def find_network_problem(
     try:
         async with contextlib.aclosing(Engine(find_engine(context.place.environment))) as engine:
             for network in networks.values():
-                await find_network(engine, network, running, stack)
+                await find_network(engine, network, running_manifest, stack)
     except (NoEngine, EngineAway):
         pass  # each task reports an unreachable engine and repeats the check later
     except EngineRefused as error:

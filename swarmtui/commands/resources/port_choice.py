@@ -33,28 +33,32 @@ def refuse_port_conflicts(services: Mapping[str, ServiceSpec]) -> None:
         raise CommandFailed("\n".join(conflicts))
 
 
-async def with_chosen_ports(context: Context, wanted: Mapping[str, ServiceSpec]) -> Mapping[str, ServiceSpec]:
-    chosen, notes = await plan_ports(context, wanted)
+async def with_chosen_ports(context: Context, wanted_specs: Mapping[str, ServiceSpec]) -> Mapping[str, ServiceSpec]:
+    chosen_specs, notes = await plan_ports(context, wanted_specs)
     for text in notes:
         context.out.show(Note(text))
-    return chosen
+    return chosen_specs
 
 
 async def plan_ports(
-    context: Context, wanted: Mapping[str, ServiceSpec], existing: Sequence[Service] | None = None
+    context: Context, wanted_specs: Mapping[str, ServiceSpec], existing: Sequence[Service] | None = None
 ) -> tuple[dict[str, ServiceSpec], list[str]]:
     """Return the result of `choose_ports` for this cluster and machine. Nothing is written or shown."""
-    if not any(port.published_range or _is_privileged(port) for port in _ports_of_specs(wanted.values())):
-        return dict(wanted), []
+    if not any(port.published_range or _is_privileged(port) for port in _ports_of_specs(wanted_specs.values())):
+        return dict(wanted_specs), []
     if existing is None:
         existing = (await fetch(context, "service", consistent=True)).services
     published = (await context.cluster.host.report()).published
-    lost = {one.port for one in published if one.trouble and not one.listening}
-    return choose_ports(wanted, existing, lost, _bind_errno, random.randrange(PROCESS_PORTS_SPREAD))
+    lost_ports = {port.port for port in published if port.trouble and not port.listening}
+    return choose_ports(wanted_specs, existing, lost_ports, _bind_errno, random.randrange(PROCESS_PORTS_SPREAD))
 
 
 def choose_ports(
-    wanted: Mapping[str, ServiceSpec], existing: Sequence[Service], in_use: Collection[int], probe: Probe, skip: int = 0
+    wanted_specs: Mapping[str, ServiceSpec],
+    existing: Sequence[Service],
+    in_use: Collection[int],
+    probe: Probe,
+    skip: int = 0,
 ) -> tuple[dict[str, ServiceSpec], list[str]]:
     """Return the services with their ports chosen, and notes for the user.
 
@@ -62,24 +66,28 @@ def choose_ports(
     (`in_use`). For a process with `0:auto`, the search skips the first `skip` ports, so that clusters that start at the
     same moment choose different ports.
     """
-    taken = {_port_key(port) for port in _ports_of_specs(wanted.values()) if not port.published_range}
-    taken |= {(fixed_target_port(port), port.protocol) for port in _ports_of_specs(wanted.values())}
-    taken |= {(number, "tcp") for number in in_use}
-    in_cluster = {_port_key(port) for port in _ports_of_specs(service.spec for service in existing)}
-    before = {service.name: (service.file_spec or service.spec).endpoint_spec.ports for service in existing}
-    chosen, notes = {}, []
-    for name, spec in wanted.items():
+    taken_ports = {_port_key(port) for port in _ports_of_specs(wanted_specs.values()) if not port.published_range}
+    taken_ports |= {(fixed_target_port(port), port.protocol) for port in _ports_of_specs(wanted_specs.values())}
+    taken_ports |= {(number, "tcp") for number in in_use}
+    cluster_ports = {_port_key(port) for port in _ports_of_specs(service.spec for service in existing)}
+    earlier_ports = {service.name: (service.file_spec or service.spec).endpoint_spec.ports for service in existing}
+    chosen_specs, notes = {}, []
+    for name, spec in wanted_specs.items():
         ports = []
         for port in spec.endpoint_spec.ports:
             if port.published_range:
-                kept = (old for old in before.get(name, ()) if old == _with_published_port(port, old.published_port))
-                free = (
-                    one for one in _candidate_ports(port, skip) if _port_key(one) not in in_cluster and not probe(one)
+                kept = (
+                    old for old in earlier_ports.get(name, ()) if old == _with_published_port(port, old.published_port)
                 )
-                usable = (one for one in itertools.chain(kept, free) if _port_key(one) not in taken)
+                free = (
+                    one
+                    for one in _candidate_ports(port, skip)
+                    if _port_key(one) not in cluster_ports and not probe(one)
+                )
+                usable = (one for one in itertools.chain(kept, free) if _port_key(one) not in taken_ports)
                 # If the whole range is taken, choose its first port, which is later reported as being in use.
                 choice = next(usable, _with_published_port(port, port.published_port))
-                taken.add(_port_key(choice))
+                taken_ports.add(_port_key(choice))
                 if choice.published_range or not port.target_port:
                     target = f"port {port.target_port}" if port.target_port else "$PORT"
                     notes.append(f"{name}: {target} is published at {choice.published_port}")
@@ -94,8 +102,8 @@ def choose_ports(
                     f"container; run one replica, or publish a port above {PRIVILEGED_PORT_MAX}"
                 )
             ports.append(choice)
-        chosen[name] = attrs.evolve(spec, endpoint_spec=EndpointSpec(tuple(ports)))
-    return chosen, notes
+        chosen_specs[name] = attrs.evolve(spec, endpoint_spec=EndpointSpec(tuple(ports)))
+    return chosen_specs, notes
 
 
 def _candidate_ports(port: PortConfig, skip: int) -> Iterable[PortConfig]:

@@ -51,14 +51,14 @@ def read_value(source: ValueSource) -> Iterator[bytearray]:
 
     Raises CommandFailed if the value cannot be read.
     """
-    what = f"{source.kind} {source.key}"
+    subject = f"{source.kind} {source.key}"
     if source.file:
         try:
             value = _read_into_erasable_buffer(Path(source.file), BYTES_MAX[source.kind] + 1)
         except OSError as error:
-            raise CommandFailed(f"{what}: cannot read {source.file}: {error.strerror or error}") from None
+            raise CommandFailed(f"{subject}: cannot read {source.file}: {error.strerror or error}") from None
     elif source.content is None:
-        raise CommandFailed(f"{what}: the variable {source.variable} is not set")
+        raise CommandFailed(f"{subject}: the variable {source.variable} is not set")
     else:
         value = bytearray(source.content, "utf-8", "surrogateescape")
     try:
@@ -111,11 +111,11 @@ def remember_files(directory: Path, spec: ServiceSpec, sources: Iterable[ValueSo
     """Record the files that a service's values came from. Its references must be bound."""
     project = directory.parent
     files = {
-        (one.kind, one.name): ValueFile(relative_if_inside(one.file, project), one.labels)
-        for one in sources
-        if one.file
+        (source.kind, source.name): ValueFile(relative_if_inside(source.file, project), source.labels)
+        for source in sources
+        if source.file
     }
-    by_id = {one.id: files.get((kind, one.name)) for kind, one in service_references(spec)}
+    by_id = {reference.id: files.get((kind, reference.name)) for kind, reference in service_references(spec)}
     with suppress(OSError):  # `up` reports a directory that is not writable
         record_value_files(directory, spec.name, by_id)
 
@@ -123,13 +123,13 @@ def remember_files(directory: Path, spec: ServiceSpec, sources: Iterable[ValueSo
 def recorded_sources(directory: Path, service: Service) -> dict[tuple[str, str], ValueSource]:
     """Return the files of the service's values. A value that was set by hand has the file of the one that `up` gave."""
     files = read_value_files(directory, service.name)
-    applied = {(kind, one.name): one.id for kind, one in service_references(service.file_spec)}
+    applied_ids = {(kind, reference.name): reference.id for kind, reference in service_references(service.file_spec)}
     return {
         (kind, one.name): ValueSource(
             kind, one.key or one.name, one.name, file=str(directory.parent / file.path), labels=file.labels
         )
         for kind, one in service_references(service.spec)
-        if (file := files.get(one.id) or files.get(applied.get((kind, one.name), "")))
+        if (file := files.get(one.id) or files.get(applied_ids.get((kind, one.name), "")))
     }
 
 
@@ -155,40 +155,44 @@ def _labels_to_store(
     context: Context, source: ValueSource, value: bytearray, tables: TableSnapshot
 ) -> Mapping[str, str]:
     """Return the labels of the value's owner. Raises CommandFailed if it is another, with another file and value."""
-    found = newest_by_name(tables.values).get((source.kind, source.name.lower()))
-    if found is None or _may_change(stack_of(source.labels), found, tables.services):
+    stored = newest_by_name(tables.values).get((source.kind, source.name.lower()))
+    if stored is None or _may_change(stack_of(source.labels), stored, tables.services):
         return source.labels
-    owners = [service for service in tables.services if stack_of(service.spec.labels) == stack_of(found.labels)]
+    owners = [service for service in tables.services if stack_of(service.spec.labels) == stack_of(stored.labels)]
     if not any(_reads_same_file(context.cluster.directory, service, source) for service in owners):
-        require_same_value(context, found, value)
-    return found.labels
+        require_same_value(context, stored, value)
+    return stored.labels
 
 
 def _reads_same_file(directory: Path, service: Service, source: ValueSource) -> bool:
-    own = recorded_sources(directory, service).get((source.kind, source.name))
-    return own is not None and os.path.isfile(source.file) and Path(own.file).resolve() == Path(source.file).resolve()
+    recorded = recorded_sources(directory, service).get((source.kind, source.name))
+    return (
+        recorded is not None
+        and os.path.isfile(source.file)
+        and Path(recorded.file).resolve() == Path(source.file).resolve()
+    )
 
 
-def _may_change(stack: str, found: Secret | Config, services: Iterable[Service]) -> bool:
+def _may_change(stack: str, stored: Secret | Config, services: Iterable[Service]) -> bool:
     """Whether a file of `stack` owns this value. Outside a stack no label says so, and its users decide."""
-    if stack or stack_of(found.labels):
-        return stack_of(found.labels) == stack
-    key = (found.TABLE, found.name.lower())
+    if stack or stack_of(stored.labels):
+        return stack_of(stored.labels) == stack
+    key = (stored.TABLE, stored.name.lower())
     users = [
         one.spec for one in services if key in {(kind, to.name.lower()) for kind, to in service_references(one.spec)}
     ]
     return not users or any(FILE_LABEL in spec.labels and not stack_of(spec.labels) for spec in users)
 
 
-def require_same_value(context: Context, found: Secret | Config, value: bytes | bytearray) -> None:
+def require_same_value(context: Context, stored: Secret | Config, value: bytes | bytearray) -> None:
     """Raise CommandFailed unless a secret or config of another owner has this value. It may be used, not changed."""
     from swarmtui.client.secrets import staging_operation
 
-    kind, stack = found.TABLE, stack_of(found.labels)
-    if staging_operation(value_store(context, kind), found, found.name, value, found.labels):
+    kind, stack = stored.TABLE, stack_of(stored.labels)
+    if staging_operation(value_store(context, kind), stored, stored.name, value, stored.labels):
         raise CommandFailed(
-            f"{kind} {found.name} belongs to {f'stack {stack}' if stack else 'no stack'} and has another value; "
-            f"use another name, or change it for all its services with: swarmtui {kind} update {found.name} FILE"
+            f"{kind} {stored.name} belongs to {f'stack {stack}' if stack else 'no stack'} and has another value; "
+            f"use another name, or change it for all its services with: swarmtui {kind} update {stored.name} FILE"
         )
 
 
@@ -200,15 +204,15 @@ def read_task_files(
     context: Context, service: ServiceSpec, sources: Sequence[ValueSource]
 ) -> list[tuple[TaskFile, bytes]]:
     """Read the secrets and configs for `run` from their local sources, as the cluster sends them only to tasks."""
-    known = {(source.kind, source.name): source for source in sources if not source.external}
+    local_sources = {(source.kind, source.name): source for source in sources if not source.external}
     files = []
     for file in task_files(service.task_template.container_spec):
-        if source := known.get((file.kind, file.reference.name)):
+        if source := local_sources.get((file.kind, file.reference.name)):
             with read_value(source) as value:
                 files.append((file, bytes(value)))
         else:
-            what = f"{file.kind} {file.reference.name} is omitted because only tasks can read it"
-            context.out.show(Note(f"{what}; run a command in a task with: swarmtui exec {service.name}"))
+            problem = f"{file.kind} {file.reference.name} is omitted because only tasks can read it"
+            context.out.show(Note(f"{problem}; run a command in a task with: swarmtui exec {service.name}"))
     return files
 
 

@@ -16,12 +16,14 @@ async def find_declared_volume_problems(
 ) -> tuple[list[str], list[str]]:
     """Return an error for each missing external volume, and warnings about changed driver options."""
     templates = (service.task_template for service in services if service.task_template.is_container)
-    used = (mount for template in templates for mount in template.container_spec.mounts)
-    mounts = {(one.source, one.external): one for one in used if one.type is MountType.VOLUME and one.source}
+    all_mounts = (mount for template in templates for mount in template.container_spec.mounts)
+    mounts = {
+        (mount.source, mount.external): mount for mount in all_mounts if mount.type is MountType.VOLUME and mount.source
+    }
     if not mounts:
         return [], []
     from swarmtui.commands.interactive.one_off import Project
     from swarmtui.commands.resources.declared_volumes import find_volume_problems  # loads an HTTP client
 
-    around = Project(project, "", manifest, {}).task_environment(context.place.environment)
-    return await find_volume_problems(context, mounts.values(), around)
+    env = Project(project, "", manifest, {}).task_environment(context.place.environment)
+    return await find_volume_problems(context, mounts.values(), env)
