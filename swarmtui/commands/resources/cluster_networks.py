@@ -92,7 +92,8 @@ def parse_network(definition: bytes) -> Network:
         fields = msgspec.json.decode(definition, type=_Definition)
     except msgspec.DecodeError as error:
         raise ValueError(str(error)) from None
-    name, labels = check_secret_or_config_name(fields.Name), fields.Labels
+    name = check_secret_or_config_name(fields.Name)
+    labels = fields.Labels
     stack = stack_of(labels) if name.startswith(prefix_of(stack_of(labels))) else ""
     pools = tuple(map(_parse_address_pool, fields.IPAM.Config))
     spec = NetworkSpec(name.removeprefix(prefix_of(stack)), internal=fields.Internal, pools=pools)
@@ -108,8 +109,10 @@ def _parse_address_pool(pool: _Pool) -> AddressPool:
 
 
 def task_networks(task: TaskSpec, manifest: Manifest) -> Iterator[Network]:
+    if not task.is_container:
+        return
     stack = stack_of(task.container_spec.labels)
-    for attachment in task.container_spec.attachments if task.is_container else ():
+    for attachment in task.container_spec.attachments:
         name = network_name(attachment.network, manifest, stack).removeprefix(name_with_id("", manifest))
         is_attachable = not stack or attachment.network.attachable or attachment.network.external
         yield Network(name, attachment.network, stack, is_attachable=is_attachable)
@@ -141,4 +144,5 @@ async def cluster_networks(context: Context, services: Iterable[Service]) -> lis
     ]
     # A network's own stack comes last, so that its definition wins over another stack's reference to it.
     networks += sorted(used_networks, key=lambda network: not network.spec.name)
-    return list({network.name: network for network in (*networks, *await stored_networks(context))}.values())
+    networks += await stored_networks(context)
+    return list({network.name: network for network in networks}.values())

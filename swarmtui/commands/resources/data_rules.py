@@ -36,7 +36,8 @@ def find_changed_volume_names(directory: Path, file: ClusterFile, stack: str = "
     errors = []
     for key, name in _process_volume_names(file).items():
         full_key = prefix_of(stack) + key
-        path, recorded_name = directory / VOLUMES_DIRECTORY / full_key, recorded_volume_name(directory, full_key)
+        path = directory / VOLUMES_DIRECTORY / full_key
+        recorded_name = recorded_volume_name(directory, full_key)
         if recorded_name not in ("", name) and path.exists():
             errors.append(
                 f"volume {key} is now named {name}, but a process has one directory for it, with the data of {recorded_name}; "

@@ -33,7 +33,8 @@ async def with_cluster_networks(
         return services
     from swarmtui.commands.resources.declared_volumes import ask_engine  # loads an HTTP client
 
-    manifest, replacements = context.cluster.manifest, {}
+    manifest = context.cluster.manifest
+    replacements = {}
     for network in await cluster_networks(context, (await fetch(context, "service", consistent=True)).services):
         if network.name not in external_names or network.spec.external:
             continue
@@ -50,13 +51,13 @@ async def with_cluster_networks(
 
 def _with_networks(service: ServiceSpec, replacements: Mapping[str, NetworkSpec]) -> ServiceSpec:
     task = service.task_template
-    networks = tuple(
-        attrs.evolve(attachment, network=replacements.get(attachment.network.name, attachment.network))
-        if attachment.network.external
-        else attachment
-        for attachment in task.container_spec.networks
-    )
-    container = attrs.evolve(task.container_spec, networks=networks)
+    attachments = []
+    for attachment in task.container_spec.networks:
+        if attachment.network.external:
+            network = replacements.get(attachment.network.name, attachment.network)
+            attachment = attrs.evolve(attachment, network=network)
+        attachments.append(attachment)
+    container = attrs.evolve(task.container_spec, networks=tuple(attachments))
     return attrs.evolve(service, task_template=attrs.evolve(task, container_spec=container))
 
 
@@ -64,12 +65,14 @@ async def find_network_problem(
     context: Context, services: Iterable[ServiceSpec], running_manifest: Manifest | None, stack: str = ""
 ) -> str:
     """Return an error if an external network is missing or an existing one has different settings, or else ""."""
-    networks = {
-        (one.network.key, one.network.name): one.network
-        for service in services
-        for one in service.task_template.container_spec.attachments
-        if service.task_template.is_container and (running_manifest or one.network.external)
-    }
+    networks = {}
+    for service in services:
+        if not service.task_template.is_container:
+            continue
+        for attachment in service.task_template.container_spec.attachments:
+            network = attachment.network
+            if running_manifest or network.external:
+                networks[network.key, network.name] = network
     if not networks:
         return ""
     # This module is imported late, because it loads an HTTP client.

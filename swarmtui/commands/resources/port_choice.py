@@ -71,20 +71,22 @@ def choose_ports(
     taken_ports |= {(number, "tcp") for number in in_use}
     cluster_ports = {_port_key(port) for port in _ports_of_specs(service.spec for service in existing)}
     earlier_ports = {service.name: (service.file_spec or service.spec).endpoint_spec.ports for service in existing}
-    chosen_specs, notes = {}, []
+    chosen_specs = {}
+    notes = []
     for name, spec in wanted_specs.items():
         ports = []
         for port in spec.endpoint_spec.ports:
             if port.published_range:
-                kept = (
+                earlier_choices = (
                     old for old in earlier_ports.get(name, ()) if old == _with_published_port(port, old.published_port)
                 )
-                free = (
-                    one
-                    for one in _candidate_ports(port, skip)
-                    if _port_key(one) not in cluster_ports and not probe(one)
+                free_ports = (
+                    candidate
+                    for candidate in _candidate_ports(port, skip)
+                    if _port_key(candidate) not in cluster_ports and not probe(candidate)
                 )
-                usable = (one for one in itertools.chain(kept, free) if _port_key(one) not in taken_ports)
+                candidates = itertools.chain(earlier_choices, free_ports)
+                usable = (candidate for candidate in candidates if _port_key(candidate) not in taken_ports)
                 # If the whole range is taken, choose its first port, which is later reported as being in use.
                 choice = next(usable, _with_published_port(port, port.published_port))
                 taken_ports.add(_port_key(choice))

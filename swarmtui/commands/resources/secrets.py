@@ -99,12 +99,15 @@ def _services_to_leave(applied: Sequence[ServiceSpec], services: Iterable[Servic
 
     These are the file's other services, and the finished ones of any file, which an update would run again.
     """
-    stack, outside_file = stack_of(applied[0].labels), outside_file_of(applied)
-    return {
-        one.name
-        for one in services
-        if is_from(one, stack, outside_file) or (FILE_LABEL in one.spec.labels and has_finished(one, tasks))
-    } - {spec.name for spec in applied}
+    stack = stack_of(applied[0].labels)
+    outside_file = outside_file_of(applied)
+    names = set()
+    for service in services:
+        if is_from(service, stack, outside_file):
+            names.add(service.name)
+        elif FILE_LABEL in service.spec.labels and has_finished(service, tasks):
+            names.add(service.name)
+    return names - {spec.name for spec in applied}
 
 
 def remember_files(directory: Path, spec: ServiceSpec, sources: Iterable[ValueSource]) -> None:
@@ -124,13 +127,14 @@ def recorded_sources(directory: Path, service: Service) -> dict[tuple[str, str],
     """Return the files of the service's values. A value that was set by hand has the file of the one that `up` gave."""
     files = read_value_files(directory, service.name)
     applied_ids = {(kind, reference.name): reference.id for kind, reference in service_references(service.file_spec)}
-    return {
-        (kind, one.name): ValueSource(
-            kind, one.key or one.name, one.name, file=str(directory.parent / file.path), labels=file.labels
-        )
-        for kind, one in service_references(service.spec)
-        if (file := files.get(one.id) or files.get(applied_ids.get((kind, one.name), "")))
-    }
+    sources = {}
+    for kind, reference in service_references(service.spec):
+        name = reference.name
+        file = files.get(reference.id) or files.get(applied_ids.get((kind, name), ""))
+        if file:
+            path = str(directory.parent / file.path)
+            sources[kind, name] = ValueSource(kind, reference.key or name, name, file=path, labels=file.labels)
+    return sources
 
 
 def plan_value(context: Context, source: ValueSource, tables: TableSnapshot) -> Create | Update | None:
@@ -154,7 +158,10 @@ async def stage_source(context: Context, source: ValueSource) -> Secret | Config
 def _labels_to_store(
     context: Context, source: ValueSource, value: bytearray, tables: TableSnapshot
 ) -> Mapping[str, str]:
-    """Return the labels of the value's owner. Raises CommandFailed if it is another, with another file and value."""
+    """Return the labels to store with the value: the source's, or those of the stored value's owner if that differs.
+
+    Raises CommandFailed if the other owner reads another file and has another value.
+    """
     stored = newest_by_name(tables.values).get((source.kind, source.name.lower()))
     if stored is None or _may_change(stack_of(source.labels), stored, tables.services):
         return source.labels
@@ -178,9 +185,10 @@ def _may_change(stack: str, stored: Secret | Config, services: Iterable[Service]
     if stack or stack_of(stored.labels):
         return stack_of(stored.labels) == stack
     key = (stored.TABLE, stored.name.lower())
-    users = [
-        one.spec for one in services if key in {(kind, to.name.lower()) for kind, to in service_references(one.spec)}
-    ]
+    users = []
+    for service in services:
+        if any((kind, reference.name.lower()) == key for kind, reference in service_references(service.spec)):
+            users.append(service.spec)
     return not users or any(FILE_LABEL in spec.labels and not stack_of(spec.labels) for spec in users)
 
 
@@ -188,15 +196,18 @@ def require_same_value(context: Context, stored: Secret | Config, value: bytes |
     """Raise CommandFailed unless a secret or config of another owner has this value. It may be used, not changed."""
     from swarmtui.client.secrets import staging_operation
 
-    kind, stack = stored.TABLE, stack_of(stored.labels)
+    kind = stored.TABLE
+    stack = stack_of(stored.labels)
     if staging_operation(value_store(context, kind), stored, stored.name, value, stored.labels):
+        owner = f"stack {stack}" if stack else "no stack"
         raise CommandFailed(
-            f"{kind} {stored.name} belongs to {f'stack {stack}' if stack else 'no stack'} and has another value; "
+            f"{kind} {stored.name} belongs to {owner} and has another value; "
             f"use another name, or change it for all its services with: swarmtui {kind} update {stored.name} FILE"
         )
 
 
 def own_sources(services: Iterable[ServiceSpec], sources: Sequence[ValueSource]) -> list[ValueSource]:
+    """Return the sources that the services use, except the external ones."""
     return [source for source in sources_used_by(services, sources) if not source.external]
 
 
