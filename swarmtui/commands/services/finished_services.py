@@ -19,16 +19,22 @@ def services_to_skip(context: Context, view: TargetView) -> set[str]:
 
     Their dependents outside those files and profiles are skipped too, if starting one would start them.
     """
-    own = [one for one in view.services if is_from_project(one) and one.run_state is not RunState.LEFT_OUT]
-    finished = {one.name for one in own if has_finished(one, view.tasks)}
+    project_services = [
+        service for service in view.services if is_from_project(service) and service.run_state is not RunState.LEFT_OUT
+    ]
+    finished = {service.name for service in project_services if has_finished(service, view.tasks)}
     if not finished:
         return set()
     if active := _active_services(context):
-        inactive = {one.name for one in own} - active
+        inactive = {service.name for service in project_services} - active
     else:  # without the files, only a dependent shows that a finished service is needed
-        inactive = finished - {need.service for one in own for need in one.spec.depends_on}
+        inactive = finished - {
+            dependency.service for service in project_services for dependency in service.spec.depends_on
+        }
     skipped: dict[str, Service] = {}
-    for service in (one for group in starting_order(own, view.services) for one in group if one.name in inactive):
+    for service in (
+        one for group in starting_order(project_services, view.services) for one in group if one.name in inactive
+    ):
         needs = (skipped.get(one.service) for one in service.spec.depends_on)
         if service.name in finished or (service.stopped and any(one and one.stopped for one in needs)):
             skipped[service.name] = service

@@ -27,9 +27,9 @@ async def remove_services(context: Context, services: Iterable[Service]) -> None
         context.out.show(Line(f"removed {service.name}"))
 
 
-async def remove_in_order(context: Context, services: Iterable[Service], every: Iterable[Service]) -> None:
+async def remove_in_order(context: Context, services: Iterable[Service], all_services: Iterable[Service]) -> None:
     """Remove the services, and wait for each to stop before removing its dependencies."""
-    for group in reversed(starting_order(services, every)):
+    for group in reversed(starting_order(services, all_services)):
         await remove_services(context, group)
         for service in group:
             await wait_until_stopped(context, service, hint_command="swarmtui ps")

@@ -21,7 +21,7 @@ async def change_and_renew(
 ) -> Service:
     """Write `change` and the renewal in one transaction, and return the new record."""
     written = await change_service(
-        context.cluster, service, lambda now: renewal.apply(change(now)), require_same_spec=require_same_spec
+        context.cluster, service, lambda current: renewal.apply(change(current)), require_same_spec=require_same_spec
     )
     # A cluster that still runs 0.7.0 or older ignores the token in the record.
     record_container_token(context.cluster.directory, written.name, written.container_token)

@@ -29,9 +29,9 @@ async def restart_service(context: Context, name: str, *, has_new_image: bool) -
     service = find_service(name, (await fetch(context, "service")).services)
     spec = await spec_for_restart(context, service)
 
-    def change(now: Service) -> Service:
-        unpinned = attrs.evolve(now, image_id="") if has_new_image else now
-        return apply_recreate(unpinned, spec if now.spec == service.spec else None)
+    def change(current: Service) -> Service:
+        unpinned = attrs.evolve(current, image_id="") if has_new_image else current
+        return apply_recreate(unpinned, spec if current.spec == service.spec else None)
 
     return await change_service(context.cluster, service, change)
 
@@ -103,20 +103,22 @@ class Restarts:
 
     async def _wait_for_rerun_one_shots(self, names: Sequence[str]) -> None:
         """Wait for the migrations that these services need, because one that has just failed may fail again."""
-        needed = {one.service for name in names for one in self._postponed[name].spec.depends_on}
+        needed = {dependency.service for name in names for dependency in self._postponed[name].spec.depends_on}
         services = (await fetch(self._context, "service")).services
-        ids = [one.id for one in services if one.name in names or one.name in needed & self._restarted]
+        ids = [service.id for service in services if service.name in names or service.name in needed & self._restarted]
         await wait_for_one_shots(self._context, ids, quiet=False)
 
 
 def _restarted_dependents(restarted: Sequence[Service], services: Sequence[Service]) -> list[Service]:
     """Return the services that the leader restarts along with `restarted`, in dependency order."""
     names = {service.name for service in restarted}
-    found = []
+    dependents = []
     for group in starting_order(services):
         for service in (service for service in group if service.name not in names):
-            restarts_too = any(one.restart and one.service in names for one in service.spec.depends_on)
+            restarts_too = any(
+                dependency.restart and dependency.service in names for dependency in service.spec.depends_on
+            )
             if not service.stopped and not service.is_job and restarts_too:
                 names.add(service.name)
-                found.append(service)
-    return found
+                dependents.append(service)
+    return dependents
