@@ -28,17 +28,18 @@ def services_to_skip(context: Context, view: TargetView) -> set[str]:
     if active := _active_services(context):
         inactive = {service.name for service in project_services} - active
     else:  # without the files, only a dependent shows that a finished service is needed
-        inactive = finished - {
-            dependency.service for service in project_services for dependency in service.spec.depends_on
-        }
+        needed = {dependency.service for service in project_services for dependency in service.spec.depends_on}
+        inactive = finished - needed
     skipped: dict[str, Service] = {}
-    for service in (
-        one for group in starting_order(project_services, view.services) for one in group if one.name in inactive
-    ):
-        needs = (skipped.get(one.service) for one in service.spec.depends_on)
-        if service.name in finished or (service.stopped and any(one and one.stopped for one in needs)):
-            skipped[service.name] = service
-            context.out.show(Note(f"not starting {service.name}; to run it again: swarmtui start {service.name}"))
+    for group in starting_order(project_services, view.services):
+        for service in group:
+            if service.name not in inactive:
+                continue
+            dependencies = (skipped.get(dependency.service) for dependency in service.spec.depends_on)
+            needs_stopped_service = any(dependency and dependency.stopped for dependency in dependencies)
+            if service.name in finished or (service.stopped and needs_stopped_service):
+                skipped[service.name] = service
+                context.out.show(Note(f"not starting {service.name}; to run it again: swarmtui start {service.name}"))
     return set(skipped)
 
 

@@ -22,7 +22,8 @@ async def remove_services(context: Context, services: Iterable[Service]) -> None
         except ExpectedError as error:
             if not error.is_refusal:
                 raise
-            if any(one.id == service.id for one in (await fetch(context, "service", consistent=True)).services):
+            stored_services = (await fetch(context, "service", consistent=True)).services
+            if any(stored.id == service.id for stored in stored_services):
                 raise
         context.out.show(Line(f"removed {service.name}"))
 

@@ -62,9 +62,8 @@ class Restarts:
 
     async def request(self, service: Service, view: TargetView) -> None:
         """Restart a service that is not stopped, now or in `wait`. `view` is from before this command's changes."""
-        self._ended = {task.service_id for task in view.tasks} - {
-            task.service_id for task in view.tasks if not task.status.state.is_terminal
-        }
+        live_ids = {task.service_id for task in view.tasks if not task.status.state.is_terminal}
+        self._ended = {task.service_id for task in view.tasks} - live_ids
         with as_command_errors():
             try:
                 refuse_unsafe_restart(view, service, self._context.wall())
@@ -82,7 +81,8 @@ class Restarts:
     async def wait(self) -> None:
         """Wait for the restarted services and the dependents that restart too. Raises CommandFailed if one fails."""
         await self._wait_for_written()
-        for group in topological_groups(self._postponed, dependency_graph(s.spec for s in self._postponed.values())):
+        graph = dependency_graph(service.spec for service in self._postponed.values())
+        for group in topological_groups(self._postponed, graph):
             await self._wait_for_rerun_one_shots(group)
             tables = await fetch(self._context, "service", "task", "node")
             for service in tables.services:
@@ -94,11 +94,13 @@ class Restarts:
             await self._wait_for_written()
 
     async def _wait_for_written(self) -> None:
-        written, self._written = self._written, []
+        written = self._written
+        self._written = []
         if written:
             await wait_for_changed_services(self._context, written)
             # The leader does not run an ended dependent again, so its last result says nothing about this restart.
-            services = [one for one in (await fetch(self._context, "service")).services if one.id not in self._ended]
+            tables = await fetch(self._context, "service")
+            services = [service for service in tables.services if service.id not in self._ended]
             await wait_for_services(self._context, _restarted_dependents(written, services), until_updated=True)
 
     async def _wait_for_rerun_one_shots(self, names: Sequence[str]) -> None:
@@ -114,7 +116,9 @@ def _restarted_dependents(restarted: Sequence[Service], services: Sequence[Servi
     names = {service.name for service in restarted}
     dependents = []
     for group in starting_order(services):
-        for service in (service for service in group if service.name not in names):
+        for service in group:
+            if service.name in names:
+                continue
             restarts_too = any(
                 dependency.restart and dependency.service in names for dependency in service.spec.depends_on
             )
