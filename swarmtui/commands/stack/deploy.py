@@ -23,15 +23,17 @@ from swarmtui.project.cluster_file import ClusterFile
 
 async def deploy(context: Context, arguments: Arguments) -> None:
     """Deploy the file. As in Docker, --prune runs first, which frees ports for the new services."""
-    stack, began = arguments.get_text("stack"), context.wall()
+    stack, started_at = arguments.get_text("stack"), context.wall()
     file, path = await read_stack_file(context, arguments, stack)
     file = attrs.evolve(file, services=await with_cluster_networks(context, file.services, stack))
     specs, cluster = file.services.values(), context.cluster
-    network = await find_network_problem(context, specs, cluster.manifest, stack)
-    missing, warnings = await find_declared_volume_problems(context, specs, cluster.directory.parent, cluster.manifest)
-    missing += find_changed_volume_names(cluster.directory, file, stack)
-    if network or missing:
-        raise CommandFailed("\n".join(filter(None, (network, *missing))))
+    network_problem = await find_network_problem(context, specs, cluster.manifest, stack)
+    volume_problems, warnings = await find_declared_volume_problems(
+        context, specs, cluster.directory.parent, cluster.manifest
+    )
+    volume_problems += find_changed_volume_names(cluster.directory, file, stack)
+    if network_problem or volume_problems:
+        raise CommandFailed("\n".join(filter(None, (network_problem, *volume_problems))))
     for warning in warnings:
         context.out.show(Note(warning))
 
@@ -44,7 +46,7 @@ async def deploy(context: Context, arguments: Arguments) -> None:
     if rejections.count:
         raise SomeFailed(1)
     if not arguments.get_flag("detach"):
-        await _wait_for_deploy(context, file, began, quiet=arguments.get_flag("quiet"))
+        await _wait_for_deploy(context, file, started_at, quiet=arguments.get_flag("quiet"))
 
 
 async def _wait_for_deploy(context: Context, file: ClusterFile, started_at: float, *, quiet: bool) -> None:

@@ -44,8 +44,8 @@ async def read_stack_file(context: Context, arguments: Arguments, stack: str) ->
     cluster = context.cluster
     if not stack:
         refuse_project_files(cluster.manifest)
-    own = None if stack else _select_own_files(context, arguments)
-    resolved = own or _select_files(context, arguments)
+    cluster_project = None if stack else _select_own_files(context, arguments)
+    resolved = cluster_project or _select_files(context, arguments)
     paths = resolved.paths
     directory = paths[0].parent
     name = cluster_name_for(directory.resolve().name)
@@ -60,12 +60,12 @@ async def read_stack_file(context: Context, arguments: Arguments, stack: str) ->
         context.out.show(Note(note))
     file = await with_built_images(context, file, directory, rebuild=False)
     if directory != project:
-        moved = {name: rebase_paths(spec, directory, project) for name, spec in file.services.items()}
-        file = attrs.evolve(file, services=moved)
-    kept = read_kept_files(cluster.directory, cluster.manifest).names
+        rebased_services = {name: rebase_paths(spec, directory, project) for name, spec in file.services.items()}
+        file = attrs.evolve(file, services=rebased_services)
+    kept_names = read_kept_files(cluster.directory, cluster.manifest).names
     if stack:
         file = _with_stack_names(file, stack)
-    elif kept and project / kept[0] not in paths:
+    elif kept_names and project / kept_names[0] not in paths:
         file = _with_deployed_label(file, paths[0], project)
     return file, paths[0]
 
@@ -117,14 +117,14 @@ def translate_project(context: Context, arguments: Arguments, *, to_deploy: bool
     paths = resolved.paths
     directory = paths[0].parent
     texts = read_project_texts(resolved)
-    typed = _directory_as_typed(context, arguments)
-    is_same = Path(os.path.realpath(typed)) == directory
+    typed_directory = _directory_as_typed(context, arguments)
+    is_same_directory = Path(os.path.realpath(typed_directory)) == directory
     variables, entered = texts.surroundings.environment, entered_project(context, directory).name
     stated = read_stated_name(texts.files, variables, context.place.project.name)
     naming = _choose_naming(texts, context.place.project.name, entered)
     # Each stack of a project needs its own value, or they would share the volumes that are named after the project.
     stack = arguments.if_declared("stack")
-    provided = {NAME_VARIABLE: compose_name(stack)} if stack and naming.variables else naming.variables
+    provided_variables = {NAME_VARIABLE: compose_name(stack)} if stack and naming.variables else naming.variables
     build = partial(
         build_swarm_file,
         texts.files,
@@ -132,22 +132,25 @@ def translate_project(context: Context, arguments: Arguments, *, to_deploy: bool
         directory=str(directory),
         profiles=texts.profiles,
         to_deploy=to_deploy,
-        shell=Shell(context.place.environment, typed if is_same else str(directory)),
+        shell=Shell(context.place.environment, typed_directory if is_same_directory else str(directory)),
         naming=naming,
     )
     try:
-        converted = build(attrs.evolve(texts.surroundings, environment={**provided, **variables}))
+        converted = build(attrs.evolve(texts.surroundings, environment={**provided_variables, **variables}))
     except InvalidClusterFile as error:
         raise texts.to_command_error(error) from None
-    if not is_same and any(
+    if not is_same_directory and any(
         os.path.islink(context.place.start / name) for name in arguments.get_texts("compose_file")[:1]
     ):
-        moved = Conversion("", "directory", ConversionReason.LINKED_FILE, typed, str(directory))
-        converted = attrs.evolve(converted, conversions=(moved, *converted.conversions))
-    asked = [*(arguments.get_texts("compose_file") or context.place.project.files), variables.get(COMPOSE_FILE, "")]
-    notes = (*_implicit_override_notes(paths, asked), *texts.notes, *converted.notes)
-    values = (Path(source.file) for source in converted.sources if source.file)
-    read_paths = tuple(dict.fromkeys([*paths, *texts.read, *values]))
+        conversion = Conversion("", "directory", ConversionReason.LINKED_FILE, typed_directory, str(directory))
+        converted = attrs.evolve(converted, conversions=(conversion, *converted.conversions))
+    requested_files = [
+        *(arguments.get_texts("compose_file") or context.place.project.files),
+        variables.get(COMPOSE_FILE, ""),
+    ]
+    notes = (*_implicit_override_notes(paths, requested_files), *texts.notes, *converted.notes)
+    value_paths = (Path(source.file) for source in converted.sources if source.file)
+    read_paths = tuple(dict.fromkeys([*paths, *texts.read, *value_paths]))
     return Translated(
         attrs.evolve(converted, notes=notes),
         read_paths,
@@ -166,7 +169,10 @@ def _choose_naming(texts: ProjectTexts, requested: str, directory: str) -> Namin
 
 
 def _volumes_without_project_name(file: SwarmFile, build_without: Callable[[], SwarmFile]) -> Mapping[str, Any]:
-    if any(one.reason is ConversionReason.VARIABLES and one.key.startswith("volumes.") for one in file.conversions):
+    if any(
+        conversion.reason is ConversionReason.VARIABLES and conversion.key.startswith("volumes.")
+        for conversion in file.conversions
+    ):
         with suppress(InvalidClusterFile):  # then the file was never deployed without the variable
             return dict(build_without().tables.get("volumes", {}))
     return {}
@@ -174,10 +180,10 @@ def _volumes_without_project_name(file: SwarmFile, build_without: Callable[[], S
 
 def _directory_as_typed(context: Context, arguments: Arguments) -> str:
     """Return the directory of the first file as it was typed, because Docker keeps symbolic links in bind mounts."""
-    start, linked = context.place.start, context.place.environment.get("PWD", "")
-    is_current = os.path.isabs(linked) and os.path.realpath(linked) == os.path.realpath(start)
-    first = next(iter(arguments.get_texts("compose_file")), "")
-    return os.path.normpath(os.path.join(linked if is_current else start, os.path.dirname(first)))
+    start, shell_directory = context.place.start, context.place.environment.get("PWD", "")
+    is_current = os.path.isabs(shell_directory) and os.path.realpath(shell_directory) == os.path.realpath(start)
+    first_file = next(iter(arguments.get_texts("compose_file")), "")
+    return os.path.normpath(os.path.join(shell_directory if is_current else start, os.path.dirname(first_file)))
 
 
 def _implicit_override_notes(paths: Sequence[Path], requested_files: Sequence[str]) -> Iterator[str]:

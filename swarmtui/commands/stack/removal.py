@@ -42,16 +42,16 @@ async def _remove_stack(context: Context, stack: str, *, detach: bool) -> None:
         for one in await value_store(context, kind).list()
         if stack_of(one.labels) == stack
     ]
-    networks = [one for one in await stored_networks(context) if stack_of(one.labels) == stack]
+    networks = [network for network in await stored_networks(context) if stack_of(network.labels) == stack]
     if not services and not values and not networks:
         raise empty_stack_error(stack)
     await remove_services(context, services)
-    refused: list[str] = []
+    refusals: list[str] = []
     for kind, name in values:
-        with collect_rejection(refused):  # a service outside the stack may use the secret or config
+        with collect_rejection(refusals):  # a service outside the stack may use the secret or config
             await value_store(context, kind).remove(name)
             context.out.show(Line(f"removed {kind} {name}"))
-    if not refused:
+    if not refusals:
         with suppress(OSError):  # the variables then stay withheld
             release_withheld_names(context.cluster.directory, stack)
     others = (await fetch(context, "service", consistent=True)).services if networks else ()
@@ -63,8 +63,8 @@ async def _remove_stack(context: Context, stack: str, *, detach: bool) -> None:
             context.out.show(Line(f"removed network {network.name}"))
     if not detach:
         await _wait_and_remove_network(context, stack, services)
-    if refused:
-        raise CommandFailed("; ".join(refused))
+    if refusals:
+        raise CommandFailed("; ".join(refusals))
 
 
 async def _wait_and_remove_network(context: Context, stack: str, services: Sequence[Service]) -> None:
