@@ -23,10 +23,12 @@ from swarmtui.project.cluster_file import ClusterFile
 
 async def deploy(context: Context, arguments: Arguments) -> None:
     """Deploy the file. As in Docker, --prune runs first, which frees ports for the new services."""
-    stack, started_at = arguments.get_text("stack"), context.wall()
+    stack = arguments.get_text("stack")
+    started_at = context.wall()
     file, path = await read_stack_file(context, arguments, stack)
     file = attrs.evolve(file, services=await with_cluster_networks(context, file.services, stack))
-    specs, cluster = file.services.values(), context.cluster
+    specs = file.services.values()
+    cluster = context.cluster
     network_problem = await find_network_problem(context, specs, cluster.manifest, stack)
     volume_problems, warnings = await find_declared_volume_problems(
         context, specs, cluster.directory.parent, cluster.manifest
@@ -50,11 +52,15 @@ async def deploy(context: Context, arguments: Arguments) -> None:
 
 
 async def _wait_for_deploy(context: Context, file: ClusterFile, started_at: float, *, quiet: bool) -> None:
-    services = {service.name: service for service in (await fetch(context, "service")).services}
+    tables = await fetch(context, "service")
+    services = {service.name: service for service in tables.services}
     groups = topological_groups(file.services, dependency_graph(file.services.values()))
     names = [name for group in groups for name in group]
-    awaited = {one.id: one for name in names if (one := services.get(name)) and not one.schedule}
+    deployed = [services[name] for name in names if name in services]
+    awaited = {service.id: service for service in deployed if not service.schedule}
     await wait_for_services(context, list(awaited.values()), quiet=quiet, until_updated=True)
     for service in (await fetch(context, "service")).services:  # check for a rollback during the wait
-        if service.id in awaited and (trouble := find_rollback_since(service, started_at)):
+        if service.id not in awaited:
+            continue
+        if trouble := find_rollback_since(service, started_at):
             raise CommandFailed(str(trouble))

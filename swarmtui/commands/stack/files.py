@@ -119,7 +119,8 @@ def translate_project(context: Context, arguments: Arguments, *, to_deploy: bool
     texts = read_project_texts(resolved)
     typed_directory = _directory_as_typed(context, arguments)
     is_same_directory = Path(os.path.realpath(typed_directory)) == directory
-    variables, entered = texts.surroundings.environment, entered_project(context, directory).name
+    variables = texts.surroundings.environment
+    entered = entered_project(context, directory).name
     stated = read_stated_name(texts.files, variables, context.place.project.name)
     naming = _choose_naming(texts, context.place.project.name, entered)
     # Each stack of a project needs its own value, or they would share the volumes that are named after the project.
@@ -139,9 +140,8 @@ def translate_project(context: Context, arguments: Arguments, *, to_deploy: bool
         converted = build(attrs.evolve(texts.surroundings, environment={**provided_variables, **variables}))
     except InvalidClusterFile as error:
         raise texts.to_command_error(error) from None
-    if not is_same_directory and any(
-        os.path.islink(context.place.start / name) for name in arguments.get_texts("compose_file")[:1]
-    ):
+    first_files = arguments.get_texts("compose_file")[:1]
+    if not is_same_directory and any(os.path.islink(context.place.start / name) for name in first_files):
         conversion = Conversion("", "directory", ConversionReason.LINKED_FILE, typed_directory, str(directory))
         converted = attrs.evolve(converted, conversions=(conversion, *converted.conversions))
     requested_files = [
@@ -169,6 +169,7 @@ def _choose_naming(texts: ProjectTexts, requested: str, directory: str) -> Namin
 
 
 def _volumes_without_project_name(file: SwarmFile, build_without: Callable[[], SwarmFile]) -> Mapping[str, Any]:
+    """Return the table of volumes without COMPOSE_PROJECT_NAME, or {} if no volume depends on a variable."""
     if any(
         conversion.reason is ConversionReason.VARIABLES and conversion.key.startswith("volumes.")
         for conversion in file.conversions
@@ -180,7 +181,8 @@ def _volumes_without_project_name(file: SwarmFile, build_without: Callable[[], S
 
 def _directory_as_typed(context: Context, arguments: Arguments) -> str:
     """Return the directory of the first file as it was typed, because Docker keeps symbolic links in bind mounts."""
-    start, shell_directory = context.place.start, context.place.environment.get("PWD", "")
+    start = context.place.start
+    shell_directory = context.place.environment.get("PWD", "")
     is_current = os.path.isabs(shell_directory) and os.path.realpath(shell_directory) == os.path.realpath(start)
     first_file = next(iter(arguments.get_texts("compose_file")), "")
     return os.path.normpath(os.path.join(shell_directory if is_current else start, os.path.dirname(first_file)))
@@ -198,7 +200,8 @@ def _implicit_override_notes(paths: Sequence[Path], requested_files: Sequence[st
 
 def _select_own_files(context: Context, arguments: Arguments) -> ResolvedProject | None:
     """Return what `up` would read for this cluster, or None if -c or the working directory means other files."""
-    options, directory = context.place.project, context.cluster.directory
+    options = context.place.project
+    directory = context.cluster.directory
     if arguments.get_texts("compose_file"):
         return None
     if not options.paths and not Surroundings(context, options.env_files).is_in_project_of(directory):
@@ -228,6 +231,7 @@ def _link_target(name: str, start: Path) -> str:
     This differs from a project's files, because deployed services have mounts that start at the target.
     """
     path = entered_path(name, start)
-    target, directory = path.resolve(), path.parent.resolve()
+    target = path.resolve()
+    directory = path.parent.resolve()
     is_project = os.path.isdir(directory / DIRECTORY_NAME) or target.parent in directory.parents
     return str(target) if path.is_symlink() and target.is_file() and not is_project else name

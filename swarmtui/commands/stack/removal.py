@@ -36,12 +36,11 @@ async def remove_stacks(context: Context, stacks: Sequence[str], *, detach: bool
 
 async def _remove_stack(context: Context, stack: str, *, detach: bool) -> None:
     services = stack_services(stack, (await fetch(context, "service", consistent=True)).services)
-    values = [
-        (kind, one.name)
-        for kind in KINDS
-        for one in await value_store(context, kind).list()
-        if stack_of(one.labels) == stack
-    ]
+    values = []
+    for kind in KINDS:
+        for value in await value_store(context, kind).list():
+            if stack_of(value.labels) == stack:
+                values.append((kind, value.name))
     networks = [network for network in await stored_networks(context) if stack_of(network.labels) == stack]
     if not services and not values and not networks:
         raise empty_stack_error(stack)
@@ -54,9 +53,11 @@ async def _remove_stack(context: Context, stack: str, *, detach: bool) -> None:
     if not refusals:
         with suppress(OSError):  # the variables then stay withheld
             release_withheld_names(context.cluster.directory, stack)
-    others = (await fetch(context, "service", consistent=True)).services if networks else ()
+    other_services: Sequence[Service] = ()
+    if networks:
+        other_services = (await fetch(context, "service", consistent=True)).services
     for network in networks:
-        if user := service_using(network, others, context.cluster.manifest):
+        if user := service_using(network, other_services, context.cluster.manifest):
             context.out.show(Note(f"kept network {network.name}, which service {user.name} uses"))
         else:
             await context.cluster.kv.delete(KEY_PREFIX + network.name)
