@@ -142,18 +142,18 @@ def find_project_files(directories: Sequence[Path], env_files: EnvFiles) -> Foun
 
     A cluster.toml takes precedence over COMPOSE_FILE. Raises CommandFailed if a named file or env file is missing.
     """
-    found = next(filter(None, map(project_file_in, directories)), None)
-    if found is None or found.name != CLUSTER_FILE_NAME:
-        is_compose = found is None or found.name in COMPOSE_FILES
-        named = env_files.variables_replacing_dot_env(is_compose=is_compose)
-        if listed := _files_from_variable({**(named or {}), **env_files.shell}, env_files.start):
+    project_file = next(filter(None, map(project_file_in, directories)), None)
+    if project_file is None or project_file.name != CLUSTER_FILE_NAME:
+        is_compose = project_file is None or project_file.name in COMPOSE_FILES
+        replacing_variables = env_files.variables_replacing_dot_env(is_compose=is_compose)
+        if listed := _files_from_variable({**(replacing_variables or {}), **env_files.shell}, env_files.start):
             return listed
-        for base in directories if named is None else ():
+        for base in directories if replacing_variables is None else ():
             if listed := _files_from_variable(trusted_dot_env(base, env_files.shell), base):
                 return FoundFiles(listed.paths, is_listed=True, listed_in=base)
-            if found is not None and base == found.parent:
+            if project_file is not None and base == project_file.parent:
                 break
-    return FoundFiles((found,)) if found else None
+    return FoundFiles((project_file,)) if project_file else None
 
 
 def _files_from_variable(variables: Mapping[str, str], base: Path) -> FoundFiles | None:
@@ -168,10 +168,10 @@ def _files_from_variable(variables: Mapping[str, str], base: Path) -> FoundFiles
 def trusted_dot_env(base: Path, shell: Mapping[str, str]) -> Mapping[str, str]:
     """Read `.env` only if it belongs to this user or root, because another user must not choose the project files."""
     try:
-        found = (base / ".env").stat()
+        status = (base / ".env").stat()
     except OSError:
         return {}
-    return read_dot_env(base, shell)[0] if stat.S_ISREG(found.st_mode) and found.st_uid in (os.getuid(), 0) else {}
+    return read_dot_env(base, shell)[0] if stat.S_ISREG(status.st_mode) and status.st_uid in (os.getuid(), 0) else {}
 
 
 def _first_existing(base: Path, names: Sequence[str]) -> Path | None:

@@ -21,9 +21,11 @@ def find_former_cluster(context: Context, selection: Selection) -> ClusterRecord
         return remainder  # any new cluster here would get these volumes, so the identity rule must protect them
     if not (records := [one for one in former_clusters(selection.base) if one.engines]):
         return None
-    living = {one.id for one in context.machine.clusters()}
-    ended = [one for one in records if one.manifest.id not in living]
-    return choose_former_cluster(ended, stated_name(context, selection), entered_project(context, selection.base).name)
+    existing_ids = {cluster.id for cluster in context.machine.clusters()}
+    ended_records = [record for record in records if record.manifest.id not in existing_ids]
+    return choose_former_cluster(
+        ended_records, stated_name(context, selection), entered_project(context, selection.base).name
+    )
 
 
 def choose_former_cluster(
@@ -37,6 +39,8 @@ def choose_former_cluster(
                 return record
             continue
         names = {directory, *(path.name for path in cluster.project_directories)}  # the directory may have been renamed
-        if any(cluster.name == cluster_name_for(one) or cluster.compose_project == compose_name(one) for one in names):
+        if any(
+            cluster.name == cluster_name_for(name) or cluster.compose_project == compose_name(name) for name in names
+        ):
             return record
     return None

@@ -146,17 +146,21 @@ def read_identity(
         return ProjectIdentity(cluster=cluster.name, base=base)
     selection = files_in_compose(context, selection or select_files_of(context, directory), cluster)
     stated = None if is_selected else stated_name(context, selection, cluster)
-    kept = read_kept_files(directory, cluster)
+    kept_files = read_kept_files(directory, cluster)
     remainder = read_remainder(directory)
     is_left_by_run = remainder is not None and remainder.manifest.id == cluster.id and remainder.is_named_by_run
-    is_named_by_run = kept.is_named_by_run or is_left_by_run
+    is_named_by_run = kept_files.is_named_by_run or is_left_by_run
     if stated is None and is_named_by_run and not is_selected:
         stated = StatedName(entered_project(context, base).name, DIRECTORY_SOURCE)
-    own = [os.path.realpath(base / name) for name in kept.names[:1]]
-    has_own_file = any(os.path.realpath(path) in own for path in selection.files) and selection.base == base
+    first_kept_paths = [os.path.realpath(base / name) for name in kept_files.names[:1]]
+    has_own_file = (
+        any(os.path.realpath(path) in first_kept_paths for path in selection.files) and selection.base == base
+    )
     if stated is not None and stated.is_name_of(cluster, base.name):
         stated = None
-    is_renamed = stated is not None and not is_named_by_run and _is_in_own_file(stated, selection, base, kept.names)
+    is_renamed = (
+        stated is not None and not is_named_by_run and _is_in_own_file(stated, selection, base, kept_files.names)
+    )
     return ProjectIdentity(
         cluster=cluster.name,
         base=base,
@@ -174,9 +178,9 @@ def read_identity(
 
 def _is_in_own_file(stated: StatedName, selection: Selection, base: Path, kept_names: Sequence[str]) -> bool:
     """Whether the command reads all the files that the cluster keeps, and one of these has the name as it is."""
-    kept = tuple(Path(os.path.normpath(base / name)) for name in kept_names)
+    kept_paths = tuple(Path(os.path.normpath(base / name)) for name in kept_names)
     is_kept = stated.literal_in in kept_names and base / stated.literal_in not in selection.piped
-    return is_kept and selection.files[: len(kept)] == kept
+    return is_kept and selection.files[: len(kept_paths)] == kept_paths
 
 
 def defaults_are_another_project(context: Context, selection: Selection, cluster: Manifest) -> bool:

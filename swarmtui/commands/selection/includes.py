@@ -23,19 +23,19 @@ def is_included(file: Path, project: Sequence[Path], piped: Mapping[Path, str], 
 
     A symbolic link to a project file does not count, because Compose treats it as a separate project.
     """
-    base, read = project[0].parent, list(project)
+    base, read_paths = project[0].parent, list(project)
 
     def read_file(name: str) -> str:
-        read.append(base / os.path.expanduser(name))
-        return decode_text(read_user_file(read[-1]))
+        read_paths.append(base / os.path.expanduser(name))
+        return decode_text(read_user_file(read_paths[-1]))
 
     def was_file_read() -> bool:
-        return any(file in (path.resolve(), path.parent.resolve() / path.name) for path in read)
+        return any(file in (path.resolve(), path.parent.resolve() / path.name) for path in read_paths)
 
     try:
         names = {path: os.path.relpath(path, base) for path in project}
         texts = [FileText(name, piped[path] if path in piped else read_file(name)) for path, name in names.items()]
-        if any(_MAY_REFER.search(one.text) for one in texts):
+        if any(_MAY_REFER.search(file_text.text) for file_text in texts):
             variables = env_files.project_variables(project[0])
             ProjectReader({**variables, **env_files.shell}, read_file, Problems()).read(texts)
     except (OSError, InvalidClusterFile) as error:

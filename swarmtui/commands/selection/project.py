@@ -88,8 +88,8 @@ def select_files_of(context: Context, directory: Path) -> Selection:
     if context.place.project.paths:
         return _Selector(context, context.place.project).named_project()
     surroundings = Surroundings(context, context.place.project.env_files)
-    found, piped = surroundings.cluster_files(directory)
-    return Selection(directory, found.paths if found else (), piped, surroundings.default_paths(directory.parent))
+    project, piped = surroundings.cluster_files(directory)
+    return Selection(directory, project.paths if project else (), piped, surroundings.default_paths(directory.parent))
 
 
 def explicit_selector(context: Context) -> str | None:
@@ -129,8 +129,8 @@ class _Selector:
     def default_project(self) -> Selection:
         if self._options.paths:
             return self.named_project()
-        found = self._surroundings.nearest_project()
-        return self._found_project(found) if found else Selection(self._start / DIRECTORY_NAME)
+        project = self._surroundings.nearest_project()
+        return self._found_project(project) if project else Selection(self._start / DIRECTORY_NAME)
 
     def project(self) -> Selection:
         if selector := explicit_selector(self._context):
@@ -149,13 +149,13 @@ class _Selector:
             if nested := self._surroundings.nested_project(error.directory):
                 return self._found_project(nested)
             raise
-        found = self._surroundings.nested_project(nearest) if nearest else self._surroundings.nearest_project()
-        if found is None:
+        project = self._surroundings.nested_project(nearest) if nearest else self._surroundings.nearest_project()
+        if project is None:
             default = self._machine.default_base() / DIRECTORY_NAME
             return self._cluster_project(nearest) if nearest else Selection(default, is_packaged=True)
-        directory = found.base / DIRECTORY_NAME
+        directory = project.base / DIRECTORY_NAME
         discovery.check_trusted(directory)
-        return self._cluster_project(directory) if discovery.holds_cluster(directory) else self._found_project(found)
+        return self._cluster_project(directory) if discovery.holds_cluster(directory) else self._found_project(project)
 
     def named_project(self) -> Selection:
         base = self._explicit_project_directory()
@@ -169,21 +169,21 @@ class _Selector:
 
     def _listed_files(self, base: Path) -> tuple[Path, ...]:
         """Return the files that COMPOSE_FILE names for the directory of --project-directory."""
-        found = self._surroundings.try_find_files([base])
-        if found is None or not found.is_listed:
+        project = self._surroundings.try_find_files([base])
+        if project is None or not project.is_listed:
             return ()
-        if found.base != base and found.listed_in and not discovery.holds_cluster(base / DIRECTORY_NAME):
+        if project.base != base and project.listed_in and not discovery.holds_cluster(base / DIRECTORY_NAME):
             raise WrongUsage(_FILE_ELSEWHERE)
-        return found.paths if found.base == base else ()
+        return project.paths if project.base == base else ()
 
-    def _found_project(self, found: FoundFiles) -> Selection:
-        paths = found.trusted_paths(self._start)
-        return Selection(found.base / DIRECTORY_NAME, paths, self._read_piped(paths), defaults=paths)
+    def _found_project(self, project: FoundFiles) -> Selection:
+        paths = project.trusted_paths(self._start)
+        return Selection(project.base / DIRECTORY_NAME, paths, self._read_piped(paths), defaults=paths)
 
     def _cluster_project(self, directory: Path) -> Selection:
-        found, piped = self._surroundings.cluster_files(directory)
+        project, piped = self._surroundings.cluster_files(directory)
         start = directory.parent if self._context.place.selector else self._start
-        paths = found.trusted_paths(start) if found else ()
+        paths = project.trusted_paths(start) if project else ()
         listed = self._surroundings.listed_files(directory.parent) if paths and is_yaml(paths[0].name) else None
         if listed is not None and listed.listed_in is None and listed.paths != paths:
             # Without `defaults`, the cluster does not switch to these files for later commands.
@@ -261,23 +261,27 @@ class _Selector:
         nearest = discovery.nearest_cluster(start)  # first, as a copied cluster shares its name
         if nearest is not None and self._matches_project_name(nearest):
             return nearest
-        found = [one.directory for one in self._machine.clusters() if self._matches_project_name(one.directory)]
-        if not found:
+        directories = [
+            cluster.directory for cluster in self._machine.clusters() if self._matches_project_name(cluster.directory)
+        ]
+        if not directories:
             is_nested = nearest is not None and self._surroundings.file_below(nearest) is not None
             raise self._no_such_name(f"no cluster named {name}", None if is_nested else nearest)
-        if len(found) > 1:
-            where = ", ".join(str(directory.parent) for directory in found)
-            raise NoCluster(f"{len(found)} clusters are named {name}; select one with --project-directory ({where})")
-        discovery.check_trusted(found[0])
-        return found[0]
+        if len(directories) > 1:
+            locations = ", ".join(str(directory.parent) for directory in directories)
+            raise NoCluster(
+                f"{len(directories)} clusters are named {name}; select one with --project-directory ({locations})"
+            )
+        discovery.check_trusted(directories[0])
+        return directories[0]
 
     def _no_such_name(self, problem: str, directory: Path | None) -> NoCluster:
         """Return the error for a name that no cluster has. `directory` is where this project's cluster would be."""
         if directory is None or not discovery.holds_cluster(directory):
             return ProjectNotStarted(f"{problem}; see: swarmtui ls")
-        own = self._machine.manifest(directory).name
+        cluster_name = self._machine.manifest(directory).name
         advice = "a second project needs its own directory"
-        return NoCluster(f"{problem}, and this directory's cluster is named {own}; {advice}")
+        return NoCluster(f"{problem}, and this directory's cluster is named {cluster_name}; {advice}")
 
     def _matches_project_name(self, directory: Path) -> bool:
         manifest = self._machine.manifest(directory)
@@ -306,13 +310,13 @@ class _Selector:
         Raises NoCluster if that project has no cluster and the scope forbids using the one above it.
         """
         is_above = self._surroundings.working_directory().is_relative_to(directory.parent)  # not the default cluster
-        found = self._surroundings.try_find_files(self._surroundings.upward_directories(directory))
-        if scope is not Scope.OWN_CLUSTER and not (found and discovery.holds_cluster(found.base / DIRECTORY_NAME)):
+        project = self._surroundings.try_find_files(self._surroundings.upward_directories(directory))
+        if scope is not Scope.OWN_CLUSTER and not (project and discovery.holds_cluster(project.base / DIRECTORY_NAME)):
             return None  # skip the slow check for includes, which could not change the result
-        if (project := self._surroundings.nested_project(directory) if is_above else found) is None:
+        if (nested := self._surroundings.nested_project(directory) if is_above else project) is None:
             return None
-        refusal = no_cluster_yet_message(project.paths[0], directory)
-        return self._require_cluster(project, NoCluster(refusal) if is_above else _not_started_error(project, refusal))
+        refusal = no_cluster_yet_message(nested.paths[0], directory)
+        return self._require_cluster(nested, NoCluster(refusal) if is_above else _not_started_error(nested, refusal))
 
     def _require_cluster(self, project: FoundFiles, error: NoCluster) -> Path:
         """Return the project's cluster, or raise `error`. COMPOSE_FILE may put it in any directory."""

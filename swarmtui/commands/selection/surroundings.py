@@ -40,33 +40,36 @@ class Surroundings:
         If the recorded files no longer exist or were used only by `run`, return the directory's default files. For a
         cluster created without a file, only a cluster.toml counts, because other files may be meant for other tools.
         """
-        base, kept = directory.parent, read_kept_files(directory, cluster or self._context.machine.manifest(directory))
-        paths = tuple(base / name for name in kept.names)
-        piped = {base / PIPED_NAME: kept.piped_text} if kept.piped_text else {}
-        piped |= {base / name: text for name, text in kept.pipe_texts.items()}
-        exist = bool(paths) and all(path in piped or path.is_file() for path in paths)
-        if exist and not kept.is_from_run:
+        base, kept_files = (
+            directory.parent,
+            read_kept_files(directory, cluster or self._context.machine.manifest(directory)),
+        )
+        paths = tuple(base / name for name in kept_files.names)
+        piped = {base / PIPED_NAME: kept_files.piped_text} if kept_files.piped_text else {}
+        piped |= {base / name: text for name, text in kept_files.pipe_texts.items()}
+        all_exist = bool(paths) and all(path in piped or path.is_file() for path in paths)
+        if all_exist and not kept_files.is_from_run:
             return FoundFiles(paths), piped
         default = self._default_files(base)
         if default and (paths or default.paths[0].name == CLUSTER_FILE_NAME):
             return default, {}
-        return (FoundFiles(paths), piped) if exist else (None, {})
+        return (FoundFiles(paths), piped) if all_exist else (None, {})
 
     def _default_files(self, base: Path) -> FoundFiles | None:
-        found = self._listed_from_here(base) or self.try_find_files([base])
-        return found if found and found.base == base else None
+        project = self._listed_from_here(base) or self.try_find_files([base])
+        return project if project and project.base == base else None
 
     def _listed_from_here(self, base: Path) -> FoundFiles | None:
         """Return the files in `base` that a `.env` in or above the working directory names."""
-        found = self._project_from_here(base)
-        return found if found and found.listed_in else None
+        project = self._project_from_here(base)
+        return project if project and project.listed_in else None
 
     def _project_from_here(self, base: Path) -> FoundFiles | None:
         """Return the files that a search from the working directory finds, if they are in `base`."""
         if self._context.place.start == DELETED_DIRECTORY:
             return None
-        found = self.try_find_files(self.upward_directories())
-        return found if found and found.base == base else None
+        project = self.try_find_files(self.upward_directories())
+        return project if project and project.base == base else None
 
     def outer_dot_envs(self, first_file: Path) -> tuple[Path, ...]:
         """Return the other directories whose `.env` applies to a project: this one, and the one that names its files.
@@ -74,9 +77,9 @@ class Surroundings:
         As in Compose, there are none with -f or --project-directory.
         """
         place, base = self._context.place, first_file.parent
-        if place.project.paths or not is_yaml(first_file.name) or not (found := self._project_from_here(base)):
+        if place.project.paths or not is_yaml(first_file.name) or not (project := self._project_from_here(base)):
             return ()
-        others = dict.fromkeys(one for one in (self.start, found.listed_in) if one and one != base)
+        others = dict.fromkeys(one for one in (self.start, project.listed_in) if one and one != base)
         return tuple(one for one in others if files.trusted_dot_env(one, place.environment))
 
     def listed_files(self, base: Path) -> FoundFiles | None:
@@ -87,37 +90,41 @@ class Surroundings:
         if listed := self._listed_from_here(base):
             return listed
         is_inside = self.start.is_relative_to(base)
-        found = files.find_project_files([base], self._env_files) if is_inside else self.try_find_files([base])
-        return found if found and found.is_listed and found.base == base else None
+        project = files.find_project_files([base], self._env_files) if is_inside else self.try_find_files([base])
+        return project if project and project.is_listed and project.base == base else None
 
     def default_paths(self, base: Path) -> tuple[Path, ...]:
-        found = self._default_files(base)
+        project = self._default_files(base)
         with suppress(CommandFailed):
-            return found.trusted_paths(self.start) if found else ()
+            return project.trusted_paths(self.start) if project else ()
         return ()
 
     def nested_project(self, cluster: Path) -> FoundFiles | None:
         """Return a separate project between the working directory and this cluster, if there is one."""
-        found = self.try_find_files(self.upward_directories(cluster))
-        if found is None and not any(os.path.exists(base / ".git") for base in self.upward_directories(cluster)):
+        project = self.try_find_files(self.upward_directories(cluster))
+        if project is None and not any(os.path.exists(base / ".git") for base in self.upward_directories(cluster)):
             return None
         try:
-            own, piped = self.cluster_files(cluster)
+            cluster_project, piped = self.cluster_files(cluster)
         except CommandFailed:  # the cluster's directory cannot be read
-            own, piped = self._default_files(cluster.parent), {}
-        if found is None and own is not None:
-            found = self._find_files_in_nested_checkout(cluster, own)
-        if found is None or found.base == cluster.parent:
+            cluster_project, piped = self._default_files(cluster.parent), {}
+        if project is None and cluster_project is not None:
+            project = self._find_files_in_nested_checkout(cluster, cluster_project)
+        if project is None or project.base == cluster.parent:
             return None
-        if own is None or found.paths[0].name == CLUSTER_FILE_NAME:
-            return found
-        if own.paths[0].name == CLUSTER_FILE_NAME and not any(
+        if cluster_project is None or project.paths[0].name == CLUSTER_FILE_NAME:
+            return project
+        if cluster_project.paths[0].name == CLUSTER_FILE_NAME and not any(
             map(files.project_file_in, self.upward_directories(cluster))
         ):
             return None  # COMPOSE_FILE does not apply to a cluster.toml
         from swarmtui.commands.selection.includes import is_included  # slow: loads the project parsers
 
-        return None if is_included(found.paths[0], own.trusted_paths(cluster.parent), piped, self._env_files) else found
+        return (
+            None
+            if is_included(project.paths[0], cluster_project.trusted_paths(cluster.parent), piped, self._env_files)
+            else project
+        )
 
     def is_in_project_of(self, cluster: Path) -> bool:
         """Whether the working directory belongs to this cluster's project, and not to a nested or another one."""
@@ -129,8 +136,8 @@ class Surroundings:
         """Return the nearest project file between the working directory and this cluster, if there is one."""
         if self._context.place.start == DELETED_DIRECTORY or cluster.parent not in self.working_directory().parents:
             return None
-        found = self.try_find_files(self.upward_directories(cluster))
-        return found.paths[0] if found is not None and found.base != cluster.parent else None
+        project = self.try_find_files(self.upward_directories(cluster))
+        return project.paths[0] if project is not None and project.base != cluster.parent else None
 
     def _find_files_in_nested_checkout(self, cluster: Path, cluster_files: FoundFiles) -> FoundFiles | None:
         """Find the cluster's project files under the same relative paths in a nested Git worktree or clone."""
@@ -145,8 +152,8 @@ class Surroundings:
         try:
             return files.find_project_files(directories, self._env_files)
         except CommandFailed:
-            found = next(filter(None, map(files.project_file_in, directories)), None)
-            return FoundFiles((found,)) if found else None
+            project_file = next(filter(None, map(files.project_file_in, directories)), None)
+            return FoundFiles((project_file,)) if project_file else None
 
     def upward_directories(self, cluster: Path | None = None) -> list[Path]:
         """Return the current directory and its parents, up to but excluding the directory that holds `cluster`."""

@@ -48,16 +48,16 @@ class EnvFiles(Struct, frozen=True):
 
     def project_variables(self, first_file: Path) -> dict[str, str]:
         """Return the variables of these env files, or else of the `.env` beside a project's first file."""
-        named = self.variables_replacing_dot_env(is_compose=is_yaml(first_file.name))
-        return self.read_dot_envs(first_file.parent)[0] if named is None else named
+        variables = self.variables_replacing_dot_env(is_compose=is_yaml(first_file.name))
+        return self.read_dot_envs(first_file.parent)[0] if variables is None else variables
 
     def read_dot_envs(self, project: Path) -> tuple[dict[str, str], list[str]]:
         """Return the variables of the `.env` files, and warnings. A file may refer to earlier ones, which win."""
         variables: dict[str, str] = {}
         notes = []
         for directory in (*self.outer, project):
-            read, warnings = read_dot_env(directory, {**variables, **self.shell})
-            variables = read | variables
+            file_variables, warnings = read_dot_env(directory, {**variables, **self.shell})
+            variables = file_variables | variables
             notes += warnings
         return variables, notes
 
@@ -79,10 +79,10 @@ class EnvFiles(Struct, frozen=True):
                 text = decode_text(read_user_file(self.start / os.path.expanduser(name)))
             except OSError as error:
                 raise CommandFailed(f"cannot read {source} {name}: {error.strerror or error}") from None
-            read = read_env_file(text, self.shell, variables)
-            if read.faults:
-                raise CommandFailed(f"{source} {name}: {read.faults[0]}")
-            variables |= read.variables
+            parsed = read_env_file(text, self.shell, variables)
+            if parsed.faults:
+                raise CommandFailed(f"{source} {name}: {parsed.faults[0]}")
+            variables |= parsed.variables
         return variables
 
 
@@ -90,10 +90,10 @@ def read_dot_env(directory: Path, shell: Mapping[str, str]) -> tuple[dict[str, s
     """Return the variables of a directory's `.env`, and warnings. Never raises, as the user did not name this file."""
     env = directory / ".env"
     try:
-        read = read_env_file(decode_text(read_user_file(env)), shell)
+        parsed = read_env_file(decode_text(read_user_file(env)), shell)
     except FileNotFoundError:
         return {}, []
     except OSError as error:
         return {}, [f"cannot read {env}: {error.strerror}"]
-    faults = [f"{env}: {fault}; ignored" for fault in read.faults]
-    return read.variables, faults + [f"{env}: {note}" for note in read.notes]
+    faults = [f"{env}: {fault}; ignored" for fault in parsed.faults]
+    return parsed.variables, faults + [f"{env}: {note}" for note in parsed.notes]
