@@ -35,7 +35,8 @@ OVERRIDE_FILES = (
 STANDARD_INPUT = "-"
 PIPED_NAME = "(standard input).yaml"  # the file name used for a project read from standard input
 _PLACEHOLDER = re.compile(r"\((standard input|pipe \d+)\)\.yaml")
-COMPOSE_FILE, SEPARATOR = "COMPOSE_FILE", "COMPOSE_PATH_SEPARATOR"
+COMPOSE_FILE = "COMPOSE_FILE"
+SEPARATOR = "COMPOSE_PATH_SEPARATOR"
 NO_PROJECT = f"no {CLUSTER_FILE_NAME}, Compose file or Procfile in this directory or its parents"
 
 
@@ -70,12 +71,14 @@ def named_files(names: Sequence[str], start: Path, piped_in: Path | None = None)
             paths.append((piped_in or start.resolve()) / PIPED_NAME)
         elif name in pipes:
             paths.append(pipes[name])
-        elif not os.path.isdir(path := locate_file(name, start)):
-            paths.append(path)
-        elif found := project_file_in(path):
-            paths += with_override(found)
         else:
-            raise CommandFailed(f"no {CLUSTER_FILE_NAME}, Compose file or Procfile in {name}")
+            path = locate_file(name, start)
+            if not os.path.isdir(path):
+                paths.append(path)
+            elif project_file := project_file_in(path):
+                paths += with_override(project_file)
+            else:
+                raise CommandFailed(f"no {CLUSTER_FILE_NAME}, Compose file or Procfile in {name}")
     return tuple(paths)
 
 
@@ -148,11 +151,12 @@ def find_project_files(directories: Sequence[Path], env_files: EnvFiles) -> Foun
         replacing_variables = env_files.variables_replacing_dot_env(is_compose=is_compose)
         if listed := _files_from_variable({**(replacing_variables or {}), **env_files.shell}, env_files.start):
             return listed
-        for base in directories if replacing_variables is None else ():
-            if listed := _files_from_variable(trusted_dot_env(base, env_files.shell), base):
-                return FoundFiles(listed.paths, is_listed=True, listed_in=base)
-            if project_file is not None and base == project_file.parent:
-                break
+        if replacing_variables is None:
+            for base in directories:
+                if listed := _files_from_variable(trusted_dot_env(base, env_files.shell), base):
+                    return FoundFiles(listed.paths, is_listed=True, listed_in=base)
+                if project_file is not None and base == project_file.parent:
+                    break
     return FoundFiles((project_file,)) if project_file else None
 
 
@@ -171,11 +175,17 @@ def trusted_dot_env(base: Path, shell: Mapping[str, str]) -> Mapping[str, str]:
         status = (base / ".env").stat()
     except OSError:
         return {}
-    return read_dot_env(base, shell)[0] if stat.S_ISREG(status.st_mode) and status.st_uid in (os.getuid(), 0) else {}
+    if stat.S_ISREG(status.st_mode) and status.st_uid in (os.getuid(), 0):
+        return read_dot_env(base, shell)[0]
+    return {}
 
 
 def _first_existing(base: Path, names: Sequence[str]) -> Path | None:
-    return next((path for name in names if os.path.exists(path := base / name) and not os.path.isdir(path)), None)
+    for name in names:
+        path = base / name
+        if os.path.exists(path) and not os.path.isdir(path):
+            return path
+    return None
 
 
 def _check_owner(path: Path, start: Path) -> None:

@@ -19,7 +19,8 @@ def find_former_cluster(context: Context, selection: Selection) -> ClusterRecord
     remainder = read_remainder(selection.directory)
     if remainder is not None and any((selection.directory / VOLUMES_DIRECTORY).glob("*")):
         return remainder  # any new cluster here would get these volumes, so the identity rule must protect them
-    if not (records := [one for one in former_clusters(selection.base) if one.engines]):
+    records = [record for record in former_clusters(selection.base) if record.engines]
+    if not records:
         return None
     existing_ids = {cluster.id for cluster in context.machine.clusters()}
     ended_records = [record for record in records if record.manifest.id not in existing_ids]

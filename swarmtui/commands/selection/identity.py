@@ -1,4 +1,4 @@
-"""One identity: a command changes only the cluster of the project that it names.
+"""Ensures that a command changes only the cluster of the project that it names.
 
 In Compose, another name or file in the same directory is another project, with volumes of its own. Here a directory
 holds one cluster, so such a command would reach this cluster's data. It is refused instead. A command that states no
@@ -137,7 +137,8 @@ def read_identity(
     context: Context, directory: Path, cluster: Manifest, selection: Selection | None = None
 ) -> ProjectIdentity:
     """Compare the command with the cluster that it selected. `selection` has its files, if they were selected too."""
-    options, base = context.place.project, directory.parent
+    options = context.place.project
+    base = directory.parent
     is_selected = bool(explicit_selector(context)) or base == context.machine.default_base()
     is_named = bool(options.name) and options.name in (cluster.name, cluster.compose_project)
     is_task = bool(context.place.selector) and directory.name != DIRECTORY_NAME  # its credentials have no project
@@ -161,23 +162,28 @@ def read_identity(
     is_renamed = (
         stated is not None and not is_named_by_run and _is_in_own_file(stated, selection, base, kept_files.names)
     )
+    is_second_file = selection.is_named and selection.base == base and not has_own_file
+    included_file = None if options.paths else Surroundings(context, options.env_files).file_below(directory)
+    if selection.is_through_link:
+        has_other_files = True
+    elif selection.is_named:
+        has_other_files = not has_own_file
+    else:
+        has_other_files = defaults_are_another_project(context, selection, cluster)
     return ProjectIdentity(
         cluster=cluster.name,
         base=base,
         other_name=None if is_renamed else stated,
         new_name=stated if is_renamed else None,
-        names_second_file=selection.is_named
-        and selection.base == base
-        and not (has_own_file or selection.is_through_link),
+        names_second_file=is_second_file and not selection.is_through_link,
         is_left_by_run=is_left_by_run,
-        included_file=None if options.paths else Surroundings(context, options.env_files).file_below(directory),
-        has_other_files=selection.is_through_link
-        or (not has_own_file if selection.is_named else defaults_are_another_project(context, selection, cluster)),
+        included_file=included_file,
+        has_other_files=has_other_files,
     )
 
 
 def _is_in_own_file(stated: StatedName, selection: Selection, base: Path, kept_names: Sequence[str]) -> bool:
-    """Whether the command reads all the files that the cluster keeps, and one of these has the name as it is."""
+    """Whether the command reads all the files that the cluster keeps, and one of these states the name literally."""
     kept_paths = tuple(Path(os.path.normpath(base / name)) for name in kept_names)
     is_kept = stated.literal_in in kept_names and base / stated.literal_in not in selection.piped
     return is_kept and selection.files[: len(kept_paths)] == kept_paths
@@ -206,15 +212,17 @@ def files_in_compose(context: Context, selection: Selection, cluster: Manifest) 
 
 def stated_name(context: Context, selection: Selection, cluster: Manifest | None = None) -> StatedName | None:
     """Return the name that the command states. A file that cannot be read states none."""
-    options, shell, files = context.place.project, context.place.environment, []
+    options = context.place.project
+    shell = context.place.environment
+    files = []
     for path in selection.files:
         with suppress(OSError):
             text = selection.piped.get(path) or decode_text(read_user_file(path))
             files.append(FileText(os.path.relpath(path, selection.base), text))
     variables = {}
-    for first in selection.files[:1]:
+    if selection.files:
         with suppress(CommandFailed):  # a missing env file must not keep the cluster from stopping
-            variables = resolve_project(context, selection).variables.project_variables(first)
+            variables = resolve_project(context, selection).variables.project_variables(selection.files[0])
     if cluster is not None and is_yaml(cluster.cluster_file) and not cluster.compose_project:
         variables.pop(NAME_VARIABLE, None)  # swarmtui 0.5.0 created the cluster, and ignored this line of `.env`
     stated = read_stated_name(files, {**variables, **shell}, options.name)

@@ -23,7 +23,8 @@ def is_included(file: Path, project: Sequence[Path], piped: Mapping[Path, str], 
 
     A symbolic link to a project file does not count, because Compose treats it as a separate project.
     """
-    base, read_paths = project[0].parent, list(project)
+    base = project[0].parent
+    read_paths = list(project)
 
     def read_file(name: str) -> str:
         read_paths.append(base / os.path.expanduser(name))

@@ -30,7 +30,8 @@ def entered_project(context: Context, directory: Path) -> Path:
     """Return the path by which the command reached a project's directory: from its files or the working directory."""
     start = entered_directory(context.place)
     listed = context.place.environment.get("COMPOSE_FILE", "").split(os.pathsep)
-    for path in (*(entered_path(name, start) for name in (context.place.project.paths or listed)[:1]), start):
+    names = context.place.project.paths or listed
+    for path in (entered_path(names[0], start), start):
         for candidate in (path, *path.parents):
             if is_same_directory(candidate, directory):
                 return candidate

@@ -98,9 +98,13 @@ def explicit_selector(context: Context) -> str | None:
     Inside a task, SWARMTUI_CLUSTER names a directory of credentials, which suffices for `kv` but is not a project.
     """
     selector = context.place.selector
-    if not selector or (layout := Layout(context.place.start / selector)).directory.name == DIRECTORY_NAME:
+    if not selector:
         return selector
-    return None if os.path.isfile(layout.manifest) and not os.path.isdir(layout.nodes) else selector
+    layout = Layout(context.place.start / selector)
+    if layout.directory.name == DIRECTORY_NAME:
+        return selector
+    holds_credentials = os.path.isfile(layout.manifest) and not os.path.isdir(layout.nodes)
+    return None if holds_credentials else selector
 
 
 def selecting_options(context: Context) -> list[str]:
@@ -113,26 +117,35 @@ def selecting_options(context: Context) -> list[str]:
         "-f": [name for name in project.files if not files.is_pipe(name)],
         "--env-file": project.env_files,
     }
-    return [word for flag, given in values.items() for value in given if value for word in (flag, value)]
+    words = []
+    for flag, flag_values in values.items():
+        for value in flag_values:
+            if value:
+                words += [flag, value]
+    return words
 
 
 class _Selector:
     """The steps of `select` for one command."""
 
     def __init__(self, context: Context, options: ProjectOptions) -> None:
-        self._context, self._machine, self._options = context, context.machine, options
+        self._context = context
+        self._machine = context.machine
+        self._options = options
         self._surroundings = Surroundings(context, options.env_files)
         self._start = self._surroundings.start
 
     # ------------------------------------------------------------------------------------------------------- projects
 
     def default_project(self) -> Selection:
+        """Select for the scope FILES: the named files, or else the nearest project's default ones."""
         if self._options.paths:
             return self.named_project()
         project = self._surroundings.nearest_project()
         return self._found_project(project) if project else Selection(self._start / DIRECTORY_NAME)
 
     def project(self) -> Selection:
+        """Select for the scope PROJECT: the files, and a cluster that may not exist yet."""
         if selector := explicit_selector(self._context):
             try:
                 directory = self._explicit_cluster(selector)
@@ -161,7 +174,8 @@ class _Selector:
         base = self._explicit_project_directory()
         listed = () if self._options.files else self._listed_files(base)
         paths = listed or files.named_files(self._options.paths, self._surroundings.entered, piped_in=base)
-        if is_through_link := paths[0].parent != base:
+        is_through_link = paths[0].parent != base
+        if is_through_link:
             paths = tuple(path.resolve() for path in paths)
         defaults = self._surroundings.default_paths(base)
         piped = self._read_piped(paths) | files.read_pipes(self._options.files, base)
@@ -192,7 +206,9 @@ class _Selector:
         return Selection(directory, paths, piped, defaults, are_defaults_listed=listed is not None)
 
     def _read_piped(self, paths: Sequence[Path]) -> dict[Path, str]:
-        if not (piped := [path for path in paths if path.name == PIPED_NAME]):
+        """Return the text on standard input for each of the paths that stands for it. Raises CommandFailed."""
+        piped = [path for path in paths if path.name == PIPED_NAME]
+        if not piped:
             return {}
         data = self._context.read_input(BYTES_MAX + 1)
         if len(data) > BYTES_MAX:
@@ -204,6 +220,7 @@ class _Selector:
     # ------------------------------------------------------------------------------------------------------- clusters
 
     def cluster(self, scope: Scope, stopped_default: bool) -> Path:
+        """Return the `.swarmtui/` of an existing cluster, for the scopes OWN_CLUSTER and NEAREST_CLUSTER."""
         selector = explicit_selector(self._context)
         if selector:
             return self._explicit_cluster(selector)
@@ -240,8 +257,10 @@ class _Selector:
                 if not os.path.isabs(os.path.expanduser(name)):
                     self._surroundings.working_directory()  # raises if it was deleted
                 paths.append(files.locate_file(name, self._surroundings.entered))
-        if len(paths) == 1 and (earlier := earlier_cluster_beside_target(self._context, paths[0])):
-            return earlier
+        if len(paths) == 1:
+            earlier_base = earlier_cluster_beside_target(self._context, paths[0])
+            if earlier_base:
+                return earlier_base
         bases = {path if path.is_dir() else path.parent for path in paths}
         if len(bases) > 1:
             raise WrongUsage(_FILE_ELSEWHERE)
@@ -254,8 +273,10 @@ class _Selector:
             directory = self._explicit_project_directory() / DIRECTORY_NAME
             discovery.check_trusted(directory)
             if not discovery.holds_cluster(directory) or not self._matches_project_name(directory):
-                named = f"named {name} " if name else ""
-                raise self._no_such_name(f"no cluster {named}in {directory.parent}", directory)
+                problem = (
+                    f"no cluster named {name} in {directory.parent}" if name else f"no cluster in {directory.parent}"
+                )
+                raise self._no_such_name(problem, directory)
             return directory
         start = self._surroundings.search_start()
         nearest = discovery.nearest_cluster(start)  # first, as a copied cluster shares its name
@@ -299,9 +320,10 @@ class _Selector:
                 return nearer
             raise
         except NoCluster as error:
-            if (found := self._surroundings.try_find_files(self._surroundings.upward_directories())) is None:
+            project = self._surroundings.try_find_files(self._surroundings.upward_directories())
+            if project is None:
                 raise
-            return self._require_cluster(found, _not_started_error(found, str(error)))
+            return self._require_cluster(project, _not_started_error(project, str(error)))
         return self._find_nested_cluster(directory, scope) or directory
 
     def _find_nested_cluster(self, directory: Path, scope: Scope) -> Path | None:
@@ -311,12 +333,17 @@ class _Selector:
         """
         is_above = self._surroundings.working_directory().is_relative_to(directory.parent)  # not the default cluster
         project = self._surroundings.try_find_files(self._surroundings.upward_directories(directory))
-        if scope is not Scope.OWN_CLUSTER and not (project and discovery.holds_cluster(project.base / DIRECTORY_NAME)):
-            return None  # skip the slow check for includes, which could not change the result
-        if (nested := self._surroundings.nested_project(directory) if is_above else project) is None:
+        if scope is not Scope.OWN_CLUSTER:
+            has_cluster = project is not None and discovery.holds_cluster(project.base / DIRECTORY_NAME)
+            if not has_cluster:
+                return None  # skip the slow check for includes, which could not change the result
+        if is_above:
+            project = self._surroundings.nested_project(directory)
+        if project is None:
             return None
-        refusal = no_cluster_yet_message(nested.paths[0], directory)
-        return self._require_cluster(nested, NoCluster(refusal) if is_above else _not_started_error(nested, refusal))
+        refusal = no_cluster_yet_message(project.paths[0], directory)
+        error = NoCluster(refusal) if is_above else _not_started_error(project, refusal)
+        return self._require_cluster(project, error)
 
     def _require_cluster(self, project: FoundFiles, error: NoCluster) -> Path:
         """Return the project's cluster, or raise `error`. COMPOSE_FILE may put it in any directory."""

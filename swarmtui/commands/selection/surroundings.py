@@ -40,10 +40,8 @@ class Surroundings:
         If the recorded files no longer exist or were used only by `run`, return the directory's default files. For a
         cluster created without a file, only a cluster.toml counts, because other files may be meant for other tools.
         """
-        base, kept_files = (
-            directory.parent,
-            read_kept_files(directory, cluster or self._context.machine.manifest(directory)),
-        )
+        base = directory.parent
+        kept_files = read_kept_files(directory, cluster or self._context.machine.manifest(directory))
         paths = tuple(base / name for name in kept_files.names)
         piped = {base / PIPED_NAME: kept_files.piped_text} if kept_files.piped_text else {}
         piped |= {base / name: text for name, text in kept_files.pipe_texts.items()}
@@ -76,11 +74,16 @@ class Surroundings:
 
         As in Compose, there are none with -f or --project-directory.
         """
-        place, base = self._context.place, first_file.parent
-        if place.project.paths or not is_yaml(first_file.name) or not (project := self._project_from_here(base)):
+        place = self._context.place
+        base = first_file.parent
+        if place.project.paths or not is_yaml(first_file.name):
             return ()
-        others = dict.fromkeys(one for one in (self.start, project.listed_in) if one and one != base)
-        return tuple(one for one in others if files.trusted_dot_env(one, place.environment))
+        project = self._project_from_here(base)
+        if not project:
+            return ()
+        candidates = (self.start, project.listed_in)
+        directories = dict.fromkeys(directory for directory in candidates if directory and directory != base)
+        return tuple(directory for directory in directories if files.trusted_dot_env(directory, place.environment))
 
     def listed_files(self, base: Path) -> FoundFiles | None:
         """Return the files that COMPOSE_FILE names for the project in `base`. Raises CommandFailed if one is missing.
@@ -94,6 +97,7 @@ class Surroundings:
         return project if project and project.is_listed and project.base == base else None
 
     def default_paths(self, base: Path) -> tuple[Path, ...]:
+        """Return the default project files of the directory `base`, or () if it has none that can be trusted."""
         project = self._default_files(base)
         with suppress(CommandFailed):
             return project.trusted_paths(self.start) if project else ()
@@ -107,24 +111,21 @@ class Surroundings:
         try:
             cluster_project, piped = self.cluster_files(cluster)
         except CommandFailed:  # the cluster's directory cannot be read
-            cluster_project, piped = self._default_files(cluster.parent), {}
+            cluster_project = self._default_files(cluster.parent)
+            piped = {}
         if project is None and cluster_project is not None:
             project = self._find_files_in_nested_checkout(cluster, cluster_project)
         if project is None or project.base == cluster.parent:
             return None
         if cluster_project is None or project.paths[0].name == CLUSTER_FILE_NAME:
             return project
-        if cluster_project.paths[0].name == CLUSTER_FILE_NAME and not any(
-            map(files.project_file_in, self.upward_directories(cluster))
-        ):
+        is_cluster_toml = cluster_project.paths[0].name == CLUSTER_FILE_NAME
+        if is_cluster_toml and not any(map(files.project_file_in, self.upward_directories(cluster))):
             return None  # COMPOSE_FILE does not apply to a cluster.toml
         from swarmtui.commands.selection.includes import is_included  # slow: loads the project parsers
 
-        return (
-            None
-            if is_included(project.paths[0], cluster_project.trusted_paths(cluster.parent), piped, self._env_files)
-            else project
-        )
+        cluster_paths = cluster_project.trusted_paths(cluster.parent)
+        return None if is_included(project.paths[0], cluster_paths, piped, self._env_files) else project
 
     def is_in_project_of(self, cluster: Path) -> bool:
         """Whether the working directory belongs to this cluster's project, and not to a nested or another one."""
@@ -167,7 +168,9 @@ class Surroundings:
 
     def search_start(self) -> Path:
         """Return where the search upward starts. Below a link, that is the project that Compose would find."""
-        for base in walk_upward(self.entered) if self.entered != self.start else ():
+        if self.entered == self.start:
+            return self.start
+        for base in walk_upward(self.entered):
             if files.project_file_in(base) or os.path.isdir(base / DIRECTORY_NAME):
                 return self.start if base.resolve() in self.start.parents else base.resolve()
         return self.start

@@ -18,8 +18,10 @@ from swarmtui.parsing.text_files import decode_text
 from swarmtui.parsing.user_files import read_user_file
 from swarmtui.project.file_text import is_yaml
 
-ENV_FILES, DISABLE_ENV_FILE = "COMPOSE_ENV_FILES", "COMPOSE_DISABLE_ENV_FILE"
-_TRUE, _FALSE = ("1", "t", "true"), ("", "0", "f", "false")
+ENV_FILES = "COMPOSE_ENV_FILES"
+DISABLE_ENV_FILE = "COMPOSE_DISABLE_ENV_FILE"
+_TRUE = ("1", "t", "true")
+_FALSE = ("", "0", "f", "false")
 
 
 class EnvFiles(Struct, frozen=True):
@@ -63,10 +65,10 @@ class EnvFiles(Struct, frozen=True):
 
     def paths(self, *, is_compose: bool) -> list[Path]:
         """Return the env files that replace `.env`."""
-        return [
-            self.start / os.path.expanduser(name)
-            for name in self.names or (self._names_from_environment if is_compose else ())
-        ]
+        names = self.names
+        if not names and is_compose:
+            names = self._names_from_environment
+        return [self.start / os.path.expanduser(name) for name in names]
 
     @property
     def _names_from_environment(self) -> list[str]:
