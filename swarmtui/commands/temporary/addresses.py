@@ -47,16 +47,18 @@ def with_new_addresses(spec: ServiceSpec, changes: Sequence[PortChange], inherit
     }
     from_shell = [] if spec.task_template.is_container else [f"{key}={value}" for key, value in inherited.items()]
     entries = (entry.partition("=") for entry in (*from_shell, *container.env, *container.args))
-    changed = partial(_with_ports_replaced, new_ports, {key: value for key, _, value in entries})
+    replace_ports = partial(_with_ports_replaced, new_ports, {key: value for key, _, value in entries})
     if (check := container.healthcheck) is not None:
         check = attrs.evolve(
-            check, test=_health_check_with_new_ports(spec, check.test, changes) or tuple(map(changed, check.test))
+            check, test=_health_check_with_new_ports(spec, check.test, changes) or tuple(map(replace_ports, check.test))
         )
     container = attrs.evolve(
         container,
-        args=tuple(map(changed, container.args)),
-        command=tuple(map(changed, container.command)),
-        env=tuple(map(changed, (*(entry for entry in from_shell if changed(entry) != entry), *container.env))),
+        args=tuple(map(replace_ports, container.args)),
+        command=tuple(map(replace_ports, container.command)),
+        env=tuple(
+            map(replace_ports, (*(entry for entry in from_shell if replace_ports(entry) != entry), *container.env))
+        ),
         healthcheck=check,
     )
     return with_container(spec, container)
@@ -70,16 +72,16 @@ def variables_with_old_port(spec: ServiceSpec, change: PortChange, inherited: Ma
         variables[name] = value
     variables.pop("PORT", None)  # the port on which the service itself listens
     hosts = {host.lower() for host in _reachable_host_names(change.service, spec)}
-    found = []
+    names = []
     for name, value in variables.items():
         # An address or a port variable that `with_new_addresses` has left unchanged names another host.
         if _PORT_VARIABLE.fullmatch(f"{name}={value}"):
             continue
         has_port = str(change.old) in _NUMBER.findall(_ADDRESS.sub("", value))
-        may_lead_here = LOOPBACK in hosts or not hosts.isdisjoint(re.findall(r"[\w.-]+", value.lower()))
-        if has_port and may_lead_here:
-            found.append(name)
-    return found
+        may_mean_service = LOOPBACK in hosts or not hosts.isdisjoint(re.findall(r"[\w.-]+", value.lower()))
+        if has_port and may_mean_service:
+            names.append(name)
+    return names
 
 
 def local_ports_in_settings(spec: ServiceSpec, inherited: Mapping[str, str]) -> dict[int, str]:
@@ -118,8 +120,8 @@ def _with_ports_replaced(new_ports: Mapping[tuple[str, int], int], variables: Ma
         return f"{prefix}PORT={next(new, variable[2])}"
     if len(hosts := set(_HOST_KEYWORD.findall(text.lower()))) == 1:
         (host,) = hosts
-        text = _PORT_KEYWORD.sub(lambda found: f"{found[1]}{new_ports.get((host, int(found[2])), found[2])}", text)
-    return _ADDRESS.sub(lambda found: f"{found[1]}:{new_ports.get((found[1].lower(), int(found[2])), found[2])}", text)
+        text = _PORT_KEYWORD.sub(lambda match: f"{match[1]}{new_ports.get((host, int(match[2])), match[2])}", text)
+    return _ADDRESS.sub(lambda match: f"{match[1]}:{new_ports.get((match[1].lower(), int(match[2])), match[2])}", text)
 
 
 def _hosts_of_port_variable(prefix: str, variables: Mapping[str, str]) -> tuple[str, ...]:
@@ -137,12 +139,14 @@ def _health_check_with_new_ports(
 ) -> tuple[str, ...]:
     """Return a `tcp` or `http` health check with the service's ports replaced, or () for other checks."""
     targets = {port.target_port for port in spec.endpoint_spec.ports}
-    own = {move.old: move.new for move in changes if move.service.name == spec.name and move.old not in targets}
+    new_by_old = {
+        change.old: change.new for change in changes if change.service.name == spec.name and change.old not in targets
+    }
     match test:
         case (CheckKind.TCP, port) if port.isdecimal():
-            return CheckKind.TCP, str(own.get(int(port), port))
+            return CheckKind.TCP, str(new_by_old.get(int(port), port))
         case (CheckKind.HTTP, url):
-            new_ports = {(host, old): own[old] for host in LOCAL_HOSTS for old in own}
+            new_ports = {(host, old): new_by_old[old] for host in LOCAL_HOSTS for old in new_by_old}
             return CheckKind.HTTP, _with_ports_replaced(new_ports, {}, url)
     return ()
 

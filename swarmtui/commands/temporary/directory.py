@@ -59,9 +59,9 @@ def temporary_directory(context: Context, root: Path, *, for_other_users: bool =
         stack.callback(trio.run, _delete_cluster, context, base)
         _remove_stale_links(root)
         # Delete abandoned clusters. A directory without a cluster is skipped: it may be new and about to be locked.
-        for left in list(root.glob(f"*/{CLUSTER_DIRECTORY}")):
-            with suppress(OSError, CommandFailed, ClientError), _lock_directory(left.parent):
-                trio.run(_delete_cluster, context, left.parent.resolve())
+        for abandoned in list(root.glob(f"*/{CLUSTER_DIRECTORY}")):
+            with suppress(OSError, CommandFailed, ClientError), _lock_directory(abandoned.parent):
+                trio.run(_delete_cluster, context, abandoned.parent.resolve())
         yield base
 
 
@@ -80,7 +80,7 @@ def _suits_tasks(parent: Path, for_other_users: bool) -> bool:
     path = parent.resolve()
     if _SPECIAL_TO_SHELLS.search(str(path)) or not os.access(path, os.W_OK):
         return False
-    return not for_other_users or all(one.stat().st_mode & stat.S_IXOTH for one in (path, *path.parents))
+    return not for_other_users or all(directory.stat().st_mode & stat.S_IXOTH for directory in (path, *path.parents))
 
 
 def _remove_stale_links(root: Path) -> None:

@@ -40,11 +40,11 @@ async def unguarded_listener(context: Context, port: int, file: ClusterFile, pro
 
 
 def survey_variables(
-    moved: ClusterFile, changes: Sequence[PortChange], inherited: Mapping[str, str]
+    moved_file: ClusterFile, changes: Sequence[PortChange], inherited: Mapping[str, str]
 ) -> list[StartWarning]:
     """Return a warning for each old port that is left in a service's variables. Their values may be secret."""
     warnings = []
-    for spec, change in product(moved.services.values(), changes):
+    for spec, change in product(moved_file.services.values(), changes):
         if names := variables_with_old_port(spec, change, inherited):
             moved_port = f"{change.service.name} has a new port instead of {change.old}"
             left = f"{spec.name} still has {change.old} in {', '.join(names)}"
@@ -76,7 +76,7 @@ def _is_guarded(context: Context, port: int, project: Path) -> bool:
     if directory is None or host is None or rank(host.version) < rank(FIRST_GUARDING_RELEASE):
         return False
     # A cluster that is not listed here has another state directory, so it does not find the temporary clusters.
-    if not any(is_same_directory(one.directory, directory) for one in context.machine.clusters()):
+    if not any(is_same_directory(cluster.directory, directory) for cluster in context.machine.clusters()):
         return False
     manifest = context.machine.manifest(directory)
     return not manifest.is_temporary and is_test_of(

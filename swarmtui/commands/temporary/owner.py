@@ -33,7 +33,7 @@ CALLER_POLL_S = 0.5
 Reply = Callable[[StartReply], None]
 
 
-def main(caller: int) -> None:
+def main(caller_pid: int) -> None:
     request = decode_json(sys.argv[1], StartRequest)
     reply = partial(_send_reply, os.dup(sys.stdout.fileno()))
     os.dup2(sys.stderr.fileno(), sys.stdout.fileno())  # keeps build output out of the reply pipe
@@ -47,7 +47,7 @@ def main(caller: int) -> None:
             temporary_directory(context, root, for_other_users=project.switches_user) as base,
         ):
             work = partial(_start_and_keep_cluster, context, request, project, base, reservations, reply)
-            trio.run(_run_until_stopped, work, caller)
+            trio.run(_run_until_stopped, work, caller_pid)
     except (CommandFailed, ClientError) as error:
         reply(StartReply(error=str(error)))
         sys.exit(1)
@@ -77,7 +77,7 @@ async def _start_and_keep_cluster(
     await trio.sleep_forever()
 
 
-async def _run_until_stopped(work: Callable[[], Awaitable[None]], caller: int) -> None:
+async def _run_until_stopped(work: Callable[[], Awaitable[None]], caller_pid: int) -> None:
     async def cancel_after(wait: Callable[[], Awaitable[object]]) -> None:
         await wait()
         nursery.cancel_scope.cancel()
@@ -86,11 +86,11 @@ async def _run_until_stopped(work: Callable[[], Awaitable[None]], caller: int) -
         async with open_unwrapping_nursery() as nursery:
             nursery.start_soon(cancel_after, partial(anext, signals))
             nursery.start_soon(cancel_after, partial(trio.lowlevel.wait_readable, sys.stdin))
-            nursery.start_soon(cancel_after, partial(_wait_for_exit, caller))
+            nursery.start_soon(cancel_after, partial(_wait_for_exit, caller_pid))
             await work()
 
 
-async def _wait_for_exit(caller: int) -> None:
+async def _wait_for_exit(caller_pid: int) -> None:
     """Standard input does not show that the caller has exited while a child that it forked keeps the pipe open."""
-    while os.getppid() == caller:  # noqa: ASYNC110 (no event for this works on every system)
+    while os.getppid() == caller_pid:  # noqa: ASYNC110 (no event for this works on every system)
         await trio.sleep(CALLER_POLL_S)

@@ -109,8 +109,8 @@ def declared_ports(services: Iterable[ServiceSpec]) -> dict[int, str]:
     declared: dict[int, str] = {}
     for spec in services:
         ports = spec.endpoint_spec.ports
-        chosen = (port for port in ports if port.protocol == "tcp" and port.published_range != EPHEMERAL_PORTS)
-        numbers = [port.published_port for port in chosen] if ports else slot_ports(spec)
+        tcp_ports = (port for port in ports if port.protocol == "tcp" and port.published_range != EPHEMERAL_PORTS)
+        numbers = [port.published_port for port in tcp_ports] if ports else slot_ports(spec)
         declared |= dict.fromkeys(filter(None, numbers), spec.name)
     return declared
 
@@ -132,12 +132,14 @@ def with_own_ports(
 
     `inherited` are the variables that processes get from the shell and `.env`.
     """
-    services, moves, chosen = {}, list[PortChange](), dict[int, int]()
-    kept = fixed_ports(file, free_ports=free_ports)
+    services, changes, chosen_ports = {}, list[PortChange](), dict[int, int]()
+    unchanged_ports = fixed_ports(file, free_ports=free_ports)
     for name, spec in file.services.items():
-        services[name], moved = _with_new_ports(spec, reserve, free_ports, chosen)
-        moves += [move for move in moved if move.protocol == "tcp" or move.old not in kept]
-    readdressed = {name: with_new_addresses(spec, moves, inherited) for name, spec in services.items()}
+        services[name], service_changes = _with_new_ports(spec, reserve, free_ports, chosen_ports)
+        changes += [
+            change for change in service_changes if change.protocol == "tcp" or change.old not in unchanged_ports
+        ]
+    readdressed = {name: with_new_addresses(spec, changes, inherited) for name, spec in services.items()}
     nodes = tuple(attrs.evolve(node, address=f"{LOOPBACK}:{reserve(1)}") for node in file.nodes)
     return attrs.evolve(file, services=readdressed, nodes=nodes)
 
@@ -147,26 +149,28 @@ def _should_replace_port(port: PortConfig, free_ports: bool) -> bool:
 
 
 def _with_new_ports(
-    spec: ServiceSpec, reserve: Reserver, free_ports: bool, chosen: dict[int, int]
+    spec: ServiceSpec, reserve: Reserver, free_ports: bool, chosen_ports: dict[int, int]
 ) -> tuple[ServiceSpec, list[PortChange]]:
     """`chosen` collects the new ports by old port. TCP and UDP get the same, because an address names no protocol."""
     if free_ports and not spec.endpoint_spec.ports and (old := slot_ports(spec)):  # a Procfile service
         first, container = reserve(len(old)), spec.task_template.container_spec
         variable = f"PORT={{{{add {first - 1} .Task.Slot}}}}"
         env = tuple(variable if entry.startswith("PORT=") else entry for entry in container.env)
-        moves = [PortChange(spec, port, first + slot) for slot, port in enumerate(old)]
-        return with_container(spec, attrs.evolve(container, env=env)), moves
-    ports, moves = [], []
+        changes = [PortChange(spec, port, first + slot) for slot, port in enumerate(old)]
+        return with_container(spec, attrs.evolve(container, env=env)), changes
+    ports, changes = [], []
     for port in spec.endpoint_spec.ports:
         if _should_replace_port(port, free_ports):
             old_port = port.published_port
             new = (
-                reserve(1) if port.published_range else chosen.get(old_port) or chosen.setdefault(old_port, reserve(1))
+                reserve(1)
+                if port.published_range
+                else chosen_ports.get(old_port) or chosen_ports.setdefault(old_port, reserve(1))
             )
             ports.append(attrs.evolve(port, published_port=new, published_range=()))
             # Skip ephemeral ports: no address in the project can refer to one.
             if port.published_range != EPHEMERAL_PORTS:
-                moves.append(PortChange(spec, old_port, new, port.protocol))
+                changes.append(PortChange(spec, old_port, new, port.protocol))
         else:
             ports.append(port)
-    return attrs.evolve(spec, endpoint_spec=EndpointSpec(tuple(ports))), moves
+    return attrs.evolve(spec, endpoint_spec=EndpointSpec(tuple(ports))), changes

@@ -71,8 +71,8 @@ class IsolatedProject:
 
     @property
     def switches_user(self) -> bool:
-        processes = (one.task_template for one in self.file.services.values() if not one.task_template.is_container)
-        return can_switch_user() and any(one.container_spec.user for one in processes)
+        processes = (spec.task_template for spec in self.file.services.values() if not spec.task_template.is_container)
+        return can_switch_user() and any(process.container_spec.user for process in processes)
 
 
 def read_isolated_project(context: Context, request: StartRequest) -> IsolatedProject:
@@ -96,8 +96,8 @@ def _read_unstarted_services(project: ResolvedProject, started: ClusterFile) -> 
     if not started.others:
         return []
     with suppress(CommandFailed):
-        whole = read_project_files(replace(project, profiles=(ALL_PROFILES,)), Choice(), started.name)
-        return [whole.services[name] for name in started.others]
+        whole_file = read_project_files(replace(project, profiles=(ALL_PROFILES,)), Choice(), started.name)
+        return [whole_file.services[name] for name in started.others]
     services = []
     for name in started.others:
         with suppress(CommandFailed):
@@ -124,19 +124,19 @@ async def start_project(
     await _reserve_fixed_ports(context, request, file, reservations)
     dot_env = read_dot_env(directory, context.place.environment)[0]
     inherited = _inherited_variables(file, {**context.place.environment, **dot_env})
-    moved = with_own_ports(file, reservations.reserve_range, inherited, free_ports=request.free_ports)
+    moved_file = with_own_ports(file, reservations.reserve_range, inherited, free_ports=request.free_ports)
     sharing = TemporaryPlan(
-        file=moved,
+        file=moved_file,
         directory=directory,
         dot_env={name: inherited[name] for name in dot_env if name in inherited},
         replaced_ports=moved_ports(file, free_ports=request.free_ports),
         unstarted_ports=project.unstarted_ports,
     )
     await _check_sharing(context, request, sharing, warn)
-    for warning in survey_variables(moved, tcp_port_changes(file, free_ports=request.free_ports), inherited):
+    for warning in survey_variables(moved_file, tcp_port_changes(file, free_ports=request.free_ports), inherited):
         if warning.port not in request.accept_ports:
             warn(warning)
-    loaded = LoadedProject(base, with_own_redis_data(moved, directory, base), project.paths)
+    loaded = LoadedProject(base, with_own_redis_data(moved_file, directory, base), project.paths)
     recorder = CollectedOutput()
     context = attrs.evolve(context, out=recorder)
     try:
@@ -191,11 +191,11 @@ async def _reserve_fixed_ports(
     """Reserve the fixed ports, waiting for other tests that hold them. Ascending order prevents deadlocks."""
     deadline = time.monotonic() + (request.timeout_s or PORT_WAIT_S)
     advice = 'stop it, or publish "PORT:auto", listen on $PORT and leave free_ports on'
-    needed = fixed_ports(file, free_ports=request.free_ports)
-    if port := min(needed.keys() & request.held_ports, default=0):
+    needed_ports = fixed_ports(file, free_ports=request.free_ports)
+    if port := min(needed_ports.keys() & request.held_ports, default=0):
         holder = "a cluster that this test has already started"
-        raise CommandFailed(f"{needed[port]} needs port {port}, which is taken by {holder}; {advice}")
-    for port, service in sorted(needed.items()):
+        raise CommandFailed(f"{needed_ports[port]} needs port {port}, which is taken by {holder}; {advice}")
+    for port, service in sorted(needed_ports.items()):
         if not await reservations.reserve_when_free(port, deadline):
             holder = "another temporary cluster"
         elif not await _becomes_free(context, port, file.services[service]):

@@ -69,13 +69,13 @@ def with_own_redis_data(file: ClusterFile, project: Path, directory: Path) -> Cl
     services = dict(file.services)
     for name, server in _servers_to_isolate(file, project).items():
         container = services[name].task_template.container_spec
-        own = directory / f"redis-{name}"
-        own.mkdir(parents=True, exist_ok=True)
+        data_directory = directory / f"redis-{name}"
+        data_directory.mkdir(parents=True, exist_ok=True)
         with suppress(TaskRejected):  # the task will report that its user does not exist
             if account := task_account(container.user):
-                hand_over(account, own, directory)
+                hand_over(account, data_directory, directory)
         services[name] = with_container(
-            services[name], attrs.evolve(container, args=server.command.with_directory(own))
+            services[name], attrs.evolve(container, args=server.command.with_directory(data_directory))
         )
     return attrs.evolve(file, services=services)
 
