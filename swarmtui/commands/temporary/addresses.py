@@ -41,24 +41,25 @@ class PortChange:
 
 
 def with_new_addresses(spec: ServiceSpec, changes: Sequence[PortChange], inherited: Mapping[str, str]) -> ServiceSpec:
+    """Return the service with the new ports in its command, variables and health check."""
     container = spec.task_template.container_spec
-    new_ports = {
-        (host.lower(), move.old): move.new for move in changes for host in _reachable_host_names(move.service, spec)
-    }
+    new_ports = {}
+    for change in changes:
+        for host in _reachable_host_names(change.service, spec):
+            new_ports[host.lower(), change.old] = change.new
     from_shell = [] if spec.task_template.is_container else [f"{key}={value}" for key, value in inherited.items()]
     entries = (entry.partition("=") for entry in (*from_shell, *container.env, *container.args))
     replace_ports = partial(_with_ports_replaced, new_ports, {key: value for key, _, value in entries})
-    if (check := container.healthcheck) is not None:
-        check = attrs.evolve(
-            check, test=_health_check_with_new_ports(spec, check.test, changes) or tuple(map(replace_ports, check.test))
-        )
+    check = container.healthcheck
+    if check is not None:
+        test = _health_check_with_new_ports(spec, check.test, changes) or tuple(map(replace_ports, check.test))
+        check = attrs.evolve(check, test=test)
+    affected_from_shell = [entry for entry in from_shell if replace_ports(entry) != entry]
     container = attrs.evolve(
         container,
         args=tuple(map(replace_ports, container.args)),
         command=tuple(map(replace_ports, container.command)),
-        env=tuple(
-            map(replace_ports, (*(entry for entry in from_shell if replace_ports(entry) != entry), *container.env))
-        ),
+        env=tuple(map(replace_ports, (*affected_from_shell, *container.env))),
         healthcheck=check,
     )
     return with_container(spec, container)
@@ -114,14 +115,22 @@ def _addresses_in(text: str, variables: Mapping[str, str]) -> Iterator[tuple[str
 
 
 def _with_ports_replaced(new_ports: Mapping[tuple[str, int], int], variables: Mapping[str, str], text: str) -> str:
+    """Replace the ports in a variable or an argument. `new_ports` has the new port for each host and old port."""
+
+    def replacement(host: str, port: str) -> str:
+        return str(new_ports.get((host, int(port)), port))
+
     if variable := _PORT_VARIABLE.fullmatch(text):
-        prefix, old = variable[1], int(variable[2])
-        new = (new_ports[host, old] for host in _hosts_of_port_variable(prefix, variables) if (host, old) in new_ports)
-        return f"{prefix}PORT={next(new, variable[2])}"
-    if len(hosts := set(_HOST_KEYWORD.findall(text.lower()))) == 1:
+        prefix, old_port = variable.groups()
+        for host in _hosts_of_port_variable(prefix, variables):
+            if (host, int(old_port)) in new_ports:
+                return f"{prefix}PORT={replacement(host, old_port)}"
+        return text
+    hosts = set(_HOST_KEYWORD.findall(text.lower()))
+    if len(hosts) == 1:
         (host,) = hosts
-        text = _PORT_KEYWORD.sub(lambda match: f"{match[1]}{new_ports.get((host, int(match[2])), match[2])}", text)
-    return _ADDRESS.sub(lambda match: f"{match[1]}:{new_ports.get((match[1].lower(), int(match[2])), match[2])}", text)
+        text = _PORT_KEYWORD.sub(lambda match: match[1] + replacement(host, match[2]), text)
+    return _ADDRESS.sub(lambda match: f"{match[1]}:{replacement(match[1].lower(), match[2])}", text)
 
 
 def _hosts_of_port_variable(prefix: str, variables: Mapping[str, str]) -> tuple[str, ...]:

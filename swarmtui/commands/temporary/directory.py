@@ -46,7 +46,8 @@ def temporary_directory(context: Context, root: Path, *, for_other_users: bool =
     with ExitStack() as stack:
         try:
             root.mkdir(mode=0o700, parents=True, exist_ok=True)
-            parent = next((one for one in _possible_parents(root) if _suits_tasks(one, for_other_users)), root)
+            suitable_parents = (path for path in _possible_parents(root) if _suits_tasks(path, for_other_users))
+            parent = next(suitable_parents, root)
             base = Path(tempfile.mkdtemp(dir=parent, prefix="" if parent == root else "swarmtui-")).resolve()
             stack.enter_context(_lock_directory(base))
             if for_other_users:
@@ -66,7 +67,10 @@ def temporary_directory(context: Context, root: Path, *, for_other_users: bool =
 
 
 def _possible_parents(root: Path) -> Iterator[Path]:
-    """The home directory comes first, because some engines in a virtual machine can mount nothing outside it."""
+    """Yield the directories in which a cluster may be created, best first.
+
+    The home directory precedes the temporary ones, because some engines in a virtual machine mount nothing outside it.
+    """
     yield root
     with suppress(RuntimeError):  # no home directory
         yield platformdirs.user_cache_path()

@@ -46,9 +46,11 @@ def survey_variables(
     warnings = []
     for spec, change in product(moved_file.services.values(), changes):
         if names := variables_with_old_port(spec, change, inherited):
-            moved_port = f"{change.service.name} has a new port instead of {change.old}"
-            left = f"{spec.name} still has {change.old} in {', '.join(names)}"
-            text = f"{moved_port}, but {left}; if it means that port, write it as HOST:{change.old}"
+            text = (
+                f"{change.service.name} has a new port instead of {change.old}, "
+                f"but {spec.name} still has {change.old} in {', '.join(names)}; "
+                f"if it means that port, write it as HOST:{change.old}"
+            )
             warnings.append(StartWarning(text, change.old))
     return warnings
 

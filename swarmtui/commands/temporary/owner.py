@@ -15,7 +15,7 @@ import attrs
 import trio
 
 from swarmtui.client.errors import ClientError
-from swarmtui.client.temporary import StartReply, StartRequest
+from swarmtui.client.temporary import StartReply, StartRequest, StartWarning
 from swarmtui.commands.framework.command import Context, Place
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import CollectedOutput
@@ -71,13 +71,17 @@ async def _start_and_keep_cluster(
         record_origin(base, context.place.start)
     except OSError as error:
         raise CommandFailed(f"cannot create a temporary cluster in {base}: {error.strerror}") from None
-    reply(
-        await start_project(context, request, project, base, reservations, lambda one: reply(StartReply(warning=one)))
-    )
+
+    def warn(warning: StartWarning) -> None:
+        reply(StartReply(warning=warning))
+
+    reply(await start_project(context, request, project, base, reservations, warn))
     await trio.sleep_forever()
 
 
 async def _run_until_stopped(work: Callable[[], Awaitable[None]], caller_pid: int) -> None:
+    """Run `work` until SIGTERM arrives, standard input is closed, or the caller exits."""
+
     async def cancel_after(wait: Callable[[], Awaitable[object]]) -> None:
         await wait()
         nursery.cancel_scope.cancel()
@@ -91,6 +95,6 @@ async def _run_until_stopped(work: Callable[[], Awaitable[None]], caller_pid: in
 
 
 async def _wait_for_exit(caller_pid: int) -> None:
-    """Standard input does not show that the caller has exited while a child that it forked keeps the pipe open."""
+    """Wait until the caller has exited. Standard input stays open while a child that the caller forked has the pipe."""
     while os.getppid() == caller_pid:  # noqa: ASYNC110 (no event for this works on every system)
         await trio.sleep(CALLER_POLL_S)

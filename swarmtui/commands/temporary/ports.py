@@ -45,10 +45,12 @@ class Reservations:
 
     def reserve_range(self, count: int) -> int:
         """Reserve `count` consecutive free ports and return the first. Raises CommandFailed."""
+
+        def is_taken(first: int) -> bool:
+            return not all(_is_unused(port) and self._try_lock_port(port) for port in range(first, first + count))
+
         try:
-            return free_port(
-                lambda first: not all(_is_unused(n) and self._try_lock_port(n) for n in range(first, first + count))
-            )
+            return free_port(is_taken)
         except CreationFailed as error:
             raise CommandFailed(str(error)) from None
 
@@ -94,7 +96,8 @@ def fixed_ports(file: ClusterFile, *, free_ports: bool) -> dict[int, str]:
         ports = spec.endpoint_spec.ports
         numbers = [fixed_target_port(port) for port in ports]
         numbers += [port.published_port for port in ports if not _should_replace_port(port, free_ports)]
-        numbers += [] if free_ports and not ports else slot_ports(spec)
+        if ports or not free_ports:
+            numbers += slot_ports(spec)
         fixed |= dict.fromkeys(filter(None, numbers), name)
     return fixed
 
@@ -117,8 +120,11 @@ def declared_ports(services: Iterable[ServiceSpec]) -> dict[int, str]:
 
 def tcp_port_changes(file: ClusterFile, *, free_ports: bool) -> list[PortChange]:
     """Return the changes that `with_own_ports` makes to TCP ports, without choosing the new ports."""
-    changes = (one for spec in file.services.values() for one in _with_new_ports(spec, _no_port, free_ports, {})[1])
-    return [change for change in changes if change.protocol == "tcp"]
+    tcp_changes = []
+    for spec in file.services.values():
+        _, changes = _with_new_ports(spec, _no_port, free_ports, {})
+        tcp_changes += [change for change in changes if change.protocol == "tcp"]
+    return tcp_changes
 
 
 def _no_port(_count: int) -> int:
@@ -132,7 +138,9 @@ def with_own_ports(
 
     `inherited` are the variables that processes get from the shell and `.env`.
     """
-    services, changes, chosen_ports = {}, list[PortChange](), dict[int, int]()
+    services = {}
+    changes: list[PortChange] = []
+    chosen_ports: dict[int, int] = {}
     unchanged_ports = fixed_ports(file, free_ports=free_ports)
     for name, spec in file.services.items():
         services[name], service_changes = _with_new_ports(spec, reserve, free_ports, chosen_ports)
@@ -151,26 +159,31 @@ def _should_replace_port(port: PortConfig, free_ports: bool) -> bool:
 def _with_new_ports(
     spec: ServiceSpec, reserve: Reserver, free_ports: bool, chosen_ports: dict[int, int]
 ) -> tuple[ServiceSpec, list[PortChange]]:
-    """`chosen` collects the new ports by old port. TCP and UDP get the same, because an address names no protocol."""
-    if free_ports and not spec.endpoint_spec.ports and (old := slot_ports(spec)):  # a Procfile service
-        first, container = reserve(len(old)), spec.task_template.container_spec
+    """Return the service with new ports, and the changes that other settings must follow.
+
+    `chosen_ports` collects the new ports by old port. TCP and UDP get the same, because an address names no protocol.
+    """
+    old_ports = slot_ports(spec) if free_ports and not spec.endpoint_spec.ports else []
+    if old_ports:  # a Procfile service
+        first = reserve(len(old_ports))
+        container = spec.task_template.container_spec
         variable = f"PORT={{{{add {first - 1} .Task.Slot}}}}"
         env = tuple(variable if entry.startswith("PORT=") else entry for entry in container.env)
-        changes = [PortChange(spec, port, first + slot) for slot, port in enumerate(old)]
+        changes = [PortChange(spec, port, first + slot) for slot, port in enumerate(old_ports)]
         return with_container(spec, attrs.evolve(container, env=env)), changes
-    ports, changes = [], []
+    ports = []
+    changes = []
     for port in spec.endpoint_spec.ports:
         if _should_replace_port(port, free_ports):
             old_port = port.published_port
-            new = (
-                reserve(1)
-                if port.published_range
-                else chosen_ports.get(old_port) or chosen_ports.setdefault(old_port, reserve(1))
-            )
-            ports.append(attrs.evolve(port, published_port=new, published_range=()))
+            if port.published_range:
+                new_port = reserve(1)
+            else:
+                new_port = chosen_ports.get(old_port) or chosen_ports.setdefault(old_port, reserve(1))
+            ports.append(attrs.evolve(port, published_port=new_port, published_range=()))
             # Skip ephemeral ports: no address in the project can refer to one.
             if port.published_range != EPHEMERAL_PORTS:
-                changes.append(PortChange(spec, old_port, new, port.protocol))
+                changes.append(PortChange(spec, old_port, new_port, port.protocol))
         else:
             ports.append(port)
     return attrs.evolve(spec, endpoint_spec=EndpointSpec(tuple(ports))), changes

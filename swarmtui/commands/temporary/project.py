@@ -92,7 +92,10 @@ def read_isolated_project(context: Context, request: StartRequest) -> IsolatedPr
 
 
 def _read_unstarted_services(project: ResolvedProject, started: ClusterFile) -> list[ServiceSpec]:
-    """Omit those that cannot be read: a service of an inactive profile may need a variable that is not set."""
+    """Return the services that the test does not start.
+
+    Those that cannot be read are omitted: a service of an inactive profile may need a variable that is not set.
+    """
     if not started.others:
         return []
     with suppress(CommandFailed):
@@ -120,7 +123,8 @@ async def start_project(
     options = UpOptions(
         names=request.services, detach=True, build=request.build, quiet_build=True, wait_timeout=request.timeout_s
     )
-    file, directory = project.file, project.paths[0].parent
+    file = project.file
+    directory = project.paths[0].parent
     await _reserve_fixed_ports(context, request, file, reservations)
     dot_env = read_dot_env(directory, context.place.environment)[0]
     inherited = _inherited_variables(file, {**context.place.environment, **dot_env})
@@ -206,7 +210,7 @@ async def _reserve_fixed_ports(
 
 
 async def _becomes_free(context: Context, port: int, spec: ServiceSpec) -> bool:
-    """An engine in a VM may still hold the port for the previous test's container."""
+    """Whether the port is or soon becomes free. An engine in a VM may still hold it for the last test's container."""
 
     def is_free() -> bool:
         return bind_error(loopback.IPV4, port) != errno.EADDRINUSE

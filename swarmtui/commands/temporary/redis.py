@@ -102,6 +102,7 @@ def _servers_to_isolate(file: ClusterFile, project: Path) -> dict[str, _Server]:
 
 
 def _movable_server(spec: ServiceSpec, project: Path) -> _Server | None:
+    """Return the service's Redis, or None if it runs none that would work the same in another directory."""
     container = spec.task_template.container_spec
     is_in_volume = "{{" in container.dir
     if spec.task_template.is_container or is_in_volume:

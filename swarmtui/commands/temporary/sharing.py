@@ -69,7 +69,8 @@ def _reasons_to_use_ports(plan: TemporaryPlan) -> dict[int, str]:
     for name, spec in plan.file.services.items():
         task = spec.task_template
         reads_dot_env = not task.is_container and NO_DOT_ENV_LABEL not in task.container_spec.labels
-        for port, setting in local_ports_in_settings(spec, plan.dot_env if reads_dot_env else {}).items():
+        inherited = plan.dot_env if reads_dot_env else {}
+        for port, setting in local_ports_in_settings(spec, inherited).items():
             reasons.setdefault(port, f"{setting} of {name} has the local port {port}")
     return reasons
 
