@@ -56,11 +56,11 @@ async def run_program(
     With `fails_on_signal`, exit code 0 after a forwarded signal n counts as 128 + n. The docker command needs this,
     because it exits with 0 when it is interrupted.
     """
-    own_group = not has_controlling_terminal()
+    has_own_group = not has_controlling_terminal()
     handled = [number for number in FORWARDED if signal.getsignal(number) is not signal.SIG_IGN]
     with trio.open_signal_receiver(*handled) as signals:
         terminal = SavedTerminal()
-        program = _start_program(argv, environment, own_group, directory)
+        program = _start_program(argv, environment, has_own_group, directory)
         async with trio.open_nursery() as nursery:
             nursery.start_soon(_forward_signals, signals, program)
             if time_left_s is not None:
@@ -149,24 +149,26 @@ def _find_program(name: str, search_path: str, directory: str) -> str:
     raise FailedWith(f"{name}: no such program in PATH", NOT_FOUND)
 
 
-def _start_program(argv: Sequence[str], environment: Mapping[str, str], own_group: bool, directory: str) -> _Program:
+def _start_program(
+    argv: Sequence[str], environment: Mapping[str, str], has_own_group: bool, directory: str
+) -> _Program:
     path = _find_program(argv[0], environment.get("PATH", os.defpath), directory)
-    ours, theirs = socket.socketpair()
-    with theirs:
-        theirs.set_inheritable(True)
-        arguments = [LIBRARY_PATH, str(theirs.fileno()), str(int(own_group)), path, *argv]
+    control, supervisor_end = socket.socketpair()
+    with supervisor_end:
+        supervisor_end.set_inheritable(True)
+        arguments = [LIBRARY_PATH, str(supervisor_end.fileno()), str(int(has_own_group)), path, *argv]
         try:
             supervisor = subprocess.Popen(
                 [sys.executable, "-S", "-E", str(PROGRAM_PARENT), *arguments],
                 env=dict(environment),
                 cwd=directory or None,
                 close_fds=False,  # pass on the caller's descriptors, as for `<(…)`; our own are not inheritable
-                process_group=0 if own_group else None,
+                process_group=0 if has_own_group else None,
             )
         except OSError as error:
-            ours.close()
+            control.close()
             raise FailedWith(f"{argv[0]}: {error.strerror}", NOT_EXECUTABLE) from None
-    return _Program(supervisor, trio.socket.from_stdlib_socket(ours))
+    return _Program(supervisor, trio.socket.from_stdlib_socket(control))
 
 
 async def _forward_signals(signals: AsyncIterator[int], program: _Program) -> None:

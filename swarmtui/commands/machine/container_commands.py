@@ -51,19 +51,21 @@ async def attach_container(task: TaskSurroundings, *, is_terminal: bool, detach_
 
 async def container_usage(cluster: Cluster, tasks: Sequence[Task], node_names: Mapping[str, str]) -> dict[str, Usage]:
     """Return the resource usage by task ID, omitting ended and unreachable tasks. `node_names` maps IDs to names."""
-    used: dict[str, Usage] = {}
+    usage_by_task: dict[str, Usage] = {}
     limiter = trio.CapacityLimiter(CONCURRENT_REQUESTS_MAX)
 
     async def fetch_usage(task: Task) -> None:
         async with limiter:
             try:
-                found = await cluster.ask(node_names.get(task.node_id, ""), EnterTask(task.id, False))
+                surroundings = await cluster.ask(node_names.get(task.node_id, ""), EnterTask(task.id, False))
             except ExpectedError:
                 return
-            if found.container and (usage := await containers.usage_of_container(found.engine, found.container)):
-                used[task.id] = usage
+            if surroundings.container and (
+                usage := await containers.usage_of_container(surroundings.engine, surroundings.container)
+            ):
+                usage_by_task[task.id] = usage
 
     async with trio.open_nursery() as nursery:
         for task in tasks:
             nursery.start_soon(fetch_usage, task)
-    return used
+    return usage_by_task

@@ -35,8 +35,13 @@ async def wait_until_ended(context: Context, record: ClusterRecord, directory: P
 
 def _has_host(directories: Collection[Path]) -> bool:
     """Whether a host still serves one of these paths, although no cluster is there."""
-    hosts = (parse_host_directory(one.info["cmdline"] or []) for one in psutil.process_iter(["cmdline"]))
-    return any(one is not None and one in directories and not has_manifest(one) for one in hosts)
+    served_directories = (
+        parse_host_directory(process.info["cmdline"] or []) for process in psutil.process_iter(["cmdline"])
+    )
+    return any(
+        directory is not None and directory in directories and not has_manifest(directory)
+        for directory in served_directories
+    )
 
 
 async def _has_one_off_container(address: str, cluster_id: str) -> bool:
@@ -45,7 +50,7 @@ async def _has_one_off_container(address: str, cluster_id: str) -> bool:
     with suppress(EngineAway, EngineRefused):
         async with aclosing(Engine(address)) as engine:
             running = await engine.list_containers({CLUSTER: cluster_id}, status=["running", "paused"])
-            return any(not one["Labels"].get(NODE) for one in running)
+            return any(not container["Labels"].get(NODE) for container in running)
     return False
 
 

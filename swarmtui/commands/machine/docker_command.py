@@ -33,8 +33,8 @@ def passable_by_name(
     def is_free(name: str) -> bool:
         return bool(_PLAIN_NAME.fullmatch(name)) and not _READ_BY_DOCKER.fullmatch(name) and name not in in_use
 
-    given = {name: value for name, value in variables.items() if value is not None}
-    return {name: value for name, value in given.items() if shell.get(name) == value or is_free(name)}
+    set_variables = {name: value for name, value in variables.items() if value is not None}
+    return {name: value for name, value in set_variables.items() if shell.get(name) == value or is_free(name)}
 
 
 def exec_variables(variables: Mapping[str, str], shell: Mapping[str, str]) -> tuple[list[str], dict[str, str]]:
@@ -80,10 +80,10 @@ async def run_docker(
 
 async def docker_output(shell: Mapping[str, str], *arguments: str) -> str:
     """Run docker with these arguments and return its output, or "" if it fails."""
-    done = await run_docker(
+    result = await run_docker(
         shell, (*docker_argv_for_shell(shell), *arguments), capture_stdout=True, stderr=subprocess.DEVNULL
     )
-    return "" if done.returncode else done.stdout.decode(errors="replace").strip()
+    return "" if result.returncode else result.stdout.decode(errors="replace").strip()
 
 
 async def image_id(shell: Mapping[str, str], image: str) -> str:

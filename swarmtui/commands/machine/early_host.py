@@ -30,10 +30,10 @@ class _EarlyHost:
     def __init__(self) -> None:
         """Start the process. Raises OSError."""
         argv, null = command("swarmtui.host", FROM_INPUT, *TITLE_ROOM), subprocess.DEVNULL
-        self.channel, theirs = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
-        with theirs:
+        self.channel, host_end = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
+        with host_end:
             self.process = subprocess.Popen(
-                argv, stdin=theirs.fileno(), stdout=null, stderr=null, cwd="/", start_new_session=True
+                argv, stdin=host_end.fileno(), stdout=null, stderr=null, cwd="/", start_new_session=True
             )
         self.is_assigned = False
 

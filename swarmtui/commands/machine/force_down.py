@@ -53,16 +53,16 @@ async def clean_up_after_host(directory: Path, cluster_id: str) -> list[str]:
 
     Holds the host's lock meanwhile, so that no new host can start. Raises HostFailed if one already has.
     """
-    found: list[str] = []
+    descriptions: list[str] = []
     layout = Layout(directory)
     lock = os.open(directory / LOCK_NAME, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, PRIVATE_FILE)
     try:
         fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        await kill_leftovers(read_processes(layout).values(), cluster_id, found.append)
+        await kill_leftovers(read_processes(layout).values(), cluster_id, descriptions.append)
         nodes = sorted(layout.nodes.iterdir()) if layout.nodes.is_dir() else []
-        await remove_all_containers(nodes, cluster_id, found.append)
+        await remove_all_containers(nodes, cluster_id, descriptions.append)
     except BlockingIOError:
         raise HostFailed(f"the cluster in {directory.parent} is still starting; try again") from None
     finally:
         os.close(lock)
-    return found
+    return descriptions

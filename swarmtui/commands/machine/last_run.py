@@ -43,7 +43,7 @@ class SavedRun:
 
 async def read_run(context: Context, directory: Path) -> SavedRun | None:
     """Read the cluster's status and records. A failure is only reported, because the cluster must still be stopped."""
-    why = "the cluster does not respond"
+    reason = "the cluster does not respond"
     try:
         with trio.move_on_after(SAVE_LIMIT_S):
             async with context.machine.connect(directory) as cluster:
@@ -52,8 +52,8 @@ async def read_run(context: Context, directory: Path) -> SavedRun | None:
                 return None  # the cluster was stopped while starting, so nothing has run
             return SavedRun(host.started_at, status, records)
     except ExpectedError as error:
-        why = str(error)
-    context.out.show(Note(f"{NOT_KEPT}: {why}"))
+        reason = str(error)
+    context.out.show(Note(f"{NOT_KEPT}: {reason}"))
     return None
 
 
@@ -84,7 +84,7 @@ class LastRun:
         self.directory, self.started_at = directory, saved.started_at
         self.only_logs = saved.only_logs
         self._saved = saved
-        self._node_names = {one.id: one.name for one in saved.records.records if isinstance(one, Node)}
+        self._node_names = {record.id: record.name for record in saved.records.records if isinstance(record, Node)}
 
     @classmethod
     def load(cls, directory: Path) -> LastRun | None:
@@ -95,13 +95,15 @@ class LastRun:
         return self._saved.status
 
     async def records(self, *tables: str, consistency: Consistency, service_id: str, node_id: str) -> Records:
-        found: list[AnyRecord] = []
+        records: list[AnyRecord] = []
         for record in (one for one in self._saved.records.records if one.TABLE in tables):
             if not isinstance(record, Task):
-                found.append(record)
+                records.append(record)
             elif service_id in ("", record.service_id) and node_id in ("", record.node_id):
-                found.append(attrs.evolve(record, desired_state=TaskState.SHUTDOWN, status=self._final_status(record)))
-        return attrs.evolve(self._saved.records, stale=False, records=tuple(found))
+                records.append(
+                    attrs.evolve(record, desired_state=TaskState.SHUTDOWN, status=self._final_status(record))
+                )
+        return attrs.evolve(self._saved.records, stale=False, records=tuple(records))
 
     def output(self, node: str, call: TaskOutput) -> AsyncIterator[OutputLines]:
         directory = TaskDirectory(Layout(self.directory).node(node).tasks, call.task_id).output
@@ -110,8 +112,10 @@ class LastRun:
     def remove_tasks(self, service_ids: set[str]) -> None:
         """Delete the services' tasks from the saved records. Raises CommandFailed."""
         records = self._saved.records
-        kept = tuple(one for one in records.records if not (isinstance(one, Task) and one.service_id in service_ids))
-        self._saved = attrs.evolve(self._saved, records=attrs.evolve(records, records=kept))
+        kept_records = tuple(
+            record for record in records.records if not (isinstance(record, Task) and record.service_id in service_ids)
+        )
+        self._saved = attrs.evolve(self._saved, records=attrs.evolve(records, records=kept_records))
         _write_saved_run(self.directory, self._saved)
 
     def _final_status(self, task: Task) -> TaskStatus:

@@ -52,25 +52,25 @@ async def ensure_host(
 async def _ensure_host(layout: Layout, command: Callable[[Path], Sequence[str]], limit_s: float) -> HostInfo:
     directory = layout.directory
     await _wait_for_host_exit_after_rename(directory)
-    started: subprocess.Popen[bytes] | None = None
+    process: subprocess.Popen[bytes] | None = None
     with trio.move_on_after(limit_s):
         while True:
             info = running_host(directory)
             if info is not None:
-                if started is not None and started.pid != info.pid:
+                if process is not None and process.pid != info.pid:
                     # It waits for the lock, and would start the cluster again after a prompt `down`.
-                    started.kill()
-                    started.wait()
+                    process.kill()
+                    process.wait()
                 return info
-            if started is None:
+            if process is None:
                 _fail_if_disk_is_full(directory)
                 clear_exited_marker(directory)
-                started = _spawn_host(layout, command)
-            elif (status := started.poll()) is not None:
+                process = _spawn_host(layout, command)
+            elif (status := process.poll()) is not None:
                 if status != LOCKED_STATUS:
                     _fail_if_disk_is_full(directory)
                     raise HostFailed(_last_log_line(layout) or f"the host exited with code {status}")
-                started = None  # another host is starting or has not quite exited
+                process = None  # another host is starting or has not quite exited
             await trio.sleep(POLL_INTERVAL_S)
     _fail_if_disk_is_full(directory)
     if is_locked(directory):
@@ -92,8 +92,8 @@ async def _wait_for_host_exit_after_rename(directory: Path) -> None:
     """If the directory was renamed while its host process was running, wait until that process exits."""
     with trio.move_on_after(RENAMED_HOST_TIMEOUT_S):
         while (info := running_host(directory)) is not None:
-            served = served_directory(info)
-            if served is None or is_same_directory(served, directory):
+            host_directory = served_directory(info)
+            if host_directory is None or is_same_directory(host_directory, directory):
                 return
             await trio.sleep(POLL_INTERVAL_S)
         return

@@ -22,12 +22,12 @@ async def stopped_container(directory: Path, cluster_id: str, task: Task) -> Asy
     """Yield the stopped container of the task's slot, ready for `docker cp`. Raises CommandFailed if it was removed."""
     for address in node_engines(directory):
         async with _connect_engine(address) as engine:
-            found = await engine.containers({CLUSTER: cluster_id, SLOT: slot_key(task)})
-            container = await engine.inspect(found[0]) if found else {}
-        if found:
+            container_ids = await engine.containers({CLUSTER: cluster_id, SLOT: slot_key(task)})
+            container = await engine.inspect(container_ids[0]) if container_ids else {}
+        if container_ids:
             binds = [mount for mount in container.get("Mounts") or () if mount.get("Type") == "bind"]
             with _placeholder_mount_sources(directory, [Path(bind_source(container, mount)) for mount in binds]):
-                yield TaskSurroundings(engine=address, container=found[0])
+                yield TaskSurroundings(engine=address, container=container_ids[0])
             return
     raise CommandFailed(f"{task.name} is not running, and its container was removed")
 
