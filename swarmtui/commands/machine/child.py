@@ -28,7 +28,9 @@ from swarmtui.commands.interactive.lent_terminal import SavedTerminal, has_contr
 from swarmtui.paths import PACKAGE_PARENT
 from swarmtui.platforms.processes import LIBRARY_PATH
 
-NOT_FOUND, NOT_EXECUTABLE = 127, 126  # the exit codes that shells use
+# The exit codes that shells use.
+NOT_FOUND = 127
+NOT_EXECUTABLE = 126
 SIGNALED = 128  # exit code after a signal: this plus the signal number
 FORWARDED = (signal.SIGTERM, signal.SIGHUP, signal.SIGINT)
 PROGRAM_PARENT = PACKAGE_PARENT / "swarmtui" / "agent" / "launcher" / "program_parent.py"
@@ -74,7 +76,9 @@ async def run_program(
                     terminal.restore()
                 nursery.cancel_scope.cancel()
     code = program.exit_code(argv[0])
-    return SIGNALED + program.forwarded_signal if fails_on_signal and program.forwarded_signal and not code else code
+    if fails_on_signal and program.forwarded_signal and not code:
+        return SIGNALED + program.forwarded_signal
+    return code
 
 
 async def wait_for_pid(pid: int) -> None:
@@ -141,11 +145,12 @@ class _Program:
 def _find_program(name: str, search_path: str, directory: str) -> str:
     """Return the file to start, even if it is not executable, so that starting it gives the reason."""
     if "/" in name:
-        if not os.path.exists(path := os.path.join(directory, name)):
+        path = os.path.join(directory, name)
+        if not os.path.exists(path):
             raise FailedWith(f"{name}: {os.strerror(errno.ENOENT)}", NOT_FOUND)
         return path
-    if found := shutil.which(name, path=search_path) or shutil.which(name, os.F_OK, search_path):
-        return found
+    if program := shutil.which(name, path=search_path) or shutil.which(name, os.F_OK, search_path):
+        return program
     raise FailedWith(f"{name}: no such program in PATH", NOT_FOUND)
 
 

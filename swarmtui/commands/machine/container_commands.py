@@ -60,9 +60,9 @@ async def container_usage(cluster: Cluster, tasks: Sequence[Task], node_names: M
                 surroundings = await cluster.ask(node_names.get(task.node_id, ""), EnterTask(task.id, False))
             except ExpectedError:
                 return
-            if surroundings.container and (
-                usage := await containers.usage_of_container(surroundings.engine, surroundings.container)
-            ):
+            if not surroundings.container:
+                return
+            if usage := await containers.usage_of_container(surroundings.engine, surroundings.container):
                 usage_by_task[task.id] = usage
 
     async with trio.open_nursery() as nursery:

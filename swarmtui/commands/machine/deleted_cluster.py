@@ -30,7 +30,11 @@ async def wait_until_ended(context: Context, record: ClusterRecord, directory: P
                 await trio.sleep(POLL_INTERVAL_S)
         if waiting.cancelled_caught:
             return False
-    return not any([await _has_one_off_container(address, record.manifest.id) for address in record.engines])
+    has_container = False
+    for address in record.engines:
+        if await _has_one_off_container(address, record.manifest.id):
+            has_container = True
+    return not has_container
 
 
 def _has_host(directories: Collection[Path]) -> bool:

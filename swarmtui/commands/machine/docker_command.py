@@ -45,7 +45,8 @@ def exec_variables(variables: Mapping[str, str], shell: Mapping[str, str]) -> tu
 
 
 def docker_argv_for_engine(engine: str, shell: Mapping[str, str]) -> tuple[str, ...]:
-    address, path = docker_host(engine), shell.get("PATH")
+    address = docker_host(engine)
+    path = shell.get("PATH")
     if shutil.which("docker", path=path) is None and shutil.which("podman", path=path):
         return ("podman", "--url", address)
     return ("docker", "--host", address)

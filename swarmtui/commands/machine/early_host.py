@@ -29,7 +29,8 @@ from swarmtui.program import command
 class _EarlyHost:
     def __init__(self) -> None:
         """Start the process. Raises OSError."""
-        argv, null = command("swarmtui.host", FROM_INPUT, *TITLE_ROOM), subprocess.DEVNULL
+        argv = command("swarmtui.host", FROM_INPUT, *TITLE_ROOM)
+        null = subprocess.DEVNULL
         self.channel, host_end = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
         with host_end:
             self.process = subprocess.Popen(
@@ -54,7 +55,7 @@ def early_host() -> Iterator[None]:
 
 
 def assign_early_host(directory: Path, log: int) -> subprocess.Popen[bytes] | None:
-    """Make the early host serve this directory and write to `log`. Return None if there is none to be had."""
+    """Make the early host serve this directory and write to `log`. Return None if no early host is available."""
     if _host is None or _host.is_assigned:
         return None
     try:
@@ -68,7 +69,8 @@ def assign_early_host(directory: Path, log: int) -> subprocess.Popen[bytes] | No
 def release_early_host() -> None:
     """Stop waiting for the early host. It goes on only if it has locked its directory."""
     global _host
-    host, _host = _host, None
+    host = _host
+    _host = None
     if host is not None:
         host.channel.close()
         if not host.is_assigned:  # it would first finish its imports

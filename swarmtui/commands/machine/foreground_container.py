@@ -27,7 +27,8 @@ GRACE_MIN_S = 10.0  # minimum time from a stop signal to SIGKILL; Docker's defau
 async def run_in_foreground(engine: Engine, container: str, *, is_terminal: bool, grace_s: float) -> int:
     """Start the created container and return its exit code. Raises CommandFailed or EngineAway."""
     numbers = [number for number in FORWARDED if signal.getsignal(number) is not signal.SIG_IGN]  # nohup ignores SIGHUP
-    with trio.open_signal_receiver(*numbers) as signals, raw_terminal() if is_terminal else contextlib.nullcontext():
+    terminal_mode = raw_terminal() if is_terminal else contextlib.nullcontext()
+    with trio.open_signal_receiver(*numbers) as signals, terminal_mode:
         async with contextlib.aclosing(await engine.attach(container, is_terminal=is_terminal)) as attachment:
             try:
                 await engine.start(container)
@@ -38,7 +39,11 @@ async def run_in_foreground(engine: Engine, container: str, *, is_terminal: bool
                 nursery.start_soon(_forward_input, attachment)
                 if is_terminal:
                     nursery.start_soon(watch_terminal_size, partial(_resize, engine, container))
-                code = await engine.wait(container) if await _forward_output(attachment) else SIGNALED + signal.SIGPIPE
+                reached_eof = await _forward_output(attachment)
+                if reached_eof:
+                    code = await engine.wait(container)
+                else:
+                    code = SIGNALED + signal.SIGPIPE
                 nursery.cancel_scope.cancel()
     return code
 
@@ -48,7 +53,8 @@ async def _forward_signals(signals: AsyncIterator[int], engine: Engine, containe
     interrupts = 0
     with trio.CancelScope() as kill_timer:
         async for number in signals:
-            interrupts += number == signal.SIGINT
+            if number == signal.SIGINT:
+                interrupts += 1
             if interrupts == INTERRUPTS_TO_KILL:
                 break
             if number in TERMINATING:

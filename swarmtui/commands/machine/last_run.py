@@ -81,7 +81,8 @@ class LastRun:
     """Implements `framework.command.StateReader` from the saved records. Every task in them has ended."""
 
     def __init__(self, directory: Path, saved: SavedRun) -> None:
-        self.directory, self.started_at = directory, saved.started_at
+        self.directory = directory
+        self.started_at = saved.started_at
         self.only_logs = saved.only_logs
         self._saved = saved
         self._node_names = {record.id: record.name for record in saved.records.records if isinstance(record, Node)}
@@ -96,7 +97,9 @@ class LastRun:
 
     async def records(self, *tables: str, consistency: Consistency, service_id: str, node_id: str) -> Records:
         records: list[AnyRecord] = []
-        for record in (one for one in self._saved.records.records if one.TABLE in tables):
+        for record in self._saved.records.records:
+            if record.TABLE not in tables:
+                continue
             if not isinstance(record, Task):
                 records.append(record)
             elif service_id in ("", record.service_id) and node_id in ("", record.node_id):

@@ -44,8 +44,10 @@ def cluster_at_port(port: int) -> Path | None:
     """
     try:
         process = find_listener(port)
-        for one in (process, *process.parents()) if process is not None else ():
-            if directory := parse_host_directory(one.cmdline()):
+        if process is None:
+            return None
+        for ancestor in (process, *process.parents()):
+            if directory := parse_host_directory(ancestor.cmdline()):
                 return directory if directory.is_dir() else None
     except UNREADABLE:
         return None

@@ -70,10 +70,15 @@ async def preserve_anonymous_volumes(directory: Path) -> list[str]:
     host = running_host(directory)
     if host is not None and rank(host.version) >= rank(FIRST_TO_KEEP_VOLUMES):
         return []
-    return [error for address in node_engines(directory) if (error := await _protect_volumes(address, directory))]
+    errors = []
+    for address in node_engines(directory):
+        if error := await _protect_volumes(address, directory):
+            errors.append(error)
+    return errors
 
 
 async def _protect_volumes(address: str, directory: Path) -> str:
+    """Adopt the cluster's anonymous volumes in one engine. Return an error message, or "" if there is none to show."""
     # These modules are imported late, because they load an HTTP client.
     from swarmtui.engine.adopted_volumes import adopt_volumes
     from swarmtui.engine.api import CONNECT_LIMIT_S, Engine, EngineAway, EngineRefused

@@ -105,8 +105,10 @@ async def _wait_for_host_exit_after_rename(directory: Path) -> None:
 def locked_directory_message(directory: Path) -> str:
     if read_info(Layout(directory)) is None:
         return f"a host has locked {directory} but is not listening yet; see {Layout(directory).host_log}"
-    where = "in another container or on another machine that shares this directory"
-    return f"the cluster in {directory} is running {where}; use it there, or stop it there first"
+    return (
+        f"the cluster in {directory} is running in another container or on another machine that shares this directory; "
+        "use it there, or stop it there first"
+    )
 
 
 def _last_log_line(layout: Layout) -> str:

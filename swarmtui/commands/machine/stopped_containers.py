@@ -23,12 +23,13 @@ async def stopped_container(directory: Path, cluster_id: str, task: Task) -> Asy
     for address in node_engines(directory):
         async with _connect_engine(address) as engine:
             container_ids = await engine.containers({CLUSTER: cluster_id, SLOT: slot_key(task)})
-            container = await engine.inspect(container_ids[0]) if container_ids else {}
-        if container_ids:
-            binds = [mount for mount in container.get("Mounts") or () if mount.get("Type") == "bind"]
-            with _placeholder_mount_sources(directory, [Path(bind_source(container, mount)) for mount in binds]):
-                yield TaskSurroundings(engine=address, container=container_ids[0])
-            return
+            if not container_ids:
+                continue
+            container = await engine.inspect(container_ids[0])
+        binds = [mount for mount in container.get("Mounts") or () if mount.get("Type") == "bind"]
+        with _placeholder_mount_sources(directory, [Path(bind_source(container, mount)) for mount in binds]):
+            yield TaskSurroundings(engine=address, container=container_ids[0])
+        return
     raise CommandFailed(f"{task.name} is not running, and its container was removed")
 
 
@@ -38,18 +39,32 @@ def _placeholder_mount_sources(directory: Path, sources: Iterable[Path]) -> Iter
 
     A task's secrets are deleted when it ends, and the engine refuses to copy while the source of a mount is missing.
     """
-    with ExitStack() as created:
-        for path in (one.resolve() for one in sources if one.is_relative_to(directory.resolve())):
-            with suppress(OSError):  # the engine's error will name the path
-                for missing in (one for one in (*reversed(path.parents), path) if not one.exists()):
-                    missing.touch() if missing == path else missing.mkdir()
-                    created.callback(_remove_path, missing)
+    with ExitStack() as cleanup:
+        for source in sources:
+            if source.is_relative_to(directory.resolve()):
+                _create_placeholder(source.resolve(), cleanup)
         yield
+
+
+def _create_placeholder(file: Path, cleanup: ExitStack) -> None:
+    """Create the file and its parents if they are missing. `cleanup` removes what was created."""
+    with suppress(OSError):  # the engine's error will name the path
+        for path in (*reversed(file.parents), file):
+            if path.exists():
+                continue
+            if path == file:
+                path.touch()
+            else:
+                path.mkdir()
+            cleanup.callback(_remove_path, path)
 
 
 def _remove_path(path: Path) -> None:
     with suppress(OSError):
-        path.rmdir() if path.is_dir() else path.unlink()
+        if path.is_dir():
+            path.rmdir()
+        else:
+            path.unlink()
 
 
 async def remove_stopped_containers(directory: Path, cluster_id: str, services: Iterable[str]) -> None:
