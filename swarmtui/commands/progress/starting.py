@@ -30,8 +30,8 @@ class UpProgress:
         """Name the services that were not applied, whose old tasks must not look like a success."""
         self._rejected = services
 
-    def show_cluster_starting(self, why: str, state: str = "starting") -> None:
-        self._cluster = replace(self._cluster, mark=SlotMark.MOVING, state=state, detail=why)
+    def show_cluster_starting(self, reason: str, state: str = "starting") -> None:
+        self._cluster = replace(self._cluster, mark=SlotMark.MOVING, state=state, detail=reason)
         self._show()
 
     def update(self, nodes: ProgressLine, services: Iterable[ProgressLine]) -> None:
@@ -89,12 +89,12 @@ def service_line(
             return ProgressLine(name, SlotMark.MOVING, "running", "waiting for it to complete")
         is_checked = enabled_health_check(service.spec.task_template.container_spec) is not None
         return ProgressLine(name, SlotMark.RUNNING, "healthy" if is_checked else "running", count)
-    wanted = [task for task in tasks if task.desired_state <= TaskState.RUNNING]
-    if not quiet_pull and (pull := next(filter(_is_pulling, wanted), None)):
+    wanted_tasks = [task for task in tasks if task.desired_state <= TaskState.RUNNING]
+    if not quiet_pull and (pull := next(filter(_is_pulling, wanted_tasks), None)):
         return ProgressLine(name, SlotMark.MOVING, "pulling", detail_of(pull.status))
     if any(wait_reason == task.status.message for task in tasks if _is_pulling(task) or _has_plain_message(task)):
         wait_reason = ""
-    if wait_reason and all(task.desired_state is TaskState.READY or waits_for_volume(task) for task in wanted):
+    if wait_reason and all(task.desired_state is TaskState.READY or waits_for_volume(task) for task in wanted_tasks):
         return ProgressLine(name, SlotMark.WAITING, "waiting", wait_reason.removeprefix("waits "))
     state = "updating" if convergence.outdated else "starting"
     return ProgressLine(name, SlotMark.MOVING, state, "; ".join(filter(None, (count, wait_reason))))
