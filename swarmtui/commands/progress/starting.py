@@ -79,7 +79,8 @@ def service_line(
 
     `wait_reason` is what its tasks are waiting for. `must_complete` is true if other services wait for it to exit.
     """
-    name, count = service.name, f"{convergence.running} of {convergence.wanted} tasks" if convergence.wanted > 1 else ""
+    name = service.name
+    count = f"{convergence.running} of {convergence.wanted} tasks" if convergence.wanted > 1 else ""
     if convergence.is_over and not convergence.running:
         return ProgressLine(name, SlotMark.RUNNING, "completed")
     if not convergence.wanted:
@@ -90,8 +91,9 @@ def service_line(
         is_checked = enabled_health_check(service.spec.task_template.container_spec) is not None
         return ProgressLine(name, SlotMark.RUNNING, "healthy" if is_checked else "running", count)
     wanted_tasks = [task for task in tasks if task.desired_state <= TaskState.RUNNING]
-    if not quiet_pull and (pull := next(filter(_is_pulling, wanted_tasks), None)):
-        return ProgressLine(name, SlotMark.MOVING, "pulling", detail_of(pull.status))
+    pulling_task = None if quiet_pull else next(filter(_is_pulling, wanted_tasks), None)
+    if pulling_task:
+        return ProgressLine(name, SlotMark.MOVING, "pulling", detail_of(pulling_task.status))
     if any(wait_reason == task.status.message for task in tasks if _is_pulling(task) or _has_plain_message(task)):
         wait_reason = ""
     if wait_reason and all(task.desired_state is TaskState.READY or waits_for_volume(task) for task in wanted_tasks):

@@ -27,7 +27,9 @@ REFRESH_S = 0.1
 
 class DownProgress:
     def __init__(self, out: Output, directory: Path, cluster_name: str) -> None:
-        self._out, self._layout, self._name = out, Layout(directory), f"cluster {cluster_name}"
+        self._out = out
+        self._layout = Layout(directory)
+        self._name = f"cluster {cluster_name}"
         self._running: dict[str, list[TaskDirectory]] = {}  # keyed by service name
 
     async def find_services(self, cluster: Cluster) -> None:
