@@ -59,27 +59,28 @@ async def with_built_images(
     built counts as missing, except with `no_build` or without a Dockerfile here. Raises CommandFailed.
     """
     services = dict(file.services)
-    used = {tagged_image(spec) for spec in services.values()}
+    used_images = {tagged_image(spec) for spec in services.values()}
     bases = {base for name in services.keys() & file.builds.keys() for base in file.builds[name].bases}
-    used |= {with_default_tag(file.builds[base].image) for base in bases if base in file.builds}
-    own = {with_default_tag(build.image) for name, build in file.builds.items() if name in services}
-    after = {name: list(names) for name, names in dependency_graph(services.values()).items()}
+    used_images |= {with_default_tag(file.builds[base].image) for base in bases if base in file.builds}
+    selected_images = {with_default_tag(build.image) for name, build in file.builds.items() if name in services}
+    dependencies = {name: list(names) for name, names in dependency_graph(services.values()).items()}
     for name, one in file.builds.items():
-        after.setdefault(name, []).extend(one.bases)
-    order = topological_groups({**services, **file.builds}, after)  # an image may be the base of another
+        dependencies.setdefault(name, []).extend(one.bases)
+    order = topological_groups({**services, **file.builds}, dependencies)  # an image may be the base of another
     builds = {
         name: build
         for name in chain.from_iterable(order)
-        if (build := file.builds.get(name)) and (name in services or with_default_tag(build.image) in used - own)
+        if (build := file.builds.get(name))
+        and (name in services or with_default_tag(build.image) in used_images - selected_images)
     }
     images = {
         name: "" if rebuild or name in always else await image_id(context.place.environment, build.image)
         for name, build in builds.items()
     }
     for name, build in builds.items():
-        other = other_builder(with_default_tag(build.image), images[name], directory)
-        if other and not no_build and _has_dockerfile(build, directory):
-            context.out.show(Note(f"the image {build.image} was built in {other}, so {name} is built again"))
+        other_directory = other_builder(with_default_tag(build.image), images[name], directory)
+        if other_directory and not no_build and _has_dockerfile(build, directory):
+            context.out.show(Note(f"the image {build.image} was built in {other_directory}, so {name} is built again"))
             images[name] = ""
     _require_dockerfiles({name: build for name, build in builds.items() if not images[name]}, directory)
     for name, build in builds.items():
@@ -145,8 +146,8 @@ async def build_image(context: Context, name: str, build: Build, directory: Path
                 build = _with_dockerfile(build, scratch / "inline" / DOCKERFILES[0])
             files = BuildContext.of(build, directory)
             if not _contains_cluster_directory(files.top, directory):
-                named = ("--file", build.file_argument) if build.dockerfile else ()
-                source = (*named, build.context)
+                file_option = ("--file", build.file_argument) if build.dockerfile else ()
+                source = (*file_option, build.context)
             elif await _has_buildkit(shell):
                 shell[BUILDKIT_VARIABLE] = "1"  # BuildKit is the default only since Docker 23
                 source = ("--file", str(files.copy_dockerfile(scratch)), build.context)
@@ -157,9 +158,9 @@ async def build_image(context: Context, name: str, build: Build, directory: Path
         except (OSError, ValueError) as error:
             raise CommandFailed(f"cannot build {name}: {error}; fix this or edit .dockerignore") from None
         command = (*docker_argv_for_shell(shell), "build", *build.options, *file_flags, *flags, *source)
-        done = await run_docker(shell, command, cwd=directory, stdin=stdin, stdout=ERROR_OUTPUT)
-    if done.returncode:
-        raise CommandFailed(f"cannot build {name}: {command[0]} build exited with code {done.returncode}")
+        result = await run_docker(shell, command, cwd=directory, stdin=stdin, stdout=ERROR_OUTPUT)
+    if result.returncode:
+        raise CommandFailed(f"cannot build {name}: {command[0]} build exited with code {result.returncode}")
 
 
 def _with_args_in_environment(

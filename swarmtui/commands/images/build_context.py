@@ -41,8 +41,8 @@ class BuildContext:
 
     def read_ignore_file(self) -> list[str]:
         """Return the lines of the ignore file that BuildKit would use."""
-        own = Path(f"{self.dockerfile}{IGNORE_FILE}")
-        return _read_lines(own if own.exists() else self.top / IGNORE_FILE)
+        dockerfile_ignore_file = Path(f"{self.dockerfile}{IGNORE_FILE}")
+        return _read_lines(dockerfile_ignore_file if dockerfile_ignore_file.exists() else self.top / IGNORE_FILE)
 
     def copy_dockerfile(self, scratch: Path) -> Path:
         """Copy the Dockerfile to `scratch` for BuildKit, with an ignore file that also excludes `.swarmtui/`."""
@@ -62,15 +62,15 @@ class BuildContext:
         if lines:
             files[IGNORE_FILE] = (self.top / IGNORE_FILE).resolve()
         if dockerfile.is_relative_to(self.top) and DIRECTORY_NAME not in dockerfile.relative_to(self.top).parts:
-            inside = dockerfile.relative_to(self.top).as_posix()
+            archive_name = dockerfile.relative_to(self.top).as_posix()
         else:
-            inside, files[IGNORE_FILE] = OUTSIDE_NAME, archive.with_name(IGNORE_FILE)
+            archive_name, files[IGNORE_FILE] = OUTSIDE_NAME, archive.with_name(IGNORE_FILE)
             _write_lines(files[IGNORE_FILE], [*(lines or [IGNORE_FILE]), OUTSIDE_NAME])
         # Use the GNU format: Docker detects an archive from its first kilobyte, which a PAX header would fill.
         with tarfile.open(archive, "w", format=tarfile.GNU_FORMAT) as tar:
-            for name, path in {**files, inside: dockerfile}.items():
+            for name, path in {**files, archive_name: dockerfile}.items():
                 tar.add(path, name, recursive=False, filter=_with_root_owner)
-        return inside
+        return archive_name
 
     def _walk(self, prefix: str, ignore: DockerIgnore) -> Iterator[str]:
         for entry in sorted(os.scandir(self.top / prefix), key=lambda entry: entry.name):

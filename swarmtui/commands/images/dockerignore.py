@@ -33,11 +33,13 @@ class DockerIgnore:
 
     def should_enter(self, directory: str) -> bool:
         """Whether the classic builder enters the directory: it is not ignored, or a `!` pattern starts with it."""
-        return not self.ignores(directory) or any(f"{one}/".startswith(f"{directory}/") for one in self._exceptions)
+        return not self.ignores(directory) or any(
+            f"{pattern}/".startswith(f"{directory}/") for pattern in self._exceptions
+        )
 
     def ignores_all_below(self, directory: str) -> bool:
         """Whether no builder takes anything from the directory. BuildKit also follows `!` patterns with wildcards."""
-        return not self.should_enter(directory) and not any(set(one) & set("*?[\\") for one in self._exceptions)
+        return not self.should_enter(directory) and not any(set(pattern) & set("*?[\\") for pattern in self._exceptions)
 
 
 def _to_regex(pattern: str) -> str:

@@ -29,7 +29,7 @@ async def newer_images(context: Context, services: Iterable[Service]) -> dict[st
         return {}
     from swarmtui.commands.interactive.containers import connect_to_engine  # loads an HTTP client
 
-    newer = {}
+    newer_ids = {}
     for address in engine_addresses(context):
         with suppress(TaskUnreachable):  # the tasks report an unreachable engine
             async with connect_to_engine(address) as engine:
@@ -39,8 +39,8 @@ async def newer_images(context: Context, services: Iterable[Service]) -> dict[st
                     if image is None or image["Id"] == service.image_id:
                         continue
                     if is_rolling_back(service) or await _is_pin_usable(engine, service, context.cluster.manifest.id):
-                        newer[service.id] = str(image["Id"])
-    return newer
+                        newer_ids[service.id] = str(image["Id"])
+    return newer_ids
 
 
 async def _is_pin_usable(engine: Engine, service: Service, cluster_id: str) -> bool:

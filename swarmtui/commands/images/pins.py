@@ -28,13 +28,15 @@ async def refuse_rollback_without_image(context: Context, service: Service) -> N
         return
     from swarmtui.engine.api import Engine, EngineAway, EngineRefused  # loads an HTTP client
 
-    back = apply_rollback(service, context.wall())
-    for address in engine_addresses(context) if back.image_id else ():
+    rolled_back = apply_rollback(service, context.wall())
+    for address in engine_addresses(context) if rolled_back.image_id else ():
         with trio.move_on_after(CHECK_TIMEOUT_S), suppress(EngineAway, EngineRefused):  # the tasks report these
             async with aclosing(Engine(address)) as engine:
-                if await engine.image(back.image_id) is None:
-                    lost = describe_lost_image(back.spec.task_template.container_spec.image, back.image_id)
-                    raise CommandFailed(f"cannot roll back {service.name}: {lost}")
+                if await engine.image(rolled_back.image_id) is None:
+                    problem = describe_lost_image(
+                        rolled_back.spec.task_template.container_spec.image, rolled_back.image_id
+                    )
+                    raise CommandFailed(f"cannot roll back {service.name}: {problem}")
 
 
 def refuse_image_of_other_checkout(context: Context, service: Service, image_id: str) -> None:
@@ -44,8 +46,8 @@ def refuse_image_of_other_checkout(context: Context, service: Service, image_id:
     cluster, image = context.cluster, tagged_image(service.spec)
     if not built_image(service.spec) or stack_of(service.spec.labels):  # a stack's files may be anywhere
         return
-    if other := other_builder(image, image_id, cluster.directory / cluster.manifest.base_directory):
-        raise CommandFailed(f"the image {image} was built in {other}; build it here with: swarmtui build")
+    if other_directory := other_builder(image, image_id, cluster.directory / cluster.manifest.base_directory):
+        raise CommandFailed(f"the image {image} was built in {other_directory}; build it here with: swarmtui build")
 
 
 async def remove_pin_tags(
@@ -62,10 +64,12 @@ async def remove_pin_tags(
         try:
             async with aclosing(Engine(address)) as engine:
                 tags = await engine.tags(repository)
-                chosen = [tag for tag in tags if services is None or any(is_tag_of(tag, name) for name in services)]
-                if all([await engine.remove_tag(repository, tag) for tag in chosen]):
+                chosen_tags = [
+                    tag for tag in tags if services is None or any(is_tag_of(tag, name) for name in services)
+                ]
+                if all([await engine.remove_tag(repository, tag) for tag in chosen_tags]):
                     continue
-                why = "a container uses them"
+                reason = "a container uses them"
         except (EngineAway, EngineRefused) as error:
-            why = str(error)
-        context.out.show(Note(f"kept image tags ({why}); list them with: docker images {repository}"))
+            reason = str(error)
+        context.out.show(Note(f"kept image tags ({reason}); list them with: docker images {repository}"))

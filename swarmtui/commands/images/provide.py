@@ -33,8 +33,8 @@ async def provide_images(
     if options.no_build:
         if missing := await missing_images(context, local_images(file)):
             raise CommandFailed(f"no such image: {', '.join(sorted(missing))}; build it with: swarmtui build")
-        if others := await images_built_elsewhere(context, local_images(file), directory):
-            problem = f"another checkout has built {', '.join(sorted(others))}"
+        if foreign_images := await images_built_elsewhere(context, local_images(file), directory):
+            problem = f"another checkout has built {', '.join(sorted(foreign_images))}"
             raise CommandFailed(f"{problem}; build it here with: swarmtui build")
         await pull_images(
             context, file, built - local_images(file), options.pull or "missing", quiet=options.quiet_pull

@@ -41,7 +41,7 @@ async def _is_image_older_than(context: Context, image: str, limit_s: int) -> bo
     """Whether the image was last tagged at least `limit_s` ago, as Compose checks. An unknown age counts as old."""
     words = ("image", "inspect", "--format", "{{json .Metadata.LastTagTime}}", "--", image)
     try:
-        tagged = datetime.fromisoformat((await docker_output(context.place.environment, *words)).strip('"\n'))
+        tagged_at = datetime.fromisoformat((await docker_output(context.place.environment, *words)).strip('"\n'))
     except ValueError:
         return True
-    return (datetime.now(UTC) - tagged).total_seconds() >= limit_s
+    return (datetime.now(UTC) - tagged_at).total_seconds() >= limit_s

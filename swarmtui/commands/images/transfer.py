@@ -58,9 +58,9 @@ async def run_docker_per_image(
     async def run(image: str) -> None:
         flags = ["--platform", platforms[image]] if platforms.get(image) else []
         command = (*docker_argv_for_shell(shell), verb, *flags, "--", image)
-        done = await run_docker(shell, command, stdout=subprocess.DEVNULL if quiet else ERROR_OUTPUT)
-        if done.returncode:
-            text = f"{command[0]} {verb} {image} exited with code {done.returncode}"
+        result = await run_docker(shell, command, stdout=subprocess.DEVNULL if quiet else ERROR_OUTPUT)
+        if result.returncode:
+            text = f"{command[0]} {verb} {image} exited with code {result.returncode}"
             if not may_fail:
                 raise CommandFailed(text)
             context.out.show(Note(text))
@@ -71,8 +71,8 @@ async def run_docker_per_image(
 async def pull_images(
     context: Context, file: ClusterFile, images: set[str], policy: str, *, quiet: bool, may_fail: bool = False
 ) -> None:
-    wanted = images if policy == "always" else await missing_images(context, images)
-    if policy == "never" and wanted:
-        raise CommandFailed(f"no such image: {', '.join(sorted(wanted))}; get it with: swarmtui pull")
+    images_to_pull = images if policy == "always" else await missing_images(context, images)
+    if policy == "never" and images_to_pull:
+        raise CommandFailed(f"no such image: {', '.join(sorted(images_to_pull))}; get it with: swarmtui pull")
     platforms = {tagged_image(spec): spec.task_template.container_spec.platform for spec in file.services.values()}
-    await run_docker_per_image(context, "pull", wanted, quiet=quiet, may_fail=may_fail, platforms=platforms)
+    await run_docker_per_image(context, "pull", images_to_pull, quiet=quiet, may_fail=may_fail, platforms=platforms)
