@@ -64,19 +64,23 @@ async def with_built_images(
     used_images |= {with_default_tag(file.builds[base].image) for base in bases if base in file.builds}
     selected_images = {with_default_tag(build.image) for name, build in file.builds.items() if name in services}
     dependencies = {name: list(names) for name, names in dependency_graph(services.values()).items()}
-    for name, one in file.builds.items():
-        dependencies.setdefault(name, []).extend(one.bases)
+    for name, build in file.builds.items():
+        dependencies.setdefault(name, []).extend(build.bases)
     order = topological_groups({**services, **file.builds}, dependencies)  # an image may be the base of another
-    builds = {
-        name: build
-        for name in chain.from_iterable(order)
-        if (build := file.builds.get(name))
-        and (name in services or with_default_tag(build.image) in used_images - selected_images)
-    }
-    images = {
-        name: "" if rebuild or name in always else await image_id(context.place.environment, build.image)
-        for name, build in builds.items()
-    }
+    borrowed_images = used_images - selected_images  # which no selected service builds
+    builds = {}
+    for name in chain.from_iterable(order):
+        if name not in file.builds:
+            continue
+        build = file.builds[name]
+        if name in services or with_default_tag(build.image) in borrowed_images:
+            builds[name] = build
+    images = {}  # the ID of each image, or "" if it must be built
+    for name, build in builds.items():
+        if rebuild or name in always:
+            images[name] = ""
+        else:
+            images[name] = await image_id(context.place.environment, build.image)
     for name, build in builds.items():
         other_directory = other_builder(with_default_tag(build.image), images[name], directory)
         if other_directory and not no_build and _has_dockerfile(build, directory):
@@ -95,6 +99,7 @@ async def with_built_images(
 
 
 def tagged_image(spec: ServiceSpec) -> str:
+    """Return the service's image with a tag, or "" for a process."""
     return with_default_tag(spec.task_template.container_spec.image) if spec.task_template.is_container else ""
 
 

@@ -36,7 +36,8 @@ class BuildContext:
     def of(cls, build: Build, directory: Path) -> BuildContext:
         """Locate the build's context and Dockerfile in the project `directory`. The Dockerfile may not exist."""
         top = (directory / build.context).resolve()
-        files = [top / name for name in ((build.dockerfile,) if build.dockerfile else DOCKERFILES)]
+        names = (build.dockerfile,) if build.dockerfile else DOCKERFILES
+        files = [top / name for name in names]
         return cls(top, next(filter(os.path.exists, files), files[0]))
 
     def read_ignore_file(self) -> list[str]:
@@ -57,14 +58,16 @@ class BuildContext:
         The Dockerfile and the ignore file are always included: the builder needs them, and drops them itself if they
         are ignored.
         """
-        lines, dockerfile = _read_lines(self.top / IGNORE_FILE), self.dockerfile.resolve()
+        lines = _read_lines(self.top / IGNORE_FILE)
+        dockerfile = self.dockerfile.resolve()
         files = {name: self.top / name for name in self._walk("", DockerIgnore(lines))}
         if lines:
             files[IGNORE_FILE] = (self.top / IGNORE_FILE).resolve()
         if dockerfile.is_relative_to(self.top) and DIRECTORY_NAME not in dockerfile.relative_to(self.top).parts:
             archive_name = dockerfile.relative_to(self.top).as_posix()
         else:
-            archive_name, files[IGNORE_FILE] = OUTSIDE_NAME, archive.with_name(IGNORE_FILE)
+            archive_name = OUTSIDE_NAME
+            files[IGNORE_FILE] = archive.with_name(IGNORE_FILE)
             _write_lines(files[IGNORE_FILE], [*(lines or [IGNORE_FILE]), OUTSIDE_NAME])
         # Use the GNU format: Docker detects an archive from its first kilobyte, which a PAX header would fill.
         with tarfile.open(archive, "w", format=tarfile.GNU_FORMAT) as tar:
@@ -129,7 +132,8 @@ def _link_or_copy(source: Path, copy: Path) -> None:
 
 
 def _with_root_owner(entry: tarfile.TarInfo) -> tarfile.TarInfo:
-    entry.uid, entry.gid, entry.uname, entry.gname = 0, 0, "", ""
+    entry.uid = entry.gid = 0
+    entry.uname = entry.gname = ""
     return entry
 
 

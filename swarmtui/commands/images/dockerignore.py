@@ -19,8 +19,12 @@ class DockerIgnore:
     def __init__(self, lines: Iterable[str]) -> None:
         self._patterns: list[tuple[bool, re.Pattern[str]]] = []
         self._exceptions: list[str] = []
-        for line in (line.strip() for line in lines if line.strip() and not line.startswith("#")):
-            ignores, pattern = not line.startswith("!"), posixpath.normpath(line.removeprefix("!").strip()).lstrip("/")
+        for raw_line in lines:
+            line = raw_line.strip()
+            if not line or raw_line.startswith("#"):
+                continue
+            ignores = not line.startswith("!")
+            pattern = posixpath.normpath(line.removeprefix("!").strip()).lstrip("/")
             try:
                 self._patterns.append((ignores, re.compile(f"{_to_regex(pattern)}(/.*)?", re.DOTALL)))
             except re.error:
@@ -29,6 +33,7 @@ class DockerIgnore:
                 self._exceptions.append(pattern)
 
     def ignores(self, path: str) -> bool:
+        """Whether the path is ignored. The last pattern that matches it decides."""
         return next((ignores for ignores, pattern in reversed(self._patterns) if pattern.fullmatch(path)), False)
 
     def should_enter(self, directory: str) -> bool:
@@ -44,7 +49,14 @@ class DockerIgnore:
 
 def _to_regex(pattern: str) -> str:
     tokens = _TOKEN.findall(pattern)
-    parts = [_WILD.get(token) or (token if token[0] == "[" else re.escape(token[-1])) for token in tokens]
+    parts = []
+    for token in tokens:
+        if token in _WILD:
+            parts.append(_WILD[token])
+        elif token[0] == "[":
+            parts.append(token)
+        else:
+            parts.append(re.escape(token[-1]))
     if tokens[-1:] == ["**"]:
         parts[-1] = ".*"
     if tokens[:1] == ["**"] and all(len(token) == 1 and token not in _WILD for token in tokens[1:]):

@@ -29,7 +29,9 @@ async def refuse_rollback_without_image(context: Context, service: Service) -> N
     from swarmtui.engine.api import Engine, EngineAway, EngineRefused  # loads an HTTP client
 
     rolled_back = apply_rollback(service, context.wall())
-    for address in engine_addresses(context) if rolled_back.image_id else ():
+    if not rolled_back.image_id:
+        return
+    for address in engine_addresses(context):
         with trio.move_on_after(CHECK_TIMEOUT_S), suppress(EngineAway, EngineRefused):  # the tasks report these
             async with aclosing(Engine(address)) as engine:
                 if await engine.image(rolled_back.image_id) is None:
@@ -43,7 +45,8 @@ def refuse_image_of_other_checkout(context: Context, service: Service, image_id:
     """Raise CommandFailed if the project builds this service's image, but another checkout has built this one."""
     from swarmtui.commands.images.build import tagged_image  # loads the project's parsers
 
-    cluster, image = context.cluster, tagged_image(service.spec)
+    cluster = context.cluster
+    image = tagged_image(service.spec)
     if not built_image(service.spec) or stack_of(service.spec.labels):  # a stack's files may be anywhere
         return
     if other_directory := other_builder(image, image_id, cluster.directory / cluster.manifest.base_directory):
@@ -67,7 +70,8 @@ async def remove_pin_tags(
                 chosen_tags = [
                     tag for tag in tags if services is None or any(is_tag_of(tag, name) for name in services)
                 ]
-                if all([await engine.remove_tag(repository, tag) for tag in chosen_tags]):
+                were_removed = [await engine.remove_tag(repository, tag) for tag in chosen_tags]
+                if all(were_removed):
                     continue
                 reason = "a container uses them"
         except (EngineAway, EngineRefused) as error:

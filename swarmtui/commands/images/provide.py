@@ -40,14 +40,11 @@ async def provide_images(
             context, file, built - local_images(file), options.pull or "missing", quiet=options.quiet_pull
         )
     flags = ("--quiet",) if options.quiet_build else ()
-    always = [name for name, spec in file.services.items() if spec.task_template.container_spec.pull_policy == "build"]
+    always_built = []
+    if not options.no_build:
+        always_built = [
+            name for name, spec in file.services.items() if spec.task_template.container_spec.pull_policy == "build"
+        ]
     return await with_built_images(
-        context,
-        file,
-        directory,
-        options.build,
-        message_type,
-        flags,
-        () if options.no_build else always,
-        options.no_build,
+        context, file, directory, options.build, message_type, flags, always_built, options.no_build
     )

@@ -28,9 +28,8 @@ def built_images(file: ClusterFile) -> set[str]:
 def local_images(file: ClusterFile) -> set[str]:
     """Return the built images that have no explicit name in the file and are therefore in no registry."""
     projects = (file.name, file.compose_project or file.name)
-    return {
-        with_default_tag(default_image(project, name)) for project in projects for name in file.builds
-    } & built_images(file)
+    default_images = {with_default_tag(default_image(project, name)) for project in projects for name in file.builds}
+    return default_images & built_images(file)
 
 
 async def missing_images(context: Context, images: Iterable[str]) -> set[str]:
@@ -58,7 +57,8 @@ async def run_docker_per_image(
     async def run(image: str) -> None:
         flags = ["--platform", platforms[image]] if platforms.get(image) else []
         command = (*docker_argv_for_shell(shell), verb, *flags, "--", image)
-        result = await run_docker(shell, command, stdout=subprocess.DEVNULL if quiet else ERROR_OUTPUT)
+        stdout = subprocess.DEVNULL if quiet else ERROR_OUTPUT
+        result = await run_docker(shell, command, stdout=stdout)
         if result.returncode:
             text = f"{command[0]} {verb} {image} exited with code {result.returncode}"
             if not may_fail:
@@ -71,7 +71,10 @@ async def run_docker_per_image(
 async def pull_images(
     context: Context, file: ClusterFile, images: set[str], policy: str, *, quiet: bool, may_fail: bool = False
 ) -> None:
-    images_to_pull = images if policy == "always" else await missing_images(context, images)
+    if policy == "always":
+        images_to_pull = images
+    else:
+        images_to_pull = await missing_images(context, images)
     if policy == "never" and images_to_pull:
         raise CommandFailed(f"no such image: {', '.join(sorted(images_to_pull))}; get it with: swarmtui pull")
     platforms = {tagged_image(spec): spec.task_template.container_spec.platform for spec in file.services.values()}
