@@ -54,7 +54,7 @@ async def watch_project(context: Context, options: UpOptions) -> None:
     if project.file is None or project.first_path is None:
         raise CommandFailed("no project to watch in this directory or its parents; specify one with -f")
     names = options.names or tuple(project.file.services)
-    rules = {name: own for name, own in watch_rules(project.file.tables).items() if name in names}
+    rules = {name: service_rules for name, service_rules in watch_rules(project.file.tables).items() if name in names}
     await watch_files(context, project.first_path.parent, rules, project.file)
 
 
@@ -64,48 +64,50 @@ async def watch_files(
     """Restart or sync the services according to their rules, whose paths are relative to `base`."""
     containers = {name for name, spec in file.services.items() if spec.task_template.is_container}
     rules = {
-        name: tuple(rule for rule in own if rule.restarts or (rule.target and name in containers))
-        for name, own in rules.items()
+        name: tuple(rule for rule in service_rules if rule.restarts or (rule.target and name in containers))
+        for name, service_rules in rules.items()
     }
-    paths = sorted({base / rule.path for own in rules.values() for rule in own})
+    paths = sorted({base / rule.path for service_rules in rules.values() for rule in service_rules})
     if not paths:
         raise CommandFailed(NO_RULES)
     if missing := [path for path in paths if not path.exists()]:
         raise CommandFailed(f"cannot watch {missing[0]}: no such file or directory")
     context.out.show(
-        Note(f"watching {', '.join(sorted(name for name, own in rules.items() if own))}; press Ctrl-C to stop")
+        Note(
+            f"watching {', '.join(sorted(name for name, service_rules in rules.items() if service_rules))}; press Ctrl-C to stop"
+        )
     )
     loops = LoopDetector()
-    known = {(name, rule): KnownFiles() for name, own in rules.items() for rule in own}
+    known_files = {(name, rule): KnownFiles() for name, service_rules in rules.items() for rule in service_rules}
 
     def matching_files(name: str, rule: WatchRule, paths: Iterable[Path]) -> list[Path]:
         return list(WatchedFiles(rule, base, file.builds.get(name)).matching_files(paths))
 
     def changed_files_for_rule(name: str, rule: WatchRule, changed: Sequence[Path]) -> list[Path]:
-        files = matching_files(name, rule, [*changed, *known[name, rule].take_missing(changed)])
-        known[name, rule].add(files)
+        files = matching_files(name, rule, [*changed, *known_files[name, rule].take_missing(changed)])
+        known_files[name, rule].add(files)
         return files
 
     async def on_changes(changed: list[Path]) -> None:
-        for name, own in rules.items():
-            found = {rule: changed_files_for_rule(name, rule, changed) for rule in own}
-            due = [rule for rule in own if rule.restarts and found[rule]]
-            build, copies = file.builds.get(name), all(rule.target for rule in due)
-            if name in containers and (copies or build is None):
-                for rule in own:
-                    await _sync_files(context, name, found[rule], rule, base)
-            if files := sorted({path for rule in due for path in found[rule]}):
-                await _rebuild_and_restart(context, name, files, base, build, copies)
+        for name, service_rules in rules.items():
+            files_by_rule = {rule: changed_files_for_rule(name, rule, changed) for rule in service_rules}
+            restarting_rules = [rule for rule in service_rules if rule.restarts and files_by_rule[rule]]
+            build, are_copied = file.builds.get(name), all(rule.target for rule in restarting_rules)
+            if name in containers and (are_copied or build is None):
+                for rule in service_rules:
+                    await _sync_files(context, name, files_by_rule[rule], rule, base)
+            if files := sorted({path for rule in restarting_rules for path in files_by_rule[rule]}):
+                await _rebuild_and_restart(context, name, files, base, build, are_copied)
                 for path in loops.record_restart(name, files, trio.current_time()):
                     context.out.show(Note(_loop_warning(name, _describe_files([path], base))))
 
     async def list_and_sync_all() -> None:
-        for (name, rule), files in known.items():
+        for (name, rule), files in known_files.items():
             if rule.target and name in containers:
-                found = await run_in_thread(matching_files, name, rule, [base / rule.path])
-                files.add(found)
+                matches = await run_in_thread(matching_files, name, rule, [base / rule.path])
+                files.add(matches)
                 if rule.initial_sync:
-                    await _sync_files(context, name, found, rule, base)
+                    await _sync_files(context, name, matches, rule, base)
 
     await gather(partial(_watch_rule_paths, base, rules, file.builds, on_changes), list_and_sync_all)
 
@@ -119,7 +121,11 @@ async def _watch_rule_paths(
     """Watch the rules' paths, and the ignore files that decide which directories are scanned."""
 
     def read_rules() -> list[WatchedFiles]:
-        return [WatchedFiles(rule, base, builds.get(name)) for name, own in rules.items() for rule in own]
+        return [
+            WatchedFiles(rule, base, builds.get(name))
+            for name, service_rules in rules.items()
+            for rule in service_rules
+        ]
 
     def load_filter() -> DirectoryFilter:
         current = read_rules()
@@ -145,18 +151,18 @@ class LoopDetector:
 
     def record_restart(self, name: str, files: Iterable[Path], now: float) -> list[Path]:
         """Record that the service was restarted for `files`, and return the files newly suspected of causing a loop."""
-        new = []
+        suspects = []
         for path in files:
-            count, last = self._streaks.get((name, path), (0, now))
-            count = count + 1 if now - last <= LOOP_GAP_S else 1
+            count, last_restart_at = self._streaks.get((name, path), (0, now))
+            count = count + 1 if now - last_restart_at <= LOOP_GAP_S else 1
             self._streaks[name, path] = count, now
             if count == LOOP_MIN:
-                new.append(path)
-        return new
+                suspects.append(path)
+        return suspects
 
 
 async def _rebuild_and_restart(
-    context: Context, name: str, files: Sequence[Path], base: Path, build: Build | None, copied: bool
+    context: Context, name: str, files: Sequence[Path], base: Path, build: Build | None, are_copied: bool
 ) -> None:
     """Rebuild the image if needed and restart the service. The leader restarts dependents with `restart: true`.
 
@@ -166,11 +172,11 @@ async def _rebuild_and_restart(
     with _show_errors_and_continue(context, name):
         is_built = False
         if build is not None:
-            synced = await record_synced_files(context, name, {}) if copied else {}
-            kept = existing_files(synced)
-            if is_built := not copied or kept != synced:
+            synced = await record_synced_files(context, name, {}) if are_copied else {}
+            existing = existing_files(synced)
+            if is_built := not are_copied or existing != synced:
                 await build_and_record(context, name, build, base)
-                await record_synced_files(context, name, kept, replace=True)
+                await record_synced_files(context, name, existing, replace=True)
         service = await restart_service(context, name, has_new_image=is_built)
         outcome = f"{name} waits for its next run" if service.schedule else f"restarted {name}"
         outcome = f"{name} stays stopped" if service.stopped else outcome

@@ -72,43 +72,49 @@ async def record_synced_files(context: Context, name: str, files: SyncedFiles, *
     """
     service = find_service(name, (await fetch(context, "service")).services)
     image = await image_id(context.place.environment, service.spec.task_template.container_spec.image)
-    before = load_sync_list(context.cluster.directory, name, image)
+    earlier_files = load_sync_list(context.cluster.directory, name, image)
     try:
-        save_sync_list(context.cluster.directory, name, image, files if replace else {**before, **files})
+        save_sync_list(context.cluster.directory, name, image, files if replace else {**earlier_files, **files})
     except OSError as error:
         raise CommandFailed(f"cannot write the list of synced files: {error}") from None
-    return before
+    return earlier_files
 
 
 async def sync_containers(context: Context, name: str, files: SyncedFiles, rule: WatchRule) -> int:
     """Copy the files into each running container, run the rule's command there, and return the number of containers."""
-    before = await record_synced_files(context, name, files)
+    earlier_files = await record_synced_files(context, name, files)
     view = await fetch_view(context, "node", "service", "task")
-    live = (TaskState.STARTING, TaskState.RUNNING)
-    tasks = [task for task in view.tasks if task.service_name == name and task.status.state in live]
+    live_states = (TaskState.STARTING, TaskState.RUNNING)
+    tasks = [task for task in view.tasks if task.service_name == name and task.status.state in live_states]
     is_synced = False
     for task in tasks:
-        found = await context.cluster.ask(node_names(view).get(task.node_id, ""), EnterTask(task.id, False))
-        if not found.container:
+        surroundings = await context.cluster.ask(node_names(view).get(task.node_id, ""), EnterTask(task.id, False))
+        if not surroundings.container:
             continue  # the task has just ended
         is_synced = True
-        docker = docker_argv_for_engine(found.engine, context.place.environment)
+        docker = docker_argv_for_engine(surroundings.engine, context.place.environment)
         try:
-            async with _connect(found.engine) as engine:
-                mounts = await read_mount_points(engine, found.container)
-                allowed = await files_to_sync(engine, found.container, files, mounts)
-                gone = await _copy_files(context, docker, found.container, allowed)
-                gone = gone and await paths_to_delete(engine, found.container, gone, mounts)
+            async with _connect(surroundings.engine) as engine:
+                mounts = await read_mount_points(engine, surroundings.container)
+                allowed = await files_to_sync(engine, surroundings.container, files, mounts)
+                deleted_paths = await _copy_files(context, docker, surroundings.container, allowed)
+                deleted_paths = deleted_paths and await paths_to_delete(
+                    engine, surroundings.container, deleted_paths, mounts
+                )
         except CommandFailed:
             # Restore the old list of synced files, or the same copy would fail whenever a container starts.
-            if await _is_running(context, docker, found.container):
-                await record_synced_files(context, name, before, replace=True)
+            if await _is_running(context, docker, surroundings.container):
+                await record_synced_files(context, name, earlier_files, replace=True)
             raise
-        for some in split_arguments(gone):  # after copying, so that the copy happens even if the image has no `rm`
-            await _run_command(context, (*docker, "exec", "--user", "0", found.container, "rm", "-rf", "--", *some))
+        for paths in split_arguments(
+            deleted_paths
+        ):  # after copying, so that the copy happens even if the image has no `rm`
+            await _run_command(
+                context, (*docker, "exec", "--user", "0", surroundings.container, "rm", "-rf", "--", *paths)
+            )
         if rule.command:
-            await _run_rule_command(context, docker, found.container, rule)
-    if not is_synced and before.keys() & (files.keys() - existing_files(files).keys()):
+            await _run_rule_command(context, docker, surroundings.container, rule)
+    if not is_synced and earlier_files.keys() & (files.keys() - existing_files(files).keys()):
         # Nothing can be deleted in a stopped container, so the next task must not reuse it.
         await change_and_renew(context, find_service(name, view.services), with_pending_status, Renewal.of([name]))
     return len(tasks)
@@ -127,11 +133,11 @@ async def _copy_files(context: Context, docker: tuple[str, ...], container: str,
     """Copy the existing files into the container, and return the container paths of the deleted ones."""
     try:
         with tempfile.TemporaryFile() as archive:
-            gone = pack_tar(files, archive)
+            deleted_paths = pack_tar(files, archive)
             await _run_command(context, (*docker, "cp", "-", f"{container}:/"), archive)
     except OSError as error:
         raise CommandFailed(f"cannot copy {error.filename or 'files'}: {error.strerror or error}") from None
-    return gone
+    return deleted_paths
 
 
 async def _run_rule_command(context: Context, docker: tuple[str, ...], container: str, rule: WatchRule) -> None:
@@ -142,11 +148,11 @@ async def _run_rule_command(context: Context, docker: tuple[str, ...], container
 
 async def _is_running(context: Context, docker: tuple[str, ...], container: str) -> bool:
     command = (*docker, "inspect", "--format", "{{.State.Running}}", container)
-    done = await run_docker(context.place.environment, command, capture_stdout=True, stderr=subprocess.DEVNULL)
-    return done.stdout.strip() == b"true"
+    result = await run_docker(context.place.environment, command, capture_stdout=True, stderr=subprocess.DEVNULL)
+    return result.stdout.strip() == b"true"
 
 
 async def _run_command(context: Context, command: tuple[str, ...], stdin: IO[bytes] | int = subprocess.DEVNULL) -> None:
-    done = await run_docker(context.place.environment, command, stdin=stdin)
-    if done.returncode:
-        raise CommandFailed(f"{command[0]} {command[3]} exited with code {done.returncode}")
+    result = await run_docker(context.place.environment, command, stdin=stdin)
+    if result.returncode:
+        raise CommandFailed(f"{command[0]} {command[3]} exited with code {result.returncode}")

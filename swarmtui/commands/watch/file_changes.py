@@ -74,7 +74,7 @@ class _Watcher:
         self._unreported: set[Path] = set()  # changed files whose events are lost, or will be in the next batch
         recursive = watches_whole_trees()
         self._events = awatch(
-            *(one for one in directories if not recursive or directories.isdisjoint(one.parents)),
+            *(directory for directory in directories if not recursive or directories.isdisjoint(directory.parents)),
             watch_filter=None,
             step=QUIET_MS,
             debounce=BATCH_MS_MAX,
@@ -100,16 +100,16 @@ class _Watcher:
 
     async def _find_unreported(self, reported: set[Path]) -> set[Path]:
         """Return the other changed paths, if events may have been lost since the last read."""
-        found: set[Path] = set()
+        unreported: set[Path] = set()
         if self._states is None:
             self._states = await run_in_thread(FileStates, self._directories)
         else:
             if reported:
                 await run_in_thread(self._states.refresh, reported)
             if len(reported) >= FLOOD_EVENTS_MIN or monotonic() - self._read_at >= STALL_S:
-                found = await run_in_thread(self._states.take_changed)
+                unreported = await run_in_thread(self._states.take_changed)
         self._read_at = monotonic()
-        return found
+        return unreported
 
     def _real_path(self, path: Path) -> Path:
         if path.parent not in self._directories:  # a recursive watcher may report a path through a link
@@ -123,12 +123,12 @@ class _Watcher:
 
     def _handle_event(self, change: Change, path: Path) -> set[Path]:
         """Return the watched paths that the event affects, and record whether a new scan is needed."""
-        deleted = change is Change.deleted
-        self.lost_directory |= deleted and path in self._directories
+        is_deleted = change is Change.deleted
+        self.lost_directory |= is_deleted and path in self._directories
         if not (names := self.watched.watched_paths(path)):
             return names
         is_directory = os.path.isdir(path)
-        self.needs_scan |= is_directory or deleted or path.name.endswith(_IGNORE_FILES)
+        self.needs_scan |= is_directory or is_deleted or path.name.endswith(_IGNORE_FILES)
         # Skip a directory's "modified" event: even an ignored file causes it, and all its files would seem changed.
         return set() if is_directory and change is Change.modified else names
 
@@ -155,9 +155,13 @@ async def _change_batches(scan: Callable[[], Awaitable[WatchedDirectories]]) -> 
             while True:
                 needs_scan, watcher.needs_scan = watcher.needs_scan, False
                 if watcher.lost_directory or (needs_scan and await scan() != watcher.watched):
-                    async with aclosing(watcher) as old:
-                        watcher, first = await _start_watcher(scan)
-                        changed |= first | await old.read_last() | watcher.watched.changed_since(old.watched)
+                    async with aclosing(watcher) as old_watcher:
+                        watcher, first_batch = await _start_watcher(scan)
+                        changed |= (
+                            first_batch
+                            | await old_watcher.read_last()
+                            | watcher.watched.changed_since(old_watcher.watched)
+                        )
                     changed |= await watcher.read()  # both watchers saw the latest changes; report them once
                 yield changed
                 changed = await watcher.read()

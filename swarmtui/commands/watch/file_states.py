@@ -28,8 +28,8 @@ class FileStates:
 
     def take_changed(self) -> set[Path]:
         """Return the paths that were created, changed or deleted since they were last seen."""
-        before, self._states = self._states, self._read_all()
-        return {Path(path) for path, _ in before.items() ^ self._states.items()}
+        old_states, self._states = self._states, self._read_all()
+        return {Path(path) for path, _ in old_states.items() ^ self._states.items()}
 
     def _read_all(self) -> dict[str, _State]:
         paths: list[str] = []
@@ -42,7 +42,7 @@ class FileStates:
 def _read_state(path: str) -> _State:
     """Return () for a missing path. A directory's time is left out, because even an ignored file changes it."""
     try:
-        found = os.lstat(path)
+        status = os.lstat(path)
     except OSError:
         return ()
-    return (found.st_ino,) if stat.S_ISDIR(found.st_mode) else (found.st_ino, found.st_size, found.st_mtime_ns)
+    return (status.st_ino,) if stat.S_ISDIR(status.st_mode) else (status.st_ino, status.st_size, status.st_mtime_ns)

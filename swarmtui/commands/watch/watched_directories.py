@@ -55,10 +55,12 @@ class WatchedDirectories:
         inside = {directory / real_path.name for directory in self.names.get(real_path.parent, ())}
         return inside | {path for path, root in self.roots.items() if root.real == real_path}
 
-    def changed_since(self, before: WatchedDirectories) -> set[Path]:
+    def changed_since(self, earlier: WatchedDirectories) -> set[Path]:
         """Return the new directories, whose files may have been missed, and the roots whose link target changed."""
-        new = {name for real, names in self.names.items() for name in names - before.names.get(real, set())}
-        return new | {path for path, root in self.roots.items() if root != before.roots[path]}
+        new_directories = {
+            name for real, names in self.names.items() for name in names - earlier.names.get(real, set())
+        }
+        return new_directories | {path for path, root in self.roots.items() if root != earlier.roots[path]}
 
 
 def _walk_directories(top: Path, real_top: Path, should_enter: DirectoryFilter) -> Iterator[tuple[Path, Path]]:

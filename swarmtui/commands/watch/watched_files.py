@@ -43,9 +43,9 @@ class WatchedFiles:
         if build is not None:
             with suppress(OSError, ValueError):  # the path is outside the context, or the build reports a bad file
                 files = BuildContext.of(build, base)
-                inside, ignore = self._root.resolve().relative_to(files.top), DockerIgnore(files.read_ignore_file())
-                if not inside.parts or ignore.should_enter(inside.as_posix()):
-                    self._docker, self._in_context = ignore, inside
+                in_context, ignore = self._root.resolve().relative_to(files.top), DockerIgnore(files.read_ignore_file())
+                if not in_context.parts or ignore.should_enter(in_context.as_posix()):
+                    self._docker, self._in_context = ignore, in_context
                     self.paths.append(files.top / IGNORE_FILE)
 
     def may_match_below(self, directory: Path) -> bool:
@@ -53,27 +53,27 @@ class WatchedFiles:
 
     def matching_files(self, paths: Iterable[Path]) -> Iterator[Path]:
         """Yield the matching files among `paths`, expanding directories: a move reports only the directory."""
-        left = sorted((path for path in paths if path.is_relative_to(self._root)), reverse=True)
+        pending = sorted((path for path in paths if path.is_relative_to(self._root)), reverse=True)
         seen: set[Path] = set()
-        while left:
-            if (path := left.pop()) in seen or self._is_excluded(path):
+        while pending:
+            if (path := pending.pop()) in seen or self._is_excluded(path):
                 continue
             seen.add(path)
             if os.path.isdir(path) and (path == self._root or not path.is_symlink()):
                 with suppress(OSError):
-                    left += sorted(path.iterdir(), reverse=True)
+                    pending += sorted(path.iterdir(), reverse=True)
             elif not self._include or self._matches(self._include, path):
                 yield path
 
     def _is_excluded(self, path: Path) -> bool:
         if path == self._root:
             return False
-        below = path.relative_to(self._root)
-        in_context = (self._in_context / below).as_posix()
+        relative_path = path.relative_to(self._root)
+        in_context = (self._in_context / relative_path).as_posix()
         return (
-            DIRECTORY_NAME in below.parts
-            or ".." in below.parts
-            or not _USUAL_FILTER(Change.modified, str(below))
+            DIRECTORY_NAME in relative_path.parts
+            or ".." in relative_path.parts
+            or not _USUAL_FILTER(Change.modified, str(relative_path))
             or self._matches(self._ignore, path)
             or (self._docker.ignores(in_context) if os.path.isfile(path) else not self._docker.should_enter(in_context))
             or self._git.ignores(path)
