@@ -24,6 +24,7 @@ from swarmtui.commands.watch.container_sync import container_paths, existing_fil
 from swarmtui.commands.watch.file_changes import follow_changes
 from swarmtui.commands.watch.watched_directories import DirectoryFilter
 from swarmtui.commands.watch.watched_files import KnownFiles, WatchedFiles
+from swarmtui.datadir.markers.synced_files import SyncedFiles
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.compose.build import Build
 from swarmtui.project.compose.watch import WatchRule, watch_rules
@@ -72,11 +73,8 @@ async def watch_files(
         raise CommandFailed(NO_RULES)
     if missing := [path for path in paths if not path.exists()]:
         raise CommandFailed(f"cannot watch {missing[0]}: no such file or directory")
-    context.out.show(
-        Note(
-            f"watching {', '.join(sorted(name for name, service_rules in rules.items() if service_rules))}; press Ctrl-C to stop"
-        )
-    )
+    watched_names = sorted(name for name, service_rules in rules.items() if service_rules)
+    context.out.show(Note(f"watching {', '.join(watched_names)}; press Ctrl-C to stop"))
     loops = LoopDetector()
     known_files = {(name, rule): KnownFiles() for name, service_rules in rules.items() for rule in service_rules}
 
@@ -92,7 +90,8 @@ async def watch_files(
         for name, service_rules in rules.items():
             files_by_rule = {rule: changed_files_for_rule(name, rule, changed) for rule in service_rules}
             restarting_rules = [rule for rule in service_rules if rule.restarts and files_by_rule[rule]]
-            build, are_copied = file.builds.get(name), all(rule.target for rule in restarting_rules)
+            build = file.builds.get(name)
+            are_copied = all(rule.target for rule in restarting_rules)
             if name in containers and (are_copied or build is None):
                 for rule in service_rules:
                     await _sync_files(context, name, files_by_rule[rule], rule, base)
@@ -166,20 +165,27 @@ async def _rebuild_and_restart(
 ) -> None:
     """Rebuild the image if needed and restart the service. The leader restarts dependents with `restart: true`.
 
-    If the files were `copied` into the container, rebuild only if some were deleted: only a build can remove a file
+    If the files `are_copied` into the container, rebuild only if some were deleted: only a build can remove a file
     from a container before it starts.
     """
     with _show_errors_and_continue(context, name):
         is_built = False
         if build is not None:
-            synced = await record_synced_files(context, name, {}) if are_copied else {}
+            synced: SyncedFiles = {}
+            if are_copied:
+                synced = await record_synced_files(context, name, {})
             existing = existing_files(synced)
-            if is_built := not are_copied or existing != synced:
+            is_built = not are_copied or existing != synced
+            if is_built:
                 await build_and_record(context, name, build, base)
                 await record_synced_files(context, name, existing, replace=True)
         service = await restart_service(context, name, has_new_image=is_built)
-        outcome = f"{name} waits for its next run" if service.schedule else f"restarted {name}"
-        outcome = f"{name} stays stopped" if service.stopped else outcome
+        if service.stopped:
+            outcome = f"{name} stays stopped"
+        elif service.schedule:
+            outcome = f"{name} waits for its next run"
+        else:
+            outcome = f"restarted {name}"
         context.out.show(Line(f"{outcome}: {_describe_files(files, base)} changed"))
 
 

@@ -58,7 +58,8 @@ def split_arguments(words: Iterable[str]) -> Iterator[list[str]]:
         size = len(os.fsencode(word)) + ARGUMENT_OVERHEAD_BYTES
         if group and size > room:
             yield group
-            group, room = [], ARGUMENT_BYTES_MAX
+            group = []
+            room = ARGUMENT_BYTES_MAX
         group.append(word)
         room -= size
     if group:
@@ -98,17 +99,15 @@ async def sync_containers(context: Context, name: str, files: SyncedFiles, rule:
                 mounts = await read_mount_points(engine, surroundings.container)
                 allowed = await files_to_sync(engine, surroundings.container, files, mounts)
                 deleted_paths = await _copy_files(context, docker, surroundings.container, allowed)
-                deleted_paths = deleted_paths and await paths_to_delete(
-                    engine, surroundings.container, deleted_paths, mounts
-                )
+                if deleted_paths:
+                    deleted_paths = await paths_to_delete(engine, surroundings.container, deleted_paths, mounts)
         except CommandFailed:
             # Restore the old list of synced files, or the same copy would fail whenever a container starts.
             if await _is_running(context, docker, surroundings.container):
                 await record_synced_files(context, name, earlier_files, replace=True)
             raise
-        for paths in split_arguments(
-            deleted_paths
-        ):  # after copying, so that the copy happens even if the image has no `rm`
+        # Delete after copying, so that the copy happens even if the image has no `rm`.
+        for paths in split_arguments(deleted_paths):
             await _run_command(
                 context, (*docker, "exec", "--user", "0", surroundings.container, "rm", "-rf", "--", *paths)
             )

@@ -86,7 +86,8 @@ class _Watcher:
 
     async def read(self) -> set[Path]:
         """Return the next batch, which is empty if nothing changed for POLL_INTERVAL_MS."""
-        events = {(change, self._real_path(Path(path))) for change, path in await anext(self._events)}
+        batch = await anext(self._events)
+        events = {(change, self._real_path(Path(path))) for change, path in batch}
         paths = {path for _, path in events}
         lost = {name for path in self._unreported - paths for name in self._handle_lost_event(path)}
         self._unreported = await self._find_unreported(paths)
@@ -125,7 +126,8 @@ class _Watcher:
         """Return the watched paths that the event affects, and record whether a new scan is needed."""
         is_deleted = change is Change.deleted
         self.lost_directory |= is_deleted and path in self._directories
-        if not (names := self.watched.watched_paths(path)):
+        names = self.watched.watched_paths(path)
+        if not names:
             return names
         is_directory = os.path.isdir(path)
         self.needs_scan |= is_directory or is_deleted or path.name.endswith(_IGNORE_FILES)
@@ -153,15 +155,13 @@ async def _change_batches(scan: Callable[[], Awaitable[WatchedDirectories]]) -> 
         watcher, changed = await _start_watcher(scan)
         try:
             while True:
-                needs_scan, watcher.needs_scan = watcher.needs_scan, False
+                needs_scan = watcher.needs_scan
+                watcher.needs_scan = False
                 if watcher.lost_directory or (needs_scan and await scan() != watcher.watched):
                     async with aclosing(watcher) as old_watcher:
                         watcher, first_batch = await _start_watcher(scan)
-                        changed |= (
-                            first_batch
-                            | await old_watcher.read_last()
-                            | watcher.watched.changed_since(old_watcher.watched)
-                        )
+                        last_batch = await old_watcher.read_last()
+                        changed |= first_batch | last_batch | watcher.watched.changed_since(old_watcher.watched)
                     changed |= await watcher.read()  # both watchers saw the latest changes; report them once
                 yield changed
                 changed = await watcher.read()

@@ -28,7 +28,8 @@ class FileStates:
 
     def take_changed(self) -> set[Path]:
         """Return the paths that were created, changed or deleted since they were last seen."""
-        old_states, self._states = self._states, self._read_all()
+        old_states = self._states
+        self._states = self._read_all()
         return {Path(path) for path, _ in old_states.items() ^ self._states.items()}
 
     def _read_all(self) -> dict[str, _State]:
@@ -36,7 +37,11 @@ class FileStates:
         for directory in self._directories:
             with suppress(OSError), os.scandir(directory) as entries:
                 paths += (entry.path for entry in entries)
-        return {path: state for path in paths if (state := _read_state(path))}
+        states = {}
+        for path in paths:
+            if state := _read_state(path):
+                states[path] = state
+        return states
 
 
 def _read_state(path: str) -> _State:

@@ -79,7 +79,9 @@ def _token_to_regex(token: re.Match[str]) -> str:
         case "literal":
             return re.escape(token["literal"])
         case "set":
-            return f"(?!/)[{'^' if token['not'] else ''}{_SET_MEMBER.sub(_class_member_to_regex, token['set'])}]"
+            negation = "^" if token["not"] else ""
+            members = _SET_MEMBER.sub(_class_member_to_regex, token["set"])
+            return f"(?!/)[{negation}{members}]"
         case str(wildcard) if wildcard in _WILDCARDS:
             return _WILDCARDS[wildcard]
     raise ValueError(f"unmatched {token[0]}")

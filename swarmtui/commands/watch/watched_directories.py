@@ -52,6 +52,7 @@ class WatchedDirectories:
         return {*self.names, *(root.directory for root in self.roots.values() if root.directory)}
 
     def watched_paths(self, real_path: Path) -> set[Path]:
+        """Return the paths, as the rules name them, that lead to this real path."""
         inside = {directory / real_path.name for directory in self.names.get(real_path.parent, ())}
         return inside | {path for path, root in self.roots.items() if root.real == real_path}
 
@@ -75,7 +76,9 @@ def _walk_directories(top: Path, real_top: Path, should_enter: DirectoryFilter) 
         except OSError:  # a file, unreadable, or just deleted
             continue
         yield name, real
-        for child in (child for child in children if should_enter(name / child.name)):
+        for child in children:
+            if not should_enter(name / child.name):
+                continue
             target = Path(child)
             if child.is_symlink():
                 target = _real_path(target)

@@ -36,16 +36,20 @@ class WatchedFiles:
 
     def __init__(self, rule: WatchRule, base: Path, build: Build | None = None) -> None:
         self._root = base / rule.path
-        self._ignore, self._include = _parse_rule_patterns(rule.ignore), _parse_rule_patterns(rule.include)
+        self._ignore = _parse_rule_patterns(rule.ignore)
+        self._include = _parse_rule_patterns(rule.include)
         self._git = GitIgnore(self._root if GitIgnore(base).ignores(self._root) else base)
         self.paths = [self._root, *self._git.ignore_files(self._root)]  # the paths to watch, which may not exist
-        self._docker, self._in_context = DockerIgnore(()), Path()
+        self._docker = DockerIgnore(())
+        self._in_context = Path()
         if build is not None:
             with suppress(OSError, ValueError):  # the path is outside the context, or the build reports a bad file
                 files = BuildContext.of(build, base)
-                in_context, ignore = self._root.resolve().relative_to(files.top), DockerIgnore(files.read_ignore_file())
+                in_context = self._root.resolve().relative_to(files.top)
+                ignore = DockerIgnore(files.read_ignore_file())
                 if not in_context.parts or ignore.should_enter(in_context.as_posix()):
-                    self._docker, self._in_context = ignore, in_context
+                    self._docker = ignore
+                    self._in_context = in_context
                     self.paths.append(files.top / IGNORE_FILE)
 
     def may_match_below(self, directory: Path) -> bool:
@@ -56,7 +60,8 @@ class WatchedFiles:
         pending = sorted((path for path in paths if path.is_relative_to(self._root)), reverse=True)
         seen: set[Path] = set()
         while pending:
-            if (path := pending.pop()) in seen or self._is_excluded(path):
+            path = pending.pop()
+            if path in seen or self._is_excluded(path):
                 continue
             seen.add(path)
             if os.path.isdir(path) and (path == self._root or not path.is_symlink()):
@@ -69,15 +74,20 @@ class WatchedFiles:
         if path == self._root:
             return False
         relative_path = path.relative_to(self._root)
-        in_context = (self._in_context / relative_path).as_posix()
         return (
             DIRECTORY_NAME in relative_path.parts
             or ".." in relative_path.parts
             or not _USUAL_FILTER(Change.modified, str(relative_path))
             or self._matches(self._ignore, path)
-            or (self._docker.ignores(in_context) if os.path.isfile(path) else not self._docker.should_enter(in_context))
+            or self._is_ignored_by_docker(path, relative_path)
             or self._git.ignores(path)
         )
+
+    def _is_ignored_by_docker(self, path: Path, relative_path: Path) -> bool:
+        in_context = (self._in_context / relative_path).as_posix()
+        if os.path.isfile(path):
+            return self._docker.ignores(in_context)
+        return not self._docker.should_enter(in_context)
 
     def _matches(self, patterns: Sequence[Pattern], path: Path) -> bool:
         """Whether the patterns match the path. The last pattern that matches the path or a parent decides.
@@ -86,7 +96,8 @@ class WatchedFiles:
         `!` pattern follows.
         """
         name = Path(path.name) if path == self._root else path.relative_to(self._root)
-        candidates = [(name, kind) for kind in is_directory_values(path)] + [(one, True) for one in name.parents[:-1]]
+        candidates = [(name, is_directory) for is_directory in is_directory_values(path)]
+        candidates += [(parent, True) for parent in name.parents[:-1]]
         for pattern in reversed(patterns):
             if any(pattern.matches(*candidate) for candidate in candidates):
                 return not pattern.negated
@@ -107,7 +118,8 @@ class KnownFiles:
     def take_missing(self, changed: Sequence[Path]) -> set[Path]:
         """Forget and return the files below `changed` that no longer exist, with their missing directories."""
         self._files.difference_update(str(path) for path in changed if not os.path.lexists(path))
-        files, missing = sorted(self._files), set[Path]()
+        files = sorted(self._files)
+        missing = set[Path]()
         for top in changed:
             # "0" is the character after "/", so these are the paths that start with the directory and a slash.
             for path in map(Path, files[bisect_left(files, f"{top}/") : bisect_left(files, f"{top}0")]):
