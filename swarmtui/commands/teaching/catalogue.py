@@ -54,8 +54,8 @@ def find_lesson(word: str, start: Path, check_command: CheckCommand = lambda wor
         raise CommandFailed("\n".join(f"{word}: {line}" for line in str(error).splitlines())) from None
     if number:
         return lesson
-    beside = (start / word).absolute().parent
-    services = {name: _with_working_directory(beside, spec) for name, spec in lesson.cluster.services.items()}
+    lesson_directory = (start / word).absolute().parent
+    services = {name: _with_working_directory(lesson_directory, spec) for name, spec in lesson.cluster.services.items()}
     return attrs.evolve(lesson, cluster=attrs.evolve(lesson.cluster, services=services))
 
 

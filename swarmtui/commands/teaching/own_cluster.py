@@ -48,9 +48,9 @@ def lesson_cluster(context: Context, lesson: Lesson, player: Player) -> Iterator
 
 
 async def _start_cluster(context: Context, directory: Path, lesson: Lesson, player: Player) -> None:
-    file, first = lesson.cluster, lesson.cluster.managers[0].name
-    ready = [LessonCondition(f"{node.name}.status", "==", "ready") for node in file.nodes]
-    running = [
+    file, first_manager = lesson.cluster, lesson.cluster.managers[0].name
+    nodes_ready = [LessonCondition(f"{node.name}.status", "==", "ready") for node in file.nodes]
+    services_running = [
         LessonCondition(f"{name}.running", "==", str(spec.mode.replicas))
         for name, spec in file.services.items()
         if isinstance(spec.mode, ReplicatedMode)
@@ -58,10 +58,13 @@ async def _start_cluster(context: Context, directory: Path, lesson: Lesson, play
     await context.machine.ensure_host(directory)
     context.machine.register(directory)
     async with connect_to(directory) as cluster:
-        await player.play(LessonStep(until=(LessonCondition("leader", "!=", "none"), *ready)), cluster)
+        await player.play(LessonStep(until=(LessonCondition("leader", "!=", "none"), *nodes_ready)), cluster)
         await apply_project(attrs.evolve(context, connected_cluster=cluster), ApplyRequest(verb=Verb.DEPLOY, file=file))
         await player.play(
-            LessonStep(run=(f"raft transfer {first}",), until=(LessonCondition("leader", "==", first), *running)),
+            LessonStep(
+                run=(f"raft transfer {first_manager}",),
+                until=(LessonCondition("leader", "==", first_manager), *services_running),
+            ),
             cluster,
         )
         await player.play(lesson.setup, cluster)

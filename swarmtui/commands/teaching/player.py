@@ -49,10 +49,10 @@ class Player:
     async def poll(self, cluster: Cluster) -> Variables:
         """Refresh the lesson's variables from the most up-to-date manager. This needs no quorum."""
         reports = await cluster.reports(timeout_s=REPORT_TIMEOUT_S)
-        best = max(reports, key=lambda report: report.applied, default=None)
-        found = await cluster.read_one(best.name, EVERYTHING) if best is not None else None
+        newest = max(reports, key=lambda report: report.applied, default=None)
+        response = await cluster.read_one(newest.name, EVERYTHING) if newest is not None else None
         faults = (await cluster.host.report()).faults
-        records = found.records if found is not None else ()
+        records = response.records if response is not None else ()
         self.variables = {**collect_variables(reports, records, faults), **self._remembered}
         if self.request_log.requests:
             self.variables = {**self.variables, OUTCOME: self.request_log.requests[-1].outcome}
@@ -70,8 +70,8 @@ class Player:
                         fill_placeholders(word, {**variables, **self._remembered}) for word in shlex.split(command)
                     ]
                     self.doing = f"running {shlex.join(words)}"
-                    if why := await self._run_command(cluster, words, self.request_log):
-                        raise CommandFailed(why)
+                    if error_text := await self._run_command(cluster, words, self.request_log):
+                        raise CommandFailed(error_text)
                 if step.run or step.until:
                     await self._wait_for_conditions(step, cluster)
                 return
