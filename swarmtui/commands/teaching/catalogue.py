@@ -61,7 +61,8 @@ def find_lesson(word: str, start: Path, check_command: CheckCommand = lambda wor
 
 def _with_working_directory(directory: Path, spec: ServiceSpec) -> ServiceSpec:
     """Make a process's working directory relative to the lesson file, because the cluster's directory is empty."""
-    template, program = spec.task_template, spec.task_template.container_spec
+    template = spec.task_template
+    program = spec.task_template.container_spec
     if template.is_container or program.dir.startswith(("~", "$", "{{")):
         return spec
     program = attrs.evolve(program, dir=str(directory / program.dir))

@@ -26,6 +26,8 @@ from swarmtui.project.cluster_file import ClusterFile
 
 
 class _Quiet:
+    """An output that shows nothing, and raises CommandFailed for a failure."""
+
     def show(self, item: Item) -> None:
         if isinstance(item, Failure):
             raise CommandFailed(item.text)
@@ -48,7 +50,8 @@ def lesson_cluster(context: Context, lesson: Lesson, player: Player) -> Iterator
 
 
 async def _start_cluster(context: Context, directory: Path, lesson: Lesson, player: Player) -> None:
-    file, first_manager = lesson.cluster, lesson.cluster.managers[0].name
+    file = lesson.cluster
+    first_manager = lesson.cluster.managers[0].name
     nodes_ready = [LessonCondition(f"{node.name}.status", "==", "ready") for node in file.nodes]
     services_running = [
         LessonCondition(f"{name}.running", "==", str(spec.mode.replicas))

@@ -50,7 +50,9 @@ class Player:
         """Refresh the lesson's variables from the most up-to-date manager. This needs no quorum."""
         reports = await cluster.reports(timeout_s=REPORT_TIMEOUT_S)
         newest = max(reports, key=lambda report: report.applied, default=None)
-        response = await cluster.read_one(newest.name, EVERYTHING) if newest is not None else None
+        response = None
+        if newest is not None:
+            response = await cluster.read_one(newest.name, EVERYTHING)
         faults = (await cluster.host.report()).faults
         records = response.records if response is not None else ()
         self.variables = {**collect_variables(reports, records, faults), **self._remembered}
