@@ -235,7 +235,10 @@ def _refusal(facts: ApplyFacts, ending_orphans: Collection[Service], is_prepared
     for orphan_port in facts.orphan_ports:
         if orphan_port.orphan not in ending_orphans:
             name = orphan_port.orphan.name
-            problem = f"{orphan_port.taker} would get PORT {orphan_port.port}, on which {name} listens although it has left the file"
+            problem = (
+                f"{orphan_port.taker} would get PORT {orphan_port.port}, "
+                f"on which {name} listens although it has left the file"
+            )
             return CommandRefusal(RefusalReason.PORT_TAKEN, f"{problem}; stop it first: swarmtui stop {name}")
     return None
 

@@ -48,9 +48,7 @@ def read_rules(context: Context, selection: Selection, cluster: Manifest) -> tup
     except CommandFailed as error:
         unknown_rules = Rules(is_full_reset=is_full_reset, protected=None)
         is_selected = is_full_reset or explicit_selector(context) or context.place.project.name
-        if not is_selected and (
-            _may_name_another_project(context, selection) or not _unset_variables(context, selection)
-        ):
+        if not is_selected and not _lacks_only_variables(context, selection):
             return unknown_rules, str(error)
         context.out.show(Note(str(error)))
         return unknown_rules, ""  # the cluster must stay deletable, so keep whatever the files might protect
@@ -98,6 +96,11 @@ def _unset_variables(context: Context, selection: Selection) -> list[str]:
     texts = read_project_texts(resolve_project(context, selection))
     required = [name for file in texts.files for name in _REQUIRED_VARIABLE.findall(file.text)]
     return [name for name in required if not texts.surroundings.environment.get(name)]
+
+
+def _lacks_only_variables(context: Context, selection: Selection) -> bool:
+    """Whether unset required variables may explain an error in the files, which cannot name another project."""
+    return not _may_name_another_project(context, selection) and bool(_unset_variables(context, selection))
 
 
 def _may_name_another_project(context: Context, selection: Selection) -> bool:

@@ -39,7 +39,12 @@ async def missing_images(context: Context, images: Iterable[str]) -> set[str]:
 async def images_built_elsewhere(context: Context, images: Iterable[str], directory: Path) -> set[str]:
     """Return the images that another project directory has built, such as a second checkout."""
     shell = context.place.environment
-    return {image for image in images if other_builder(image, await image_id(shell, image), directory)}
+    foreign_images = set()
+    for image in images:
+        local_id = await image_id(shell, image)
+        if other_builder(image, local_id, directory):
+            foreign_images.add(image)
+    return foreign_images
 
 
 async def run_docker_per_image(

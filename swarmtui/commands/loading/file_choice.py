@@ -65,7 +65,8 @@ def refuse_unused_compose_file(context: Context, project: LoadedProject) -> None
         listed_files = describe_files(selection.defaults, start)
         flags = _switch_flags(context, selection.defaults)
         raise CommandFailed(
-            f"COMPOSE_FILE in .env names {listed_files}, but this cluster keeps the files of an earlier up, {kept_files}; "
+            f"COMPOSE_FILE in .env names {listed_files}, "
+            f"but this cluster keeps the files of an earlier up, {kept_files}; "
             f"name the files with -f, or switch with: swarmtui up {flags}"
         )
 

@@ -70,11 +70,8 @@ async def preserve_anonymous_volumes(directory: Path) -> list[str]:
     host = running_host(directory)
     if host is not None and rank(host.version) >= rank(FIRST_TO_KEEP_VOLUMES):
         return []
-    errors = []
-    for address in node_engines(directory):
-        if error := await _protect_volumes(address, directory):
-            errors.append(error)
-    return errors
+    errors = [await _protect_volumes(address, directory) for address in node_engines(directory)]
+    return [error for error in errors if error]
 
 
 async def _protect_volumes(address: str, directory: Path) -> str:

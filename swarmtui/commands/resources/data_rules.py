@@ -40,7 +40,8 @@ def find_changed_volume_names(directory: Path, file: ClusterFile, stack: str = "
         recorded_name = recorded_volume_name(directory, full_key)
         if recorded_name not in ("", name) and path.exists():
             errors.append(
-                f"volume {key} is now named {name}, but a process has one directory for it, with the data of {recorded_name}; "
+                f"volume {key} is now named {name}, but a process has one directory for it, "
+                f"with the data of {recorded_name}; "
                 f'for a directory per name, write the name in the service: {{{{.Volume "{name}"}}}}; '
                 f"to use the same data, run: rm {shlex.quote(str(directory / DIRECTORY_NAME / full_key))}"
             )

@@ -41,7 +41,8 @@ async def find_volume_problems(
 async def _compare_volumes(
     mounts: Iterable[Mount], env: TaskEnvironment, engine: Engine
 ) -> tuple[list[str], list[str]]:
-    errors, warnings = [], []
+    errors = []
+    warnings = []
     for mount in mounts:
         entry = engine_mount(mount, env)
         name = (await find_volume(engine, mount, env.manifest)).name

@@ -101,13 +101,13 @@ def _services_to_leave(applied: Sequence[ServiceSpec], services: Iterable[Servic
     """
     stack = stack_of(applied[0].labels)
     outside_file = outside_file_of(applied)
-    names = set()
-    for service in services:
+
+    def keeps_values(service: Service) -> bool:
         if is_from(service, stack, outside_file):
-            names.add(service.name)
-        elif FILE_LABEL in service.spec.labels and has_finished(service, tasks):
-            names.add(service.name)
-    return names - {spec.name for spec in applied}
+            return True
+        return FILE_LABEL in service.spec.labels and has_finished(service, tasks)
+
+    return {service.name for service in services if keeps_values(service)} - {spec.name for spec in applied}
 
 
 def remember_files(directory: Path, spec: ServiceSpec, sources: Iterable[ValueSource]) -> None:
@@ -187,7 +187,8 @@ def _may_change(stack: str, stored: Secret | Config, services: Iterable[Service]
     key = (stored.TABLE, stored.name.lower())
     users = []
     for service in services:
-        if any((kind, reference.name.lower()) == key for kind, reference in service_references(service.spec)):
+        used_keys = {(kind, reference.name.lower()) for kind, reference in service_references(service.spec)}
+        if key in used_keys:
             users.append(service.spec)
     return not users or any(FILE_LABEL in spec.labels and not stack_of(spec.labels) for spec in users)
 

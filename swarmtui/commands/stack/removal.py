@@ -38,9 +38,8 @@ async def _remove_stack(context: Context, stack: str, *, detach: bool) -> None:
     services = stack_services(stack, (await fetch(context, "service", consistent=True)).services)
     values = []
     for kind in KINDS:
-        for value in await value_store(context, kind).list():
-            if stack_of(value.labels) == stack:
-                values.append((kind, value.name))
+        stored_values = await value_store(context, kind).list()
+        values += [(kind, value.name) for value in stored_values if stack_of(value.labels) == stack]
     networks = [network for network in await stored_networks(context) if stack_of(network.labels) == stack]
     if not services and not values and not networks:
         raise empty_stack_error(stack)
