@@ -78,7 +78,7 @@ async def apply_project(
         tables = await read_snapshot(context, request.file)
 
     rejected = {decision.name: decision.reason for decision in plan.decisions if decision.action is Action.REJECT}
-    await roll_out_values(context, list(facts.wanted.values()), writer.changed_values, rejected)
+    await roll_out_values(context, list(facts.wanted_specs.values()), writer.changed_values, rejected)
     if plan.releases_holds:
         await release_held_services(context)
     for text in describe_rest(request, facts, plan.decisions):
@@ -165,8 +165,12 @@ class _Writer:
         for decision in step.decisions:
             for item in describe_write(decision):
                 self._context.out.show(item)
-            renewal = decision.again.renewal
-            if decision.again.running and decision.name in renewal.names and decision.spec.task_template.is_container:
+            renewal = decision.run_again.renewal
+            if (
+                decision.run_again.replaces_running
+                and decision.name in renewal.names
+                and decision.spec.task_template.is_container
+            ):
                 # A cluster that still runs 0.7.0 or older ignores the token in the record.
                 record_container_token(self._context.cluster.directory, decision.name, renewal.token)
 

@@ -31,7 +31,7 @@ async def read_snapshot(context: Context, file: ClusterFile) -> TableSnapshot:
 
 async def read_facts(context: Context, request: ApplyRequest, tables: TableSnapshot) -> ApplyFacts:
     facts = await read_wanted(context, request.file, tables)
-    file = attrs.evolve(request.file, services=facts.wanted)
+    file = attrs.evolve(request.file, services=facts.wanted_specs)
     orphan_data, old_tasks = await find_orphan_writers(context, file, request.stack, tables)
     facts = replace(facts, orphan_data=orphan_data, old_tasks=old_tasks)
     if not request.stack:
@@ -47,7 +47,7 @@ async def read_facts(context: Context, request: ApplyRequest, tables: TableSnaps
 async def read_wanted(context: Context, file: ClusterFile, tables: TableSnapshot) -> ApplyFacts:
     """Return only the facts about what the file asks for: its services, ports, secrets and configs."""
     wanted_specs, port_notes = await plan_ports(context, file.services, tables.services)
-    facts = ApplyFacts(tables=tables, wanted=wanted_specs, port_notes=port_notes)
+    facts = ApplyFacts(tables=tables, wanted_specs=wanted_specs, port_notes=port_notes)
     return _with_values(context, file, facts) if file.sources else facts
 
 
@@ -66,9 +66,9 @@ def _with_values(context: Context, file: ClusterFile, facts: ApplyFacts) -> Appl
             unavailable.remove((source.kind, source.name))
 
     values = [*facts.tables.values, *(value.operation.record for value in new_values)]
-    wanted_specs = dict(facts.wanted)
+    wanted_specs = dict(facts.wanted_specs)
     lacking_values = {}
-    for name, spec in facts.wanted.items():
+    for name, spec in facts.wanted_specs.items():
         try:
             wanted_specs[name] = bind_references(values, spec)
         except Refused as error:
@@ -77,7 +77,7 @@ def _with_values(context: Context, file: ClusterFile, facts: ApplyFacts) -> Appl
             if (kind, reference.name) in unavailable:
                 lacking_values[name] = f"not applied: {kind} {reference.name} is unavailable"
     return replace(
-        facts, wanted=wanted_specs, new_values=new_values, value_errors=errors, lacking_values=lacking_values
+        facts, wanted_specs=wanted_specs, new_values=new_values, value_errors=errors, lacking_values=lacking_values
     )
 
 

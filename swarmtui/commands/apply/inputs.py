@@ -93,7 +93,7 @@ class ApplyFacts(Struct, frozen=True, kw_only=True):
     """One snapshot of the store, and what this machine adds to it. Mappings are keyed by service name."""
 
     tables: TableSnapshot
-    wanted: Mapping[str, ServiceSpec]  # the file's services, with free ports and the IDs of their newest values
+    wanted_specs: Mapping[str, ServiceSpec]  # the file's, with free ports and the IDs of their newest values
     new_values: Sequence[NewValue] = ()
     value_errors: Sequence[str] = ()
     lacking_values: Mapping[str, str] = {}  # why a service cannot get one of its secrets or configs

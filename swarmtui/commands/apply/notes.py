@@ -18,7 +18,7 @@ from swarmtui.objects.specs import ReplicatedMode, replicas_of
 def describe_write(decision: ServiceDecision) -> Iterator[Item]:
     action = decision.action
     if decision.stored is not None and decision.stored.schedule and action is not Action.UPDATE:
-        action = Action.UPDATE if decision.again.image_id else Action.LEAVE  # nothing runs until its next time
+        action = Action.UPDATE if decision.run_again.image_id else Action.LEAVE  # nothing runs until its next time
     idle_text = "" if action in (Action.LEAVE, Action.UPDATE) else _describe_idle_service(decision)
     if idle_text:
         yield Line(idle_text)

@@ -71,7 +71,7 @@ def plan_apply(
     preparation = [] if is_prepared else _preparation(request, facts, removed_orphans)
     steps: list[Step] = [MarkerFile.PROJECT, *facts.new_values, MarkerFile.SERVICES]
     if not request.stack:
-        steps += find_port_moves(services, facts.wanted)
+        steps += find_port_moves(services, facts.wanted_specs)
     steps += _transactions([decision for decision in decisions if needs_write(decision) and decision.name not in done])
     releases_holds = request.verb is not Verb.DEPLOY and any(service.held for service in services)
     return ApplyPlan(decisions=decisions, preparation=preparation, steps=steps, releases_holds=releases_holds)
@@ -84,9 +84,11 @@ def decide_services(request: ApplyRequest, facts: ApplyFacts) -> list[ServiceDec
     """Return a decision for each selected service, dependencies first."""
     verdicts = {verdict.service.name: verdict for verdict in facts.tables.verdicts()}
     to_start = {service.name for service in _stopped_services_to_start(request, facts)}
-    groups = topological_groups(facts.wanted, dependency_graph(facts.wanted.values()))
+    groups = topological_groups(facts.wanted_specs, dependency_graph(facts.wanted_specs.values()))
     names = [name for group in groups for name in group]
-    decisions = [_decide(request, facts, facts.wanted[name], verdicts.get(name), name in to_start) for name in names]
+    decisions = [
+        _decide(request, facts, facts.wanted_specs[name], verdicts.get(name), name in to_start) for name in names
+    ]
     return _reject_dependents(decisions)
 
 
@@ -109,7 +111,7 @@ def _reject_dependents(decisions: Sequence[ServiceDecision]) -> list[ServiceDeci
 
 
 def _brings_new_version(decision: ServiceDecision) -> bool:
-    if decision.stored is None or decision.again.image_id or decision.action is Action.RESTART:
+    if decision.stored is None or decision.run_again.image_id or decision.action is Action.RESTART:
         return True
     return tasks_digest(decision.spec) != tasks_digest(decision.stored.spec)
 
@@ -125,7 +127,7 @@ def _stopped_services_to_start(request: ApplyRequest, facts: ApplyFacts) -> list
     Either `up` names it or a service that depends on it, or all selected services of a running Compose project are
     stopped, as after `docker compose stop`.
     """
-    selected = [service for service in facts.tables.services if service.name in facts.wanted]
+    selected = [service for service in facts.tables.services if service.name in facts.wanted_specs]
     are_all_stopped = request.is_compose and request.was_running and all(service.stopped for service in selected)
     if request.verb is Verb.UP and (request.names_services or are_all_stopped):
         return [service for service in selected if service.run_state is RunState.STOPPED]
@@ -138,7 +140,9 @@ def _decide(
     stored = verdict.service if verdict else None
     decision = ServiceDecision(action=Action.CREATE, reason="it is new", file=file, spec=file, stored=stored)
     if request.no_deps:
-        skipped = tuple(dependency.service for dependency in file.depends_on if dependency.service not in facts.wanted)
+        skipped = tuple(
+            dependency.service for dependency in file.depends_on if dependency.service not in facts.wanted_specs
+        )
         decision = replace(decision, skipped=skipped)
     if reason := facts.lacking_values.get(file.name) or facts.refused_writes.get(file.name):
         return _rejection(file, stored, reason)
@@ -156,7 +160,7 @@ def _decide(
     if spec != without_file_labels(stored.spec):  # a new value of a secret has a new ID, which is part of the spec
         action = Action.UPDATE
         reason = "the file, a secret or a config has changed"
-    return replace(decision, action=action, reason=reason, spec=spec, again=run_again, overridden=overridden)
+    return replace(decision, action=action, reason=reason, spec=spec, run_again=run_again, overridden=overridden)
 
 
 def _why_incompatible(stored: Service, file: ServiceSpec) -> str:
@@ -190,7 +194,7 @@ def _action_for_same_spec(
     run_again = RunAgain(image_id=facts.newer_images.get(service.name, ""), renewal=request.recreate)
     if should_start or service.left_out:
         if not service.schedule:  # a scheduled job only resumes its schedule
-            run_again = replace(run_again, ended=verdict.tasks)
+            run_again = replace(run_again, tasks_to_revive=verdict.tasks)
         return Action.RUN_AGAIN, "it is stopped", run_again
 
     action = Action.LEAVE
@@ -204,11 +208,11 @@ def _action_for_same_spec(
     elif program := facts.changed_programs.get(service.name):
         action = Action.RESTART
         reason = f"its command now resolves to {program}"
-    run_again = replace(run_again, running=action is not Action.LEAVE)
+    run_again = replace(run_again, replaces_running=action is not Action.LEAVE)
 
     # As in Compose, a finished migration runs again. `up --restore`, however, keeps what the backup had completed.
     if verdict.has_ended and not (request.is_restore and verdict.has_completed):
-        return Action.RUN_AGAIN, "it has ended", replace(run_again, ended=verdict.tasks)
+        return Action.RUN_AGAIN, "it has ended", replace(run_again, tasks_to_revive=verdict.tasks)
     return action, reason, run_again
 
 

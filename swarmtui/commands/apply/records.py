@@ -38,7 +38,7 @@ def operation_for(decision: ServiceDecision) -> Create | Update:
     if stored is None:
         return Create(Service(id=new_id(), spec=spec, file_spec=decision.file, skipped_dependencies=decision.skipped))
     service = attrs.evolve(stored, file_spec=decision.file, skipped_dependencies=decision.skipped)
-    return Update(_changed(service, spec, decision.again), version=stored.version)
+    return Update(_changed(service, spec, decision.run_again), version=stored.version)
 
 
 def _changed(service: Service, spec: ServiceSpec, run_again: RunAgain) -> Service:
@@ -50,15 +50,15 @@ def _changed(service: Service, spec: ServiceSpec, run_again: RunAgain) -> Servic
     before = service
     if before.left_out:
         service = run_again.renewal.apply(attrs.evolve(service, run_state=RunState.RUNNING))
-    if run_again.ended and _can_revive(before, run_again.ended):
-        service = with_slots_revived(service, run_again.ended)
-    elif run_again.ended is not None:
+    if run_again.tasks_to_revive and _can_revive(before, run_again.tasks_to_revive):
+        service = with_slots_revived(service, run_again.tasks_to_revive)
+    elif run_again.tasks_to_revive is not None:
         spec = with_forced_update(spec)
 
     service = _with_new_spec(service, spec)
     if spec.task_template != before.spec.task_template:  # this replaces every task
         return run_again.renewal.apply(with_current_image(service))
-    if not run_again.running:
+    if not run_again.replaces_running:
         return service
     if spec.endpoint_spec.ports != before.spec.endpoint_spec.ports:  # a restart would leave that update unmonitored
         service = attrs.evolve(service, image_id=run_again.image_id or service.image_id)

@@ -29,8 +29,8 @@ class Action(enum.Enum):
 class RunAgain(Struct, frozen=True, kw_only=True):
     """Which tasks a service gets again, whether or not its spec changes. The default is none."""
 
-    ended: Sequence[Task] | None = None  # all its tasks, if those that have ended run again
-    running: bool = False  # whether those that run are replaced
+    tasks_to_revive: Sequence[Task] | None = None  # all its tasks, if those that have ended run again
+    replaces_running: bool = False  # whether the tasks that run are replaced
     image_id: str = ""  # a newer image for them
     renewal: Renewal = NO_RENEWAL  # whether they get new containers and anonymous volumes
 
@@ -43,7 +43,7 @@ class ServiceDecision(Struct, frozen=True, kw_only=True):
     file: ServiceSpec
     spec: ServiceSpec
     stored: Service | None = None
-    again: RunAgain = RunAgain()
+    run_again: RunAgain = RunAgain()
     overridden: tuple[str, ...] = ()  # the keys of the manual changes that end
     skipped: tuple[str, ...] = ()  # the dependencies that it does not wait for
 

@@ -8,7 +8,7 @@ from pathlib import Path
 import attrs
 
 from swarmtui.commands.down.deletion import delete_data, delete_volumes
-from swarmtui.commands.down.facts import Found, find_target, read_down_facts
+from swarmtui.commands.down.facts import DownSubject, find_subject, read_down_facts
 from swarmtui.commands.down.plan import DownFacts, DownOptions, DownStep, DownTarget, plan_down
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.docker_text import counted
@@ -25,7 +25,7 @@ from swarmtui.datadir.volume_lock import try_lock
 
 async def bring_down(context: Context, options: DownOptions) -> None:
     try:
-        subject = await find_target(context, options)
+        subject = await find_subject(context, options)
     except ProjectNotStarted as error:  # Compose scripts often start with `down` and expect it to succeed
         context.out.show(Note(str(error)))
         subject = None
@@ -55,7 +55,9 @@ async def bring_down(context: Context, options: DownOptions) -> None:
             await _carry_out(context, step, subject, facts, options)
 
 
-async def _carry_out(context: Context, step: DownStep, subject: Found, facts: DownFacts, options: DownOptions) -> None:
+async def _carry_out(
+    context: Context, step: DownStep, subject: DownSubject, facts: DownFacts, options: DownOptions
+) -> None:
     """Run one step. The modules that only some options need are imported here, because they are slow to load."""
     match step:
         case DownStep.CONFIRM:
@@ -100,7 +102,7 @@ async def _stop(context: Context, directory: Path, name: str) -> None:
         context.out.show(Note(f"{name} is not running"))
 
 
-async def _delete(context: Context, subject: Found, facts: DownFacts) -> None:
+async def _delete(context: Context, subject: DownSubject, facts: DownFacts) -> None:
     from swarmtui.commands.down.report import describe_deleted, describe_kept
 
     directory = subject.directory

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import attrs
 
-from swarmtui.commands.down.plan import DownTarget, Kept, Rules, Volume, why_kept
+from swarmtui.commands.down.plan import DownTarget, KeepReason, Rules, Volume, why_kept
 from swarmtui.commands.down.volumes import engine_of_volumes, find_volumes
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
@@ -24,7 +24,7 @@ from swarmtui.objects.templates import VOLUMES_DIRECTORY
 
 async def delete_data(
     context: Context, target: DownTarget, directory: Path, record: ClusterRecord, rules: Rules
-) -> Mapping[Volume, Kept]:
+) -> Mapping[Volume, KeepReason]:
     """Delete a stopped cluster with the volumes that the rules allow, and return the others. Raises CommandFailed.
 
     The volumes go first, so that the command can be repeated if it is interrupted.
@@ -58,7 +58,7 @@ async def delete_data(
             remove_output(directory)
         if has_directory:
             # Leave no directory in the way of one that is moved back.
-            remainder = None if all(reason is Kept.MOVED for reason in own_volumes.values()) else kept_record
+            remainder = None if all(reason is KeepReason.MOVED for reason in own_volumes.values()) else kept_record
             context.machine.remove(directory, remainder, [volume.name for volume in own_volumes if not volume.engine])
         if target is not DownTarget.COPY:  # a copy's ID and output are the original's
             remove_output_left_by(record.directory)
@@ -114,10 +114,12 @@ def _owns(directory: Path, record: ClusterRecord) -> bool:
     return remainder is not None and remainder.manifest.id == record.manifest.id
 
 
-def _record_of_kept(record: ClusterRecord, kept_volumes: Mapping[Volume, Kept], target: DownTarget) -> ClusterRecord:
+def _record_of_kept(
+    record: ClusterRecord, kept_volumes: Mapping[Volume, KeepReason], target: DownTarget
+) -> ClusterRecord:
     """Return the record with which a later command finds the kept volumes again."""
     names = {volume.name for volume in kept_volumes}
-    protected = {volume.name for volume, reason in kept_volumes.items() if reason is Kept.PROTECTED}
+    protected = {volume.name for volume, reason in kept_volumes.items() if reason is KeepReason.PROTECTED}
     if "" in names:  # an unreachable engine may have any of the recorded volumes
         names = {*record.adopted}
         protected = {*protected, *record.kept}

@@ -30,7 +30,7 @@ from swarmtui.project.file_text import is_yaml
 from swarmtui.project.stated_name import compose_name
 
 
-class Found(Struct, frozen=True):
+class DownSubject(Struct, frozen=True):
     """What `down` acts on. `directory` is its `.swarmtui/`, which exists only for a cluster, a copy or a remainder."""
 
     target: DownTarget
@@ -40,7 +40,7 @@ class Found(Struct, frozen=True):
     original: Path | None = None  # of a copy
 
 
-async def find_target(context: Context, options: DownOptions) -> Found:
+async def find_subject(context: Context, options: DownOptions) -> DownSubject:
     """Return the cluster that `down` acts on, which may be a copy or deleted. Raises NoCluster if there is none."""
     try:
         directory = select(context, SCOPES["down"], stopped_default=True).directory
@@ -48,7 +48,7 @@ async def find_target(context: Context, options: DownOptions) -> Found:
         if not options.volumes:
             raise
         record = describe_cluster(copy.directory, context.machine.manifest(copy.directory))
-        return Found(
+        return DownSubject(
             DownTarget.COPY, copy.directory, attrs.evolve(record, engines=(), image_engines=()), original=copy.original
         )
     except UntrustedCluster:
@@ -57,21 +57,23 @@ async def find_target(context: Context, options: DownOptions) -> Found:
         if subject := await _find_deleted_cluster(context) or _find_abandoned_cluster(context):
             return subject
         raise
-    return Found(DownTarget.CLUSTER, directory, describe_cluster(directory, context.machine.manifest(directory)))
+    return DownSubject(DownTarget.CLUSTER, directory, describe_cluster(directory, context.machine.manifest(directory)))
 
 
-async def _find_deleted_cluster(context: Context) -> Found | None:
+async def _find_deleted_cluster(context: Context) -> DownSubject | None:
     with suppress(CommandFailed):  # the error of the first search is the one to show
         selection = select(context, Scope.FILES)
         if context.place.selector or holds_cluster(selection.directory):
             return None
         if record := find_former_cluster(context, selection):
             has_ended = await wait_until_ended(context, record, selection.directory)
-            return Found(DownTarget.DELETED if has_ended else DownTarget.ENDING, selection.directory, record, selection)
+            return DownSubject(
+                DownTarget.DELETED if has_ended else DownTarget.ENDING, selection.directory, record, selection
+            )
     return None
 
 
-def _find_abandoned_cluster(context: Context) -> Found | None:
+def _find_abandoned_cluster(context: Context) -> DownSubject | None:
     """Find the cluster that -p names, if its project directory is gone."""
     name = context.place.project.name
     if not name or context.place.selector or context.place.project.paths:
@@ -82,11 +84,11 @@ def _find_abandoned_cluster(context: Context) -> Found | None:
     cluster_ids = {cluster.id for cluster in clusters}
     for record in abandoned_clusters():
         if name == record.manifest.name and record.manifest.id not in cluster_ids:
-            return Found(DownTarget.ABANDONED, record.directory, record)
+            return DownSubject(DownTarget.ABANDONED, record.directory, record)
     return None
 
 
-async def read_down_facts(context: Context, subject: Found, options: DownOptions) -> DownFacts:
+async def read_down_facts(context: Context, subject: DownSubject, options: DownOptions) -> DownFacts:
     manifest = subject.record.manifest
     facts = DownFacts(name=manifest.name, target=subject.target, origin_problem=_origin_problem(context, subject))
     if subject.target is not DownTarget.ABANDONED:
@@ -112,7 +114,7 @@ async def read_down_facts(context: Context, subject: Found, options: DownOptions
     return attrs.evolve(facts, rules=rules, volumes=volumes, file_problem=problem)
 
 
-async def _only_of_second_file(context: Context, subject: Found, selection: Selection, rules: Rules) -> Rules:
+async def _only_of_second_file(context: Context, subject: DownSubject, selection: Selection, rules: Rules) -> Rules:
     from swarmtui.commands.down.second_file import without_other_files
     from swarmtui.commands.down.unsaved_state import read_records
 
@@ -126,7 +128,7 @@ async def _only_of_second_file(context: Context, subject: Found, selection: Sele
     return without_other_files(context, selection, subject.record.manifest, rules, stored)
 
 
-def _origin_problem(context: Context, subject: Found) -> str:
+def _origin_problem(context: Context, subject: DownSubject) -> str:
     """Return an error message if nothing shows whether the cluster's directory was moved or copied, or else ""."""
     if subject.target is not DownTarget.CLUSTER:
         return ""
@@ -135,7 +137,7 @@ def _origin_problem(context: Context, subject: Found) -> str:
     return uncertain_origin_message(subject.directory, manifest) if origin is Origin.PROBABLY_MOVED else ""
 
 
-def _compose_advice(context: Context, subject: Found) -> str:
+def _compose_advice(context: Context, subject: DownSubject) -> str:
     """Return a warning if `docker compose up` in this directory would start on other volumes than the cluster's."""
     manifest = subject.record.manifest
     if subject.target is not DownTarget.CLUSTER or not subject.record.engines or not is_yaml(manifest.cluster_file):

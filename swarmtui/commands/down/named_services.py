@@ -16,9 +16,9 @@ from msgspec.structs import replace
 
 from swarmtui.commands.apply.orphans import remove_orphans
 from swarmtui.commands.down.deletion import delete_volumes, remove_volumes
-from swarmtui.commands.down.facts import Found, read_down_facts
+from swarmtui.commands.down.facts import DownSubject, read_down_facts
 from swarmtui.commands.down.option_steps import remove_images
-from swarmtui.commands.down.plan import DownFacts, DownOptions, DownTarget, Kept, Rules, down_refusal, why_kept
+from swarmtui.commands.down.plan import DownFacts, DownOptions, DownTarget, KeepReason, Rules, down_refusal, why_kept
 from swarmtui.commands.down.report import KEPT_REASONS, confirm_deletion
 from swarmtui.commands.down.rules import rules_of_services
 from swarmtui.commands.down.second_file import refuse_services_of_other_files
@@ -49,7 +49,7 @@ from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.normalize.services import ALL_PROFILES
 
 
-async def bring_down_services(context: Context, subject: Found, options: DownOptions) -> None:
+async def bring_down_services(context: Context, subject: DownSubject, options: DownOptions) -> None:
     if options.volumes:  # a service in an inactive profile can be named, or can share a volume
         project = replace(context.place.project, profiles=(ALL_PROFILES,))
         context = attrs.evolve(context, place=attrs.evolve(context.place, project=project))
@@ -81,7 +81,7 @@ async def bring_down_services(context: Context, subject: Found, options: DownOpt
         await remove_images(context, subject.directory, options)
 
 
-def _check_second_file(context: Context, subject: Found, names: Collection[str]) -> None:
+def _check_second_file(context: Context, subject: DownSubject, names: Collection[str]) -> None:
     manifest = subject.record.manifest
     selection = subject.selection or select_files_of(context, subject.directory)
     identity = read_identity(context, subject.directory, manifest, selection)
@@ -128,7 +128,7 @@ def _without_earlier_anonymous_volumes(facts: DownFacts, stored: Sequence[Servic
     )
 
 
-def _read_file(context: Context, subject: Found, names: Collection[str]) -> ClusterFile:
+def _read_file(context: Context, subject: DownSubject, names: Collection[str]) -> ClusterFile:
     """Read the command's files. Raises CommandFailed unless they have these services."""
     manifest = subject.record.manifest
     if subject.target in (DownTarget.COPY, DownTarget.ABANDONED):
@@ -146,7 +146,7 @@ def _read_file(context: Context, subject: Found, names: Collection[str]) -> Clus
     return file
 
 
-async def _stored_services(context: Context, subject: Found) -> list[Service]:
+async def _stored_services(context: Context, subject: DownSubject) -> list[Service]:
     if subject.target is not DownTarget.CLUSTER:
         return []
     records = await read_records(context, subject.directory)
@@ -156,7 +156,7 @@ async def _stored_services(context: Context, subject: Found) -> list[Service]:
 
 
 async def _remove_from_running(
-    context: Context, subject: Found, file: ClusterFile, facts: DownFacts, options: DownOptions
+    context: Context, subject: DownSubject, file: ClusterFile, facts: DownFacts, options: DownOptions
 ) -> None:
     all_services = (await fetch(context, "service", consistent=True)).services
     named_services = [service for service in all_services if service.name in options.services]
@@ -189,7 +189,7 @@ async def _wait_for_last_tasks(context: Context, names: Collection[str]) -> str:
     return ""
 
 
-async def _remove_from_stopped(context: Context, subject: Found, facts: DownFacts, options: DownOptions) -> None:
+async def _remove_from_stopped(context: Context, subject: DownSubject, facts: DownFacts, options: DownOptions) -> None:
     """Remove containers and volumes. The services' records stay, because only a running cluster can change them."""
     context.out.show(Note(f"{facts.name} is not running"))
     if subject.target is DownTarget.DELETED:
@@ -212,7 +212,7 @@ def _report_volumes(context: Context, facts: DownFacts, named_rules: Rules) -> N
         reason = why_kept(volume, facts.rules)
         if reason is None:
             context.out.show(Line(f"deleted volume {volume.name}"))
-        elif reason is Kept.UNUSED:
+        elif reason is KeepReason.UNUSED:
             context.out.show(Note(f"kept volume {volume.name}, which another service or file uses"))
         else:
             context.out.show(Note(f"kept volume {volume.name}, one of those {KEPT_REASONS[reason]}"))

@@ -72,7 +72,7 @@ class Rules:
         )
 
 
-class Kept(enum.Enum):
+class KeepReason(enum.Enum):
     """Why `down --volumes` keeps a volume."""
 
     CREATED_BY_COMPOSE = enum.auto()
@@ -83,21 +83,21 @@ class Kept(enum.Enum):
     UNKNOWN = enum.auto()  # the files cannot be read, so it may be PROTECTED or UNUSED
 
 
-def why_kept(volume: Volume, rules: Rules) -> Kept | None:
+def why_kept(volume: Volume, rules: Rules) -> KeepReason | None:
     """Return why `down --volumes` keeps the volume, or None if it deletes it."""
     if volume.is_recorded_as_protected or {volume.name, volume.key} & (rules.protected or set()):
-        return Kept.PROTECTED
+        return KeepReason.PROTECTED
     if volume.owner is not Owner.THIS_CLUSTER:
-        return Kept.CREATED_BY_COMPOSE if volume.owner is Owner.COMPOSE else Kept.PROTECTED
+        return KeepReason.CREATED_BY_COMPOSE if volume.owner is Owner.COMPOSE else KeepReason.PROTECTED
     if volume.is_of_moved_cluster:
-        return Kept.MOVED
+        return KeepReason.MOVED
     if volume.is_elsewhere and not rules.is_full_reset:
-        return Kept.ELSEWHERE
+        return KeepReason.ELSEWHERE
     if rules.protected is None:
         # A broken cluster.toml must not prevent a reset, but it may have made a container's named volume external.
         may_be_external = bool(volume.engine and volume.key)
-        return Kept.UNKNOWN if may_be_external or not rules.is_full_reset else None
-    return None if rules.uses(volume) or rules.is_full_reset else Kept.UNUSED
+        return KeepReason.UNKNOWN if may_be_external or not rules.is_full_reset else None
+    return None if rules.uses(volume) or rules.is_full_reset else KeepReason.UNUSED
 
 
 class DownOptions(Struct, frozen=True, kw_only=True):

@@ -11,8 +11,8 @@ from pathlib import Path
 import attrs
 import trio
 
-from swarmtui.commands.down.facts import Found
-from swarmtui.commands.down.plan import DownFacts, DownTarget, Kept, Volume, why_kept
+from swarmtui.commands.down.facts import DownSubject
+from swarmtui.commands.down.plan import DownFacts, DownTarget, KeepReason, Volume, why_kept
 from swarmtui.commands.down.unsaved_state import describe_unsaved_data
 from swarmtui.commands.down.volumes import engine_of_volumes
 from swarmtui.commands.framework.command import Context
@@ -26,12 +26,12 @@ SIZES_TIMEOUT_S = 10.0  # the engine measures all its volumes, not only ours
 FILES_MAX = 100_000  # files measured per volume; beyond that its size is shown as a lower bound
 _UNITS = ("B", "kB", "MB", "GB", "TB")
 KEPT_REASONS = {
-    Kept.CREATED_BY_COMPOSE: "that Docker Compose created",
-    Kept.PROTECTED: "that a file has declared `external` or given a `name`",
-    Kept.MOVED: "of an earlier .swarmtui that still exists, perhaps in the trash",
-    Kept.ELSEWHERE: "in another engine than this shell's",
-    Kept.UNUSED: "that these files and profiles do not use",
-    Kept.UNKNOWN: "of a project whose files cannot be read",
+    KeepReason.CREATED_BY_COMPOSE: "that Docker Compose created",
+    KeepReason.PROTECTED: "that a file has declared `external` or given a `name`",
+    KeepReason.MOVED: "of an earlier .swarmtui that still exists, perhaps in the trash",
+    KeepReason.ELSEWHERE: "in another engine than this shell's",
+    KeepReason.UNUSED: "that these files and profiles do not use",
+    KeepReason.UNKNOWN: "of a project whose files cannot be read",
 }
 
 
@@ -80,7 +80,7 @@ def _file_sizes(path: Path) -> Iterator[int]:
                 continue
 
 
-async def _measure(subject: Found, volumes: Sequence[Volume]) -> list[MeasuredVolume]:
+async def _measure(subject: DownSubject, volumes: Sequence[Volume]) -> list[MeasuredVolume]:
     sizes: dict[str, Mapping[str, int]] = {}
     for address in sorted({volume.engine for volume in volumes} - {""}):
         with trio.move_on_after(SIZES_TIMEOUT_S), suppress(CommandFailed):
@@ -100,7 +100,7 @@ def _name_with_engine(volume: Volume) -> str:
     return f"{volume.name} in {docker_host(volume.engine)}" if volume.is_elsewhere else volume.name
 
 
-async def confirm_deletion(context: Context, subject: Found, facts: DownFacts, *, is_confirmed: bool) -> None:
+async def confirm_deletion(context: Context, subject: DownSubject, facts: DownFacts, *, is_confirmed: bool) -> None:
     """List the volumes to be deleted. In a terminal, also list other unsaved data and ask for confirmation.
 
     Raises CommandFailed if the user declines.
@@ -120,7 +120,7 @@ async def confirm_deletion(context: Context, subject: Found, facts: DownFacts, *
         raise CommandFailed("nothing was changed")
 
 
-def describe_kept(kept_volumes: Mapping[Volume, Kept], directory: Path, *, are_found_again: bool) -> list[str]:
+def describe_kept(kept_volumes: Mapping[Volume, KeepReason], directory: Path, *, are_found_again: bool) -> list[str]:
     """Return a line for each reason, with the commands that delete those volumes."""
     unreachable = (docker_host(volume.engine) for volume in kept_volumes if not volume.name)
     lines = [f"kept any volumes in the engine at {address}, which is unreachable" for address in unreachable]
@@ -130,7 +130,7 @@ def describe_kept(kept_volumes: Mapping[Volume, Kept], directory: Path, *, are_f
             continue
         if not are_found_again:
             statement = f"kept the volumes {description}"
-        elif reason is Kept.ELSEWHERE:
+        elif reason is KeepReason.ELSEWHERE:
             statement = f"kept the volumes {description}, and the next `up` with that engine uses them again"
         else:
             statement = f"kept the volumes {description}, and the next `up` uses them again"

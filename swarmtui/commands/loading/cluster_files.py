@@ -32,10 +32,10 @@ from swarmtui.project.selection import select_services
 
 @attrs.frozen
 class Choice:
-    """The command-line options that select parts of a project. With `alone`, no dependencies are selected."""
+    """The command-line options that select parts of a project. With `no_deps`, no dependencies are selected."""
 
     services: tuple[str, ...] = ()
-    alone: bool = False
+    no_deps: bool = False
     is_stack: bool = False
     awaited: str = ""  # the service of --exit-code-from; its profiles are enabled too
     may_be_empty: bool = False  # whether every service may be in an inactive profile
@@ -44,15 +44,15 @@ class Choice:
 class ProjectTexts(Struct, frozen=True):
     """The texts and variables that a project is parsed from.
 
-    `notes` are warnings about `.env`. `read` collects the other files as they are read: env files, and the targets of
-    `include` and `extends`.
+    `notes` are warnings about `.env`. `read_paths` collects the other files as they are read: env files, and the
+    targets of `include` and `extends`.
     """
 
     files: Sequence[FileText]
     surroundings: ServiceInputs
     profiles: Sequence[str]
     notes: Sequence[str]
-    read: Sequence[Path] = ()
+    read_paths: Sequence[Path] = ()
 
     def to_command_error(self, error: InvalidClusterFile) -> CommandFailed:
         return to_command_error(error, "" if error.file else f"{self.files[0].name}: ")
@@ -175,7 +175,7 @@ def _select_services(file: ClusterFile, choice: Choice) -> ClusterFile:
     for name in choice.services:
         if name not in file.services:
             raise CommandFailed(f"no such service: {name}; {typo_hint(name, [*file.services, *file.others])}")
-    services = select_services(file.services, choice.services, choice.alone)
+    services = select_services(file.services, choice.services, choice.no_deps)
     unselected = [name for name in file.services if name not in services]
     return attrs.evolve(file, services=services, others=(*file.others, *unselected))
 

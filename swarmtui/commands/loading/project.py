@@ -258,7 +258,7 @@ def _with_files(
     place = context.place
     selection = project.selection
     assert selection is not None
-    choice = Choice(services=options.names, alone=options.no_deps, awaited=options.exit_code_from)
+    choice = Choice(services=options.names, no_deps=options.no_deps, awaited=options.exit_code_from)
     resolved = resolve_project(context, selection, options.profile)
     file = read_project_files(resolved, choice, name, options.managers, options.workers, cluster)
     is_resumed = place.selector is not None and not selection.is_named

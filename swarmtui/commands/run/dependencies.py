@@ -140,7 +140,7 @@ class _Dependencies:
         self._name = name
         self._directory = project.directory
         self._services = project.services
-        self._direct = tuple(
+        self._direct_dependencies = tuple(
             dependency for dependency in project.services[name].depends_on if dependency.service in project.services
         )
         self._advice = f"run it alone with: swarmtui run --no-deps {name}"
@@ -148,7 +148,7 @@ class _Dependencies:
     async def are_met(self) -> bool:
         """Whether all dependencies are ready and up to date, so that no `up` is needed."""
         machine = self._context.machine
-        names = self._all_dependency_names(self._direct)
+        names = self._all_dependency_names(self._direct_dependencies)
         if not names:
             return True
         if not machine.is_running(self._directory):
@@ -160,7 +160,11 @@ class _Dependencies:
             for service in tables.services
             if service.name in names and service.run_state is not RunState.LEFT_OUT
         ]
-        if len(deployed) < len(names) or self._unmet_dependencies(tables) or self._find_trouble(tables, self._direct):
+        if (
+            len(deployed) < len(names)
+            or self._unmet_dependencies(tables)
+            or self._find_trouble(tables, self._direct_dependencies)
+        ):
             return False
         if await self._any_differs_from_file(deployed):
             return False
@@ -182,12 +186,12 @@ class _Dependencies:
         return any(map(_is_outdated, decide_services(ApplyRequest(verb=Verb.RUN, file=file), facts)))
 
     async def start(self) -> None:
-        names = tuple(dependency.service for dependency in self._direct)
+        names = tuple(dependency.service for dependency in self._direct_dependencies)
         up_options = attrs.evolve(self._options, names=names, detach=True, wait_timeout=STALL_TIMEOUT_S, for_run=True)
         try:
             await bring_up(self._context, up_options)
         except SomeFailed:
-            if all(dependency.required for dependency in self._direct):
+            if all(dependency.required for dependency in self._direct_dependencies):
                 raise CommandFailed(f"the dependencies of {self._name} failed to start; {self._advice}") from None
 
     async def wait(self) -> None:
@@ -211,7 +215,7 @@ class _Dependencies:
 
     def _unmet_dependencies(self, tables: TableSnapshot) -> tuple[Dependency, ...]:
         lookup = make_lookup(tables.services, tables.tasks, tables.nodes, self._context.wall())
-        return unmet_dependencies(self._direct, lookup)
+        return unmet_dependencies(self._direct_dependencies, lookup)
 
     def _find_trouble(self, tables: TableSnapshot, dependencies: tuple[Dependency, ...]) -> str:
         """Return why one of the dependencies cannot become ready, or "" if all still can."""

@@ -56,14 +56,14 @@ class Restarts:
     def __init__(self, context: Context) -> None:
         self._context = context
         self._written: list[Service] = []
-        self._restarted: set[str] = set()  # the names of all that were ever in `_written`
+        self._restarted_names: set[str] = set()  # the names of all that were ever in `_written`
         self._postponed: dict[str, Service] = {}  # by name
-        self._ended: set[str] = set()  # the IDs of the services whose tasks had all ended before this command
+        self._ended_ids: set[str] = set()  # the services whose tasks had all ended before this command
 
     async def request(self, service: Service, view: TargetView) -> None:
         """Restart a service that is not stopped, now or in `wait`. `view` is from before this command's changes."""
         live_ids = {task.service_id for task in view.tasks if not task.status.state.is_terminal}
-        self._ended = {task.service_id for task in view.tasks} - live_ids
+        self._ended_ids = {task.service_id for task in view.tasks} - live_ids
         with as_command_errors():
             try:
                 refuse_unsafe_restart(view, service, self._context.wall())
@@ -75,7 +75,7 @@ class Restarts:
     async def _write(self, service: Service) -> None:
         spec = await spec_for_restart(self._context, service)
         self._written.append(await power.restart_service(self._context.cluster, service, spec))
-        self._restarted.add(service.name)
+        self._restarted_names.add(service.name)
         self._context.out.show(Line(service.name))
 
     async def wait(self) -> None:
@@ -100,14 +100,18 @@ class Restarts:
             await wait_for_changed_services(self._context, written)
             # The leader does not run an ended dependent again, so its last result says nothing about this restart.
             tables = await fetch(self._context, "service")
-            services = [service for service in tables.services if service.id not in self._ended]
+            services = [service for service in tables.services if service.id not in self._ended_ids]
             await wait_for_services(self._context, _restarted_dependents(written, services), until_updated=True)
 
     async def _wait_for_rerun_one_shots(self, names: Sequence[str]) -> None:
         """Wait for the migrations that these services need, because one that has just failed may fail again."""
         needed = {dependency.service for name in names for dependency in self._postponed[name].spec.depends_on}
         services = (await fetch(self._context, "service")).services
-        ids = [service.id for service in services if service.name in names or service.name in needed & self._restarted]
+        ids = [
+            service.id
+            for service in services
+            if service.name in names or service.name in needed & self._restarted_names
+        ]
         await wait_for_one_shots(self._context, ids, quiet=False)
 
 

@@ -150,7 +150,7 @@ def translate_project(context: Context, arguments: Arguments, *, to_deploy: bool
     ]
     notes = (*_implicit_override_notes(paths, requested_files), *texts.notes, *converted.notes)
     value_paths = (Path(source.file) for source in converted.sources if source.file)
-    read_paths = tuple(dict.fromkeys([*paths, *texts.read, *value_paths]))
+    read_paths = tuple(dict.fromkeys([*paths, *texts.read_paths, *value_paths]))
     return Translated(
         attrs.evolve(converted, notes=notes),
         read_paths,

@@ -41,7 +41,7 @@ class Reservations:
 
     def __init__(self, file: IO[bytes]) -> None:
         self._file = file
-        self._own: set[int] = set()
+        self._reserved_ports: set[int] = set()
 
     def reserve_range(self, count: int) -> int:
         """Reserve `count` consecutive free ports and return the first. Raises CommandFailed."""
@@ -63,13 +63,13 @@ class Reservations:
         return True
 
     def _try_lock_port(self, port: int) -> bool:
-        if port in self._own:
+        if port in self._reserved_ports:
             return False
         try:
             fcntl.lockf(self._file, fcntl.LOCK_EX | fcntl.LOCK_NB, 1, port)
         except (BlockingIOError, PermissionError):
             return False
-        self._own.add(port)
+        self._reserved_ports.add(port)
         return True
 
 

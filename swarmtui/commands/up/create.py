@@ -73,7 +73,7 @@ def _record_project(context: Context, options: UpOptions, project: LoadedProject
     directory = project.directory
     is_running = state is DirectoryState.RUNNING
     remember_project_files(context, options, project, is_new=not state.has_cluster)
-    _record_skipped_services(options, project, is_running, existed=state.has_cluster)
+    _record_skipped_services(options, project, is_running, had_cluster=state.has_cluster)
     update_run_marker(directory, for_run=options.for_run, is_new=not is_running)
     if project.file is not None:
         record_data_rules(directory, project.file)
@@ -88,7 +88,9 @@ def _record_project(context: Context, options: UpOptions, project: LoadedProject
     remember_cluster(directory, context.machine.manifest(directory), engines)
 
 
-def _record_skipped_services(options: UpOptions, project: LoadedProject, is_running: bool, *, existed: bool) -> None:
+def _record_skipped_services(
+    options: UpOptions, project: LoadedProject, is_running: bool, *, had_cluster: bool
+) -> None:
     """Record, for the cluster's next start, which services must stay stopped, and that the others wait for `up`.
 
     Services deleted from the file stay stopped, unless the cluster is running now or is being restored from a backup.
@@ -97,7 +99,7 @@ def _record_skipped_services(options: UpOptions, project: LoadedProject, is_runn
     unselected = file.others if file is not None and (options.names or not is_running) else ()
     lists_all_services = file is not None and bool(project.paths) and not is_running and not project.is_restore
     record_left_out(project.directory, unselected, (*project.services, *unselected) if lists_all_services else None)
-    record_holds_pending(project.directory, not is_running and (existed or project.copied is not None))
+    record_holds_pending(project.directory, not is_running and (had_cluster or project.copied is not None))
 
 
 def _create_cluster(context: Context, project: LoadedProject) -> None:

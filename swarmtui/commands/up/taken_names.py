@@ -35,7 +35,7 @@ async def claim_names(context: Context, project: LoadedProject, *, was_running: 
             if mount.external:
                 continue
             if manifest.uses_compose_names:
-                notes.extend(await _volume_notes(engine, mount, env, running=was_running))
+                notes.extend(await _volume_notes(engine, mount, env, is_running=was_running))
             notes.extend(await _other_compose_volume_notes(engine, mount, manifest, project))
         notes.extend(await _network_name_notes(engine, manifest, services))
         notes.extend(await _container_name_notes(engine, manifest, services))
@@ -68,13 +68,13 @@ def _describe_unused(unused_name: str, owner: Owner, used_name: str, mount: Moun
     return f"{problem}; to use {unused_name}, set it as the `name` of {mount.source} under the top-level `volumes`"
 
 
-async def _volume_notes(engine: Engine, mount: Mount, env: TaskEnvironment, *, running: bool) -> list[str]:
+async def _volume_notes(engine: Engine, mount: Mount, env: TaskEnvironment, *, is_running: bool) -> list[str]:
     """Warn if a volume lacks its Compose-style name, because a backup script may then save the wrong volume."""
     volume = await find_volume(engine, mount, env.manifest)
     usual_name = compose_name(mount.source, env.manifest)
-    if running and volume.owner is not None:
+    if is_running and volume.owner is not None:
         return []
-    if not running and volume.owner is None:  # two new clusters may compete for the name, so create the volume now
+    if not is_running and volume.owner is None:  # two new clusters may compete for the name, so create the volume now
         volume = await create_volume(engine, mount, engine_mount(mount, env), env)
     if volume.name == usual_name:
         return []

@@ -12,7 +12,7 @@ import trio
 
 from swarmtui.agent.containers.volumes import engine_mount, ensure_volumes, recheck_volumes
 from swarmtui.agent.task.environment import TaskEnvironment
-from swarmtui.commands.down.plan import Kept, Rules, why_kept
+from swarmtui.commands.down.plan import KeepReason, Rules, why_kept
 from swarmtui.commands.down.volumes import _engine_volumes
 from swarmtui.datadir.cluster_records import describe_cluster
 from swarmtui.engine.api import EngineRefused
@@ -101,7 +101,7 @@ async def mounted(
     return str(config["HostConfig"]["Mounts"][0]["Source"])
 
 
-async def after_reset(engine: Any, root: Path, manifest: Manifest) -> dict[str, Kept | None]:
+async def after_reset(engine: Any, root: Path, manifest: Manifest) -> dict[str, KeepReason | None]:
     """Return why a full reset keeps each of the cluster's volumes. None means that it is deleted."""
     volumes = await _engine_volumes(engine, describe_cluster(root / manifest.id, manifest), ())
     return {volume.name: why_kept(volume, Rules(is_full_reset=True)) for volume in volumes}
@@ -127,7 +127,9 @@ async def test_labels_decide_which_volume_is_mounted_and_deleted(
 ) -> None:
     engine: Any = FakeVolumeEngine() if labels is None else FakeVolumeEngine(shop_data=labels)
     assert await mounted(engine, tmp_path, manifest) == await mounted(engine, tmp_path, manifest) == expected
-    assert await after_reset(engine, tmp_path, manifest) == {expected: None if is_deleted else Kept.CREATED_BY_COMPOSE}
+    assert await after_reset(engine, tmp_path, manifest) == {
+        expected: None if is_deleted else KeepReason.CREATED_BY_COMPOSE
+    }
 
 
 async def test_a_cluster_keeps_its_volume_when_the_usual_name_becomes_free(tmp_path: Path) -> None:
@@ -148,7 +150,7 @@ async def test_a_volume_that_becomes_external_is_no_longer_deleted(tmp_path: Pat
     engine: Any = FakeVolumeEngine()
     await mounted(engine, tmp_path, NEW)
     await mounted(engine, tmp_path, NEW, attrs.evolve(DATA, source=USUAL, external=True))
-    assert await after_reset(engine, tmp_path, NEW) == {USUAL: Kept.PROTECTED}
+    assert await after_reset(engine, tmp_path, NEW) == {USUAL: KeepReason.PROTECTED}
 
 
 async def test_two_clusters_that_start_together_share_neither_volume_nor_network(tmp_path: Path) -> None:

@@ -15,7 +15,7 @@ def plan(wanted, stored=(), tasks=(), facts=None, verb=Verb.UP, others=(), **opt
     file = attrs.evolve(nodes_only_file("shop", 1, 0), services=services, others=others)
     tables = TableSnapshot(0, False, services=tuple(stored), tasks=tuple(tasks))
     return plan_apply(
-        ApplyRequest(verb=verb, file=file, **options), ApplyFacts(tables=tables, wanted=services, **facts or {})
+        ApplyRequest(verb=verb, file=file, **options), ApplyFacts(tables=tables, wanted_specs=services, **facts or {})
     )
 
 

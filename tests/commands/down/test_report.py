@@ -8,8 +8,8 @@ from unittest.mock import AsyncMock
 import pytest
 
 from swarmtui.commands.down import report
-from swarmtui.commands.down.facts import Found
-from swarmtui.commands.down.plan import DownFacts, DownTarget, Kept, Rules, Volume
+from swarmtui.commands.down.facts import DownSubject
+from swarmtui.commands.down.plan import DownFacts, DownTarget, KeepReason, Rules, Volume
 from swarmtui.commands.down.report import (
     MeasuredVolume,
     confirm_deletion,
@@ -65,7 +65,7 @@ async def test_deletion_asks_for_confirmation_only_in_a_terminal(
     volumes = tuple(Volume(name=name, key=name) for name in ("cache", "elsewhere", "pgdata"))
     rules = Rules(process_volumes=frozenset({"cache", "pgdata"}))
     found, facts = (
-        Found(DownTarget.CLUSTER, directory, None),
+        DownSubject(DownTarget.CLUSTER, directory, None),
         DownFacts(name="shop", target=DownTarget.CLUSTER, volumes=volumes, rules=rules),
     )
     if typed and not answer:
@@ -79,9 +79,9 @@ async def test_deletion_asks_for_confirmation_only_in_a_terminal(
 
 def test_each_kept_volume_is_listed_with_the_command_that_deletes_it() -> None:
     kept = {
-        Volume(name="shop_index", engine="e"): Kept.UNUSED,
-        Volume(name="mail"): Kept.UNUSED,
-        Volume(name="shop_data", engine="e"): Kept.CREATED_BY_COMPOSE,
+        Volume(name="shop_index", engine="e"): KeepReason.UNUSED,
+        Volume(name="mail"): KeepReason.UNUSED,
+        Volume(name="shop_data", engine="e"): KeepReason.CREATED_BY_COMPOSE,
     }
     composes, unused = describe_kept(kept, Path("/my shop/.swarmtui"), are_found_again=True)
     assert composes.endswith(
