@@ -55,7 +55,7 @@ async def test_shared_data_may_have_a_second_user(deploy, keys, allowed):
     assert await deploy("stack deploy -d shop", "postgres", keys, allowed) == ["shop_db", "shop_postgres"]
 
 
-async def test_a_stopped_old_self_does_not_start_with_all_services(deploy, run_command):
+async def test_start_skips_a_stopped_service_whose_data_a_renamed_one_uses(deploy, run_command):
     await deploy("stack deploy -d shop", "db", PROCESS)
     await run_command("stop")
     assert await deploy("stack deploy -d shop", "postgres", PROCESS) == ["shop_postgres"]
@@ -71,7 +71,7 @@ async def test_a_stopped_old_self_does_not_start_with_all_services(deploy, run_c
         ("image: box, volumes: ['./data:/data']", "image: box, volumes: ['./old/../data/:/data']", "./data"),
     ],
 )
-async def test_data_is_recognised_in_another_spelling(deploy, old, new, allowed):
+async def test_shared_data_is_recognised_in_another_spelling(deploy, old, new, allowed):
     await deploy("stack deploy -d shop", "db", old)
     with pytest.raises(CommandFailed, match="shop_db is not in the file, but still writes to"):
         await deploy("stack deploy -d shop", "postgres", new)
@@ -104,7 +104,7 @@ async def test_an_old_task_on_a_node_that_is_cut_off_still_writes(
     assert "shop_postgres" in await deploy("stack deploy -d shop", "postgres", keys)
 
 
-async def test_a_pruned_old_self_has_stopped_before_the_new_one_is_created(deploy, cluster, autojump_clock):
+async def test_a_pruned_service_stops_before_its_renamed_successor_is_created(deploy, cluster, autojump_clock):
     await deploy("stack deploy -d shop", "db", PROCESS)
     (task,) = cluster.store.tasks()
     async with trio.open_nursery() as nursery:

@@ -38,7 +38,7 @@ async def test_each_file_removes_only_its_own_services(apply, run_command, empty
 
 
 @pytest.mark.parametrize(("line", "file"), [("up -d", "compose.yaml"), ("stack deploy -d -c a.yaml", "a.yaml")])
-async def test_a_first_writer_counts_whichever_file_it_came_from(apply, line, file, autojump_clock):
+async def test_a_second_writer_is_refused_whichever_file_the_first_came_from(apply, line, file, autojump_clock):
     writes = "db $$SWARMTUI_VOLUME_DATA"
     await apply("up -d", "compose.yaml", "web")
     await apply(line, file, "db", command=writes)

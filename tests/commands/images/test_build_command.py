@@ -80,7 +80,9 @@ async def test_other_additional_contexts_are_not_copied(tmp_path: Path) -> None:
     assert f"--build-context=lib={tmp_path}/lib --build-context=db=docker-image://db" in (tmp_path / "call").read_text()
 
 
-async def test_a_checkout_does_not_use_the_image_of_another(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_a_checkout_does_not_use_an_image_that_another_has_built(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
     tag, main, branch = tmp_path / "tag", tmp_path / "main", tmp_path / "branch"
     script = f"case $1 in build) cat Dockerfile > {tag};; image) cat {tag};; *) false;; esac"

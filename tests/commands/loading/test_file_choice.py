@@ -61,7 +61,7 @@ async def test_a_plain_up_asks_on_a_terminal(run_command, up_again):
     assert not questions
 
 
-async def test_other_files_apply_once(run_command, up_again):
+async def test_files_named_with_f_apply_only_to_that_up(run_command, up_again):
     await run_command("up -d")
     assert await up_again("-f compose.yaml -f prod.yaml") == (PRODUCTION, [])
     assert await up_again() == (DEFAULT, [])

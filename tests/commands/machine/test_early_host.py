@@ -52,7 +52,7 @@ async def start(machine: Machine) -> int:
     return (await ensure_host(machine.layout.directory, command=dummy_host_command, limit_s=LIMIT_S)).pid
 
 
-async def test_it_serves_the_directory_and_is_found_by_it(machine: Machine, early: psutil.Process) -> None:
+async def test_an_early_host_serves_its_directory_and_can_be_found(machine: Machine, early: psutil.Process) -> None:
     assert await start(machine) == early.pid
     await machine.until_power("running")
     info = running_host(machine.layout.directory)
@@ -62,7 +62,7 @@ async def test_it_serves_the_directory_and_is_found_by_it(machine: Machine, earl
 
 
 @pytest.mark.slow
-async def test_it_is_killed_if_the_cluster_has_a_host(machine: Machine, early: psutil.Process) -> None:
+async def test_an_early_host_is_killed_if_the_cluster_has_a_host(machine: Machine, early: psutil.Process) -> None:
     with subprocess.Popen(dummy_host_command(machine.layout.directory)) as other:  # noqa: ASYNC220
         try:
             await until(lambda: running_host(machine.layout.directory), timeout_s=LIMIT_S)
@@ -72,7 +72,9 @@ async def test_it_is_killed_if_the_cluster_has_a_host(machine: Machine, early: p
             other.kill()
 
 
-async def test_it_is_killed_if_another_host_takes_the_lock_first(machine: Machine, early: psutil.Process) -> None:
+async def test_an_early_host_is_killed_if_another_host_takes_the_lock_first(
+    machine: Machine, early: psutil.Process
+) -> None:
     early.suspend()
     async with trio.open_nursery() as nursery:
         nursery.start_soon(start, machine)
@@ -83,14 +85,16 @@ async def test_it_is_killed_if_another_host_takes_the_lock_first(machine: Machin
 
 
 @pytest.mark.slow
-async def test_another_host_starts_if_it_was_killed(machine: Machine, early: psutil.Process) -> None:
+async def test_another_host_starts_if_the_early_host_was_killed(machine: Machine, early: psutil.Process) -> None:
     early.kill()
     await until(lambda: not alive(early.pid))
     assert await start(machine) != early.pid
 
 
 @pytest.mark.slow
-async def test_it_starts_nothing_after_the_command_has_stopped_waiting(machine: Machine, early: psutil.Process) -> None:
+async def test_an_early_host_starts_nothing_after_the_command_has_stopped_waiting(
+    machine: Machine, early: psutil.Process
+) -> None:
     early.suspend()
     async with trio.open_nursery() as nursery:
         nursery.start_soon(start, machine)
@@ -103,7 +107,7 @@ async def test_it_starts_nothing_after_the_command_has_stopped_waiting(machine: 
 
 
 @pytest.mark.slow
-async def test_an_error_in_its_imports_is_reported(machine: Machine, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_an_import_error_of_the_early_host_is_reported(machine: Machine, monkeypatch: pytest.MonkeyPatch) -> None:
     broken = "import sys; from swarmtui.host.main import main; main(sys.argv[1:], program='not_installed')"
     monkeypatch.setattr(
         "swarmtui.commands.machine.early_host.command", lambda _, *words: [sys.executable, "-c", broken, *words]
@@ -137,7 +141,7 @@ def test_nothing_is_left_of_an_up_that_ends_before_it_has_a_project(tmp_path: Pa
         ("", False, False),
     ],
 )
-def test_which_commands_start_one(
+def test_only_commands_that_may_start_a_host_get_an_early_one(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, line: str, in_stopped_project: bool, in_running_project: bool
 ) -> None:
     monkeypatch.chdir(tmp_path)

@@ -27,7 +27,7 @@ async def silence_notes(port: int, *published: PortConfig, state: TaskState = Ta
 
 
 @pytest.mark.parametrize("address", ["127.0.0.1", "::1"])
-async def test_a_task_is_silent_until_it_accepts(address: str) -> None:
+async def test_a_task_counts_as_silent_until_it_accepts_connections(address: str) -> None:
     try:
         listener, port = await listen(address)
     except OSError:

@@ -55,7 +55,7 @@ def test_a_port_is_chosen_from_a_range() -> None:
     assert numbers(up("8000-8009:80", long, errors={8001: errno.EADDRINUSE})) == [8000, 8002]
 
 
-def test_a_choice_is_kept_until_the_port_is_lost() -> None:
+def test_a_chosen_port_is_kept_until_another_program_takes_it() -> None:
     first = up("8080", "8080")
     assert up("8080", "8080", before=first, errors=dict.fromkeys(numbers(first), errno.EADDRINUSE)) == first
     assert numbers(up("8080", "8080", before=first, lost={30000})) == [8080, 30001]

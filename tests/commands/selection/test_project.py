@@ -88,7 +88,7 @@ def test_a_worktree_is_a_project_of_its_own_whatever_its_files_are_named(selecte
     assert selected(tree) == (["newdb"], None)
 
 
-def test_a_worktree_does_not_become_a_part_by_including_its_own_files(selected, shop):
+def test_a_worktree_that_includes_its_own_files_stays_a_separate_project(selected, shop):
     for base in (shop, shop / "tree"):
         write(base / "compose.yaml", "include: [api/compose.yaml]")
         project(base / "api", f"api-{base.name}")

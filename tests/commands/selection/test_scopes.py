@@ -74,7 +74,7 @@ def test_a_command_that_reads_or_adds_reaches_the_parent(shell, shop, words):
 
 
 @pytest.mark.parametrize("words", commands(Scope.PROJECT, Scope.FILES))
-def test_a_command_that_reads_the_project_means_the_nested_one(shell, shop, words):
+def test_a_command_that_reads_the_project_selects_the_nested_one(shell, shop, words):
     nested = project(shop / "e2e", "mock", more="nested_key: 1")
     assert "nested_key: unknown key" in shell(nested, line_of(words)).error
 
@@ -90,7 +90,7 @@ def test_a_command_that_reads_the_project_means_the_nested_one(shell, shop, word
         ("docker --serve", False),
     ],
 )
-def test_the_arguments_decide_for_commands_that_may_add_or_delete(shell, shop, line, reaches):
+def test_the_scope_of_a_command_that_may_add_or_delete_depends_on_its_arguments(shell, shop, line, reaches):
     assert shell(project(shop / "e2e", "mock"), line).used == (shop if reaches else None)
 
 

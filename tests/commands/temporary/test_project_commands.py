@@ -35,7 +35,7 @@ def temporary(cluster: FakeCluster, tmp_path) -> FakeCluster:
         ("stack deploy -d more", NAMED_NETWORK),
     ],
 )
-async def test_files_are_refused(run_command, temporary, tmp_path, line, file):
+async def test_a_temporary_cluster_refuses_project_files(run_command, temporary, tmp_path, line, file):
     (tmp_path / "compose.yaml").write_text(file)
     with pytest.raises(CommandFailed, match="shop-test is a temporary cluster"):
         await run_command(f"--cluster shop-test {line}")

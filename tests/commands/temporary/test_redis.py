@@ -69,7 +69,7 @@ def test_the_files_of_a_server_that_is_left_alone_are_listed(tmp_path: Path, lin
 
 
 @pytest.mark.parametrize("command", ["redis-server --port $PORT", ["sh", "-ec", "redis-server --port $PORT"]])
-def test_the_tasks_own_port_is_no_path(tmp_path: Path, command: object) -> None:
+def test_a_port_template_is_not_mistaken_for_a_path(tmp_path: Path, command: object) -> None:
     file = read(f"services: {{db: {{command: {json.dumps(command)}, ports: ['0:auto']}}}}")
     words = " ".join(container(with_own_redis_data(file, tmp_path, tmp_path), "db").args)
     assert words.endswith(f"redis-server --port {{{{.Task.Port}}}} --dir {tmp_path}/redis-db")

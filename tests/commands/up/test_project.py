@@ -129,7 +129,7 @@ async def test_no_deps_keeps_the_dependencies_but_neither_starts_nor_awaits_them
 
 
 @pytest.mark.parametrize("words", ["up -d", "up -d --no-deps db web"])
-async def test_no_deps_is_not_a_version_of_the_service(run_command, empty, tmp_path, autojump_clock, words):
+async def test_no_deps_causes_no_update_at_the_next_up(run_command, empty, tmp_path, autojump_clock, words):
     (tmp_path / "compose.yaml").write_text(COMPOSE)
     await run_command("up -d")
     first = empty.cluster.service("web").spec

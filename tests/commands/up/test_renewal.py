@@ -49,7 +49,9 @@ async def test_a_change_that_is_not_accepted_renews_nothing(cluster, run_command
 
 @pytest.mark.parametrize(("command", "with_volumes"), COMMANDS.items())
 @pytest.mark.parametrize("before", ["unchanged", "edited", "left out"])
-async def test_the_tokens_come_with_the_first_change(cluster, run_command, tmp_path, command, with_volumes, before):
+async def test_renewal_tokens_are_written_in_the_same_transaction(
+    cluster, run_command, tmp_path, command, with_volumes, before
+):
     if before == "edited":
         (tmp_path / "compose.yaml").write_text("services: {db: {image: postgres, environment: [A=1]}}")
     elif before == "left out":
