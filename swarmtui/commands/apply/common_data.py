@@ -25,9 +25,8 @@ async def find_common_data(
 ) -> list[SecondWriter]:
     """Return what the service would begin to share with `old`. `present` is how it runs now, if it does."""
     new = service.task_template
-    old_volume_keys = (
-        _process_volumes(old).keys() - _process_volumes(present).keys() - {*map(volume_variable, shared.allowed)}
-    )
+    allowed_keys = set(map(volume_variable, shared.allowed))
+    old_volume_keys = _process_volumes(old).keys() - _process_volumes(present).keys() - allowed_keys
     second_writers = [
         SecondWriter(service.name, "volume", name, is_database=True)
         for key, name in _process_volumes(new).items()

@@ -16,6 +16,7 @@ from swarmtui.objects.specs import ReplicatedMode, replicas_of
 
 
 def describe_write(decision: ServiceDecision) -> Iterator[Item]:
+    """Yield the lines that report a service that was just written."""
     action = decision.action
     if decision.stored is not None and decision.stored.schedule and action is not Action.UPDATE:
         action = Action.UPDATE if decision.run_again.image_id else Action.LEAVE  # nothing runs until its next time

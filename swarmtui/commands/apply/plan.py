@@ -253,9 +253,8 @@ def _preparation(request: ApplyRequest, facts: ApplyFacts, removed_orphans: Sequ
     for group in reversed(starting_order(facts.left_while_down, facts.tables.services)):
         steps += [LeaveOut(service, waits=True) for service in group if not service.stopped]
     if removed_orphans:
-        steps.append(
-            RemoveOrphans(removed_orphans, waits=request.verb is not Verb.DEPLOY)
-        )  # as in Compose and in Docker
+        waits = request.verb is not Verb.DEPLOY  # as in Compose and in Docker
+        steps.append(RemoveOrphans(removed_orphans, waits=waits))
     steps += facts.old_tasks
     # A `start` of all services must not bring an orphan back on a database that has a new writer.
     for shared in facts.orphan_data:

@@ -27,7 +27,7 @@ class PortMove(Struct, frozen=True):
     taker: str
 
     def apply(self, owner: Service) -> Service:
-        """Remove the port from `file_spec` too, so that `up` does not see a manual change."""
+        """Return the owner without the port. It leaves `file_spec` too, so that `up` does not see a manual change."""
         file_spec = owner.file_spec and self._without_port(owner.file_spec)
         return attrs.evolve(owner, spec=self._without_port(owner.spec), file_spec=file_spec)
 

@@ -42,10 +42,9 @@ async def delete_data(
             if reason := why_kept(volume, rules):
                 kept_volumes[volume] = reason
         await _remove_from_engines(record, [volume for volume in volumes if volume not in kept_volumes])
-        # The record of a deleted cluster may be older than its first tag.
-        engines_with_tags = (
-            record.image_engines if target is DownTarget.CLUSTER else {*record.engines, *record.image_engines}
-        )
+        engines_with_tags: Collection[str] = record.image_engines
+        if target is not DownTarget.CLUSTER:  # the record of a deleted cluster may be older than its first tag
+            engines_with_tags = {*record.engines, *record.image_engines}
         await remove_pin_tags(context, engines_with_tags, record.manifest)
 
         own_volumes = {}

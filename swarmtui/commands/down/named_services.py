@@ -94,9 +94,8 @@ def only_of_services(
 ) -> Rules:
     """Narrow the rules to the volumes that only the named services use. `all_specs` may have a service twice."""
     other_specs = [spec for spec in all_specs if spec.name not in named_specs]
-    for (
-        spec
-    ) in other_specs:  # The list grows during the loop, because `volumes_from` shares all of a service's volumes.
+    # The list grows during the loop, because `volumes_from` shares all of a service's volumes.
+    for spec in other_specs:
         owners = volume_owners(spec.task_template.container_spec.engine_options)
         other_specs += [owner for owner in all_specs if owner.name in owners and owner not in other_specs]
     named_rules = rules_of_services(named_specs, directory)

@@ -38,9 +38,9 @@ class DockerIgnore:
 
     def should_enter(self, directory: str) -> bool:
         """Whether the classic builder enters the directory: it is not ignored, or a `!` pattern starts with it."""
-        return not self.ignores(directory) or any(
-            f"{pattern}/".startswith(f"{directory}/") for pattern in self._exceptions
-        )
+        if not self.ignores(directory):
+            return True
+        return any(f"{pattern}/".startswith(f"{directory}/") for pattern in self._exceptions)
 
     def ignores_all_below(self, directory: str) -> bool:
         """Whether no builder takes anything from the directory. BuildKit also follows `!` patterns with wildcards."""

@@ -235,9 +235,8 @@ def _with_mounted_directories(file: ClusterFile, project: Path) -> ClusterFile:
 
 def _with_mounts(spec: ServiceSpec, directories: Mapping[tuple[str, str], str]) -> ServiceSpec:
     container = spec.task_template.container_spec
-    taken_targets = {
-        mount.target.rstrip("/") for mount in container.mounts
-    }  # in Compose, a volume at the same target wins
+    # In Compose, a volume at the same target wins.
+    taken_targets = {mount.target.rstrip("/") for mount in container.mounts}
     mounts = []
     for kind, reference in references_of(container):
         if (kind, reference.name) not in directories:

@@ -35,7 +35,8 @@ def load_with_chosen_files(context: Context, options: UpOptions) -> LoadedProjec
     start = context.place.start
     if selection is None or selection.is_named or selection.defaults in ((), selection.files):
         return project
-    if options.for_run or project.copied is not None or (project.identity and project.identity.other_name):
+    names_other_project = project.identity is not None and project.identity.other_name is not None
+    if options.for_run or project.copied is not None or names_other_project:
         return project
     kept_files = describe_files(selection.files, start)
     default_files = describe_files(selection.defaults, start)

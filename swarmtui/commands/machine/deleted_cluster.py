@@ -39,13 +39,11 @@ async def wait_until_ended(context: Context, record: ClusterRecord, directory: P
 
 def _has_host(directories: Collection[Path]) -> bool:
     """Whether a host still serves one of these paths, although no cluster is there."""
-    served_directories = (
-        parse_host_directory(process.info["cmdline"] or []) for process in psutil.process_iter(["cmdline"])
-    )
-    return any(
-        directory is not None and directory in directories and not has_manifest(directory)
-        for directory in served_directories
-    )
+    for process in psutil.process_iter(["cmdline"]):
+        directory = parse_host_directory(process.info["cmdline"] or [])
+        if directory is not None and directory in directories and not has_manifest(directory):
+            return True
+    return False
 
 
 async def _has_one_off_container(address: str, cluster_id: str) -> bool:

@@ -94,7 +94,8 @@ def service_line(
     pulling_task = None if quiet_pull else next(filter(_is_pulling, wanted_tasks), None)
     if pulling_task:
         return ProgressLine(name, SlotMark.MOVING, "pulling", detail_of(pulling_task.status))
-    if any(wait_reason == task.status.message for task in tasks if _is_pulling(task) or _has_plain_message(task)):
+    unhelpful_messages = {task.status.message for task in tasks if _is_pulling(task) or _has_plain_message(task)}
+    if wait_reason in unhelpful_messages:
         wait_reason = ""
     if wait_reason and all(task.desired_state is TaskState.READY or waits_for_volume(task) for task in wanted_tasks):
         return ProgressLine(name, SlotMark.WAITING, "waiting", wait_reason.removeprefix("waits "))

@@ -120,9 +120,8 @@ def task_networks(task: TaskSpec, manifest: Manifest) -> Iterator[Network]:
 
 def service_using(network: Network, services: Iterable[Service], manifest: Manifest) -> Service | None:
     for service in services:
-        if any(
-            used_network.name == network.name for used_network in task_networks(service.spec.task_template, manifest)
-        ):
+        used_networks = task_networks(service.spec.task_template, manifest)
+        if any(used_network.name == network.name for used_network in used_networks):
             return service
     return None
 

@@ -26,9 +26,8 @@ async def with_cluster_networks(
     attachments = (
         attachment for service in services.values() for attachment in service.task_template.container_spec.networks
     )
-    external_names = {attachment.network.name for attachment in attachments if attachment.network.external} - set(
-        BUILT_IN_NETWORKS
-    )
+    external_names = {attachment.network.name for attachment in attachments if attachment.network.external}
+    external_names -= set(BUILT_IN_NETWORKS)
     if not external_names:
         return services
     from swarmtui.commands.resources.declared_volumes import ask_engine  # loads an HTTP client

@@ -160,11 +160,9 @@ class _Dependencies:
             for service in tables.services
             if service.name in names and service.run_state is not RunState.LEFT_OUT
         ]
-        if (
-            len(deployed) < len(names)
-            or self._unmet_dependencies(tables)
-            or self._find_trouble(tables, self._direct_dependencies)
-        ):
+        if len(deployed) < len(names):
+            return False
+        if self._unmet_dependencies(tables) or self._find_trouble(tables, self._direct_dependencies):
             return False
         if await self._any_differs_from_file(deployed):
             return False

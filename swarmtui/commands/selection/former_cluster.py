@@ -40,8 +40,7 @@ def choose_former_cluster(
                 return record
             continue
         names = {directory, *(path.name for path in cluster.project_directories)}  # the directory may have been renamed
-        if any(
-            cluster.name == cluster_name_for(name) or cluster.compose_project == compose_name(name) for name in names
-        ):
-            return record
+        for name in names:
+            if cluster.name == cluster_name_for(name) or cluster.compose_project == compose_name(name):
+                return record
     return None

@@ -143,7 +143,8 @@ def read_identity(
     is_named = bool(options.name) and options.name in (cluster.name, cluster.compose_project)
     is_task = bool(context.place.selector) and directory.name != DIRECTORY_NAME  # its credentials have no project
     names_files = bool(options.paths) or (selection is not None and selection.is_named)
-    if is_task or (not names_files and (is_selected or is_named)):
+    selects_only_cluster = not names_files and (is_selected or is_named)
+    if is_task or selects_only_cluster:
         return ProjectIdentity(cluster=cluster.name, base=base)
     selection = files_in_compose(context, selection or select_files_of(context, directory), cluster)
     stated = None if is_selected else stated_name(context, selection, cluster)

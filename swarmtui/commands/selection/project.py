@@ -273,10 +273,9 @@ class _Selector:
             directory = self._explicit_project_directory() / DIRECTORY_NAME
             discovery.check_trusted(directory)
             if not discovery.holds_cluster(directory) or not self._matches_project_name(directory):
-                problem = (
-                    f"no cluster named {name} in {directory.parent}" if name else f"no cluster in {directory.parent}"
-                )
-                raise self._no_such_name(problem, directory)
+                if name:
+                    raise self._no_such_name(f"no cluster named {name} in {directory.parent}", directory)
+                raise self._no_such_name(f"no cluster in {directory.parent}", directory)
             return directory
         start = self._surroundings.search_start()
         nearest = discovery.nearest_cluster(start)  # first, as a copied cluster shares its name

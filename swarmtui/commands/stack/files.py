@@ -113,6 +113,7 @@ def show_docker_stack_file(context: Context, arguments: Arguments) -> None:
 
 
 def translate_project(context: Context, arguments: Arguments, *, to_deploy: bool = False) -> Translated:
+    """Read the selected files and convert them for Docker Swarm. Raises CommandFailed."""
     resolved = _select_files(context, arguments)
     paths = resolved.paths
     directory = paths[0].parent
