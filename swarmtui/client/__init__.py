@@ -90,7 +90,7 @@ __all__ = [
     "start",
 ]
 
-_HOMES = {
+_DEFINING_MODULES = {
     "Cluster": "cluster",
     "BlockingCluster": "blocking",
     "connect": "connection",
@@ -108,5 +108,5 @@ _HOMES = {
 def __getattr__(name: str) -> Any:
     if name not in __all__:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    value = globals()[name] = getattr(import_module(f"{__name__}.{_HOMES.get(name, 'errors')}"), name)
+    value = globals()[name] = getattr(import_module(f"{__name__}.{_DEFINING_MODULES.get(name, 'errors')}"), name)
     return value

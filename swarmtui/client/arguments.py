@@ -5,19 +5,19 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 
-def wrong_type(what: str, wanted: str, value: object) -> TypeError:
-    return TypeError(f"{what} must be {wanted}, not {type(value).__name__}")
+def wrong_type(argument_name: str, expected_type: str, value: object) -> TypeError:
+    return TypeError(f"{argument_name} must be {expected_type}, not {type(value).__name__}")
 
 
-def as_text(what: str, value: object) -> str:
+def as_text(argument_name: str, value: object) -> str:
     if not isinstance(value, str):
-        raise wrong_type(what, "str", value)
+        raise wrong_type(argument_name, "str", value)
     return value
 
 
-def as_number(what: str, value: object) -> float:
+def as_number(argument_name: str, value: object) -> float:
     if not isinstance(value, int | float):
-        raise wrong_type(what, "a number", value)
+        raise wrong_type(argument_name, "a number", value)
     return float(value)
 
 
@@ -31,8 +31,8 @@ def as_bytes(value: object) -> bytes:
     raise wrong_type("value", "bytes or str", value)
 
 
-def as_names(what: str, names: Sequence[str]) -> tuple[str, ...]:
+def as_names(argument_name: str, names: Sequence[str]) -> tuple[str, ...]:
     """Return the names as a tuple. Reject a single string, which type checkers accept as a sequence of strings."""
     if isinstance(names, str):
-        raise wrong_type(what, "a list of names", names)
+        raise wrong_type(argument_name, "a list of names", names)
     return tuple(names)

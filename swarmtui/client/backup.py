@@ -71,8 +71,8 @@ async def _no_quorum_error(state: ReplicatedState) -> ClientError:
     """Return the error for a backup that no quorum confirmed, which suggests --stale."""
     quorum = (await state.status()).quorum
     if quorum.known and quorum.reachable < quorum.needed:
-        instead = "save the most up-to-date manager's state with --stale"
-        return NoQuorum(quorum.reachable, quorum.needed, quorum.voters, instead=instead)
+        alternative = "save the most up-to-date manager's state with --stale"
+        return NoQuorum(quorum.reachable, quorum.needed, quorum.voters, instead=alternative)
     return NoLeader("no quorum has confirmed the state yet; try again, or save one manager's state with --stale")
 
 

@@ -66,13 +66,13 @@ class _BlockingBridge:
 
     @contextmanager
     def lock(self, context: AbstractAsyncContextManager[Fence]) -> Iterator[Fence]:
-        lost, held = threading.Event(), self._locks.held
+        lost, held_locks = threading.Event(), self._locks.held
         hold = self.thread.hold(context, lost.set)
         try:
-            held[lost] = hold.entered.result()
-            yield held[lost]
+            held_locks[lost] = hold.entered.result()
+            yield held_locks[lost]
         finally:
-            held.pop(lost, None)
+            held_locks.pop(lost, None)
             hold.release()
             error = hold.job.done.exception() if self.thread.is_usable else None
         if error is not None:

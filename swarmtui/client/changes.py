@@ -41,10 +41,12 @@ async def change_service(
         except Conflict as error:
             conflict = error
             records = (await read_consistent(cluster.records, current.TABLE)).records
-            now = next((one for one in records if isinstance(one, Service) and one.id == current.id), None)
-            if now is None or (require_same_spec and now.spec_version != current.spec_version):
+            latest = next(
+                (stored for stored in records if isinstance(stored, Service) and stored.id == current.id), None
+            )
+            if latest is None or (require_same_spec and latest.spec_version != current.spec_version):
                 raise
-            current = now
+            current = latest
     raise conflict
 
 
@@ -58,8 +60,8 @@ async def roll_back(cluster: ChangeCalls, current: Service) -> Service:
 async def resume_update(cluster: ChangeCalls, current: Service) -> None:
     """Resume the service's update if it is paused."""
     if apply_resume(current) is not current:
-        now = await read_consistent(cluster.records, current.TABLE)
-        await change_service(cluster, current, lambda service: apply_resume(service, now.index))
+        read = await read_consistent(cluster.records, current.TABLE)
+        await change_service(cluster, current, lambda service: apply_resume(service, read.index))
 
 
 def update_operation(current: Record, record: Record) -> Update:
@@ -91,8 +93,10 @@ async def change_spec(
         except Conflict as error:
             conflict = error
             records = (await read_consistent(cluster.records, current.TABLE)).records
-            now = next((one for one in records if isinstance(one, type(current)) and one.id == current.id), None)
-            if now is None or find_conflicts(current.spec, spec, now.spec):
+            latest = next(
+                (stored for stored in records if isinstance(stored, type(current)) and stored.id == current.id), None
+            )
+            if latest is None or find_conflicts(current.spec, spec, latest.spec):
                 raise
-            current = now
+            current = latest
     raise conflict

@@ -65,9 +65,9 @@ class UntrustedCluster(NoCluster):
     """A cluster's directory belongs to another user, or others may write to it."""
 
     def __init__(self, directory: Path) -> None:
-        found, quoted = directory.stat(), shlex.quote(str(directory))
-        if found.st_uid != os.getuid():
-            fault = f"belongs to {directory_identity.user_name(found.st_uid)}, not to you"
+        stat, quoted = directory.stat(), shlex.quote(str(directory))
+        if stat.st_uid != os.getuid():
+            fault = f"belongs to {directory_identity.user_name(stat.st_uid)}, not to you"
             repair = f"sudo chown -R {os.getuid()}:{os.getgid()} {quoted} && chmod -R go-rwx {quoted}"
         else:
             fault, repair = "is writable by other users", f"chmod -R go-rwx {quoted}"
@@ -104,10 +104,10 @@ def find_copy_source(directory: Path) -> Path | None:
 
 
 def uncertain_origin_message(directory: Path, manifest: Manifest) -> str:
-    moved, copied = (shlex.quote(str(directory / name)) for name in (MOVED_NAME, COPIED_NAME))
+    moved_marker, copied_marker = (shlex.quote(str(directory / name)) for name in (MOVED_NAME, COPIED_NAME))
     return (
         f"cannot tell whether {directory.parent} was moved or copied from {Path(manifest.home).parent}; "
-        f"if it was moved, and the volumes are its own: touch {moved}; if it is a copy: touch {copied}"
+        f"if it was moved, and the volumes are its own: touch {moved_marker}; if it is a copy: touch {copied_marker}"
     )
 
 
@@ -127,16 +127,16 @@ def find_cluster(
 
     With `stopped_default`, the default cluster is found even if it is not running.
     """
-    found = _find_cluster_directory(selector, start, stopped_default)
-    original = find_copy_source(found)
+    directory = _find_cluster_directory(selector, start, stopped_default)
+    original = find_copy_source(directory)
     if original is not None:
-        raise CopiedCluster(found, original)
-    return found
+        raise CopiedCluster(directory, original)
+    return directory
 
 
 def _find_cluster_directory(selector: str | Path | None, start: Path | None, stopped_default: bool) -> Path:
-    if chosen := selector or os.environ.get(CLUSTER_VARIABLE):
-        return _find_selected(str(chosen), start or Path())
+    if selection := selector or os.environ.get(CLUSTER_VARIABLE):
+        return _find_selected(str(selection), start or Path())
     try:
         start = (start or Path()).resolve()
     except FileNotFoundError:
@@ -151,38 +151,38 @@ def _find_cluster_directory(selector: str | Path | None, start: Path | None, sto
 
 
 def _no_cluster_message() -> str:
-    running = [found for found in list_clusters() if found.running]
+    running = [cluster for cluster in list_clusters() if cluster.running]
     if not running:
         return "no cluster here, and none is running; start one with swarmtui up"
     if len(running) == 1:
         (only,) = running
         where, selector = only.directory.parent, shlex.quote(_selector_for(only, running))
         return f"no cluster here; {only.name} is running in {where}: select it with --cluster {selector}"
-    names = ", ".join(_selector_for(found, running) for found in running)
+    names = ", ".join(_selector_for(cluster, running) for cluster in running)
     return f"no cluster here; {names} are running: select one with --cluster"
 
 
 def _selector_for(cluster: FoundCluster, running: list[FoundCluster]) -> str:
     """Return the `--cluster` value that selects this cluster: its name if that is unique, otherwise its directory."""
-    is_named_alone = [other.name for other in running].count(cluster.name) == 1
-    return cluster.name if is_named_alone else str(cluster.directory.parent)
+    has_unique_name = [other.name for other in running].count(cluster.name) == 1
+    return cluster.name if has_unique_name else str(cluster.directory.parent)
 
 
-def _find_selected(chosen: str, start: Path) -> Path:
-    path = (start / chosen).expanduser()
+def _find_selected(selection: str, start: Path) -> Path:
+    path = (start / selection).expanduser()
     for directory in (path, path / DIRECTORY_NAME):
         if holds_cluster(directory):
             return directory.resolve()
     if os.path.isdir(closed := path / DIRECTORY_NAME):
         check_trusted(closed)  # it may be unreadable because it belongs to another user
-    named = [found for found in list_clusters() if found.name == chosen]
-    running = [found for found in named if found.running] or named
+    named = [cluster for cluster in list_clusters() if cluster.name == selection]
+    running = [cluster for cluster in named if cluster.running] or named
     if len(running) == 1:
         return running[0].directory
     if running:
-        where = ", ".join(str(found.directory.parent) for found in running)
-        raise NoCluster(f"{len(running)} clusters are called {chosen}: specify a directory instead ({where})")
-    raise NoCluster(f"no cluster {chosen!r}: expected a cluster's directory or a name from swarmtui ls")
+        directories = ", ".join(str(cluster.directory.parent) for cluster in running)
+        raise NoCluster(f"{len(running)} clusters are called {selection}: specify a directory instead ({directories})")
+    raise NoCluster(f"no cluster {selection!r}: expected a cluster's directory or a name from swarmtui ls")
 
 
 def nearest_cluster(start: Path) -> Path | None:
@@ -269,7 +269,7 @@ def _registrations() -> dict[Path, Path | None]:
 
 def list_clusters() -> list[FoundCluster]:
     """Return the registered clusters, sorted by name. Delete the registrations of those that no longer exist."""
-    found: list[FoundCluster] = []
+    clusters: list[FoundCluster] = []
     for registration, directory in _registrations().items():
         if directory is None:
             registration.unlink(missing_ok=True)
@@ -284,6 +284,6 @@ def list_clusters() -> list[FoundCluster]:
         if manifest.id != registration.stem:  # the cluster was deleted, and another one now uses its directory
             registration.unlink(missing_ok=True)
             continue
-        running = running_host(directory) is not None
-        found.append(FoundCluster(manifest.name, manifest.id, directory, running, len(manifest.nodes)))
-    return sorted(found, key=lambda cluster: (cluster.name, str(cluster.directory)))
+        is_running = running_host(directory) is not None
+        clusters.append(FoundCluster(manifest.name, manifest.id, directory, is_running, len(manifest.nodes)))
+    return sorted(clusters, key=lambda cluster: (cluster.name, str(cluster.directory)))

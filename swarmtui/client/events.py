@@ -47,12 +47,12 @@ async def merged_events(
     if not follow or end <= began:
         return
     # Events are in order, so this keeps each source's highest sequence number.
-    last = {_event_source(cluster, event): event.seq for event in buffered}
+    last_seqs = {_event_source(cluster, event): event.seq for event in buffered}
     # Remember the journalled events, because a node that answers late may send them again.
     seen = {(event.node, event.seq, event.time) for event in journalled}
     send, receive = trio.open_memory_channel[Event](BUFFER_EVENTS)
     scope = trio.CancelScope()
-    cluster.nursery.start_soon(_follow_all_sources, cluster, last, since or began, send, scope)
+    cluster.nursery.start_soon(_follow_all_sources, cluster, last_seqs, since or began, send, scope)
     deadline = max(end, time.time()) + LATE_S  # fetching the past events may have lasted beyond `end`
     try:
         while (live := await _next_event_before(receive, deadline)) is not None:
@@ -73,7 +73,7 @@ async def _next_event_before(receive: trio.MemoryReceiveChannel[Event], end: flo
 
 async def _follow_all_sources(
     cluster: NodeConnections,
-    last: dict[str, int],
+    last_seqs: dict[str, int],
     since: float,
     send: trio.MemorySendChannel[Event],
     scope: trio.CancelScope,
@@ -90,7 +90,7 @@ async def _follow_all_sources(
                     if source not in followed:
                         followed[source] = trio.CancelScope()
                         nursery.start_soon(
-                            _follow_source, cluster, source, last.pop(source, None), since, send, followed[source]
+                            _follow_source, cluster, source, last_seqs.pop(source, None), since, send, followed[source]
                         )
                 await trio.sleep(SOURCES_POLL_INTERVAL_S)
             nursery.cancel_scope.cancel()
@@ -143,8 +143,8 @@ async def _journalled_events(cluster: NodeConnections, buffered: list[Event]) ->
         return []  # the host did not answer just now, so do not wait for its journals
     journalled: list[Event] = []
     for source, journal in (await fetch_journals(cluster.host, cluster.manifest, events_only=True)).items():
-        first = oldest.get(source)
-        journalled += [event for _, event in journal if first is None or event.time < first.time]
+        oldest_buffered = oldest.get(source)
+        journalled += [event for _, event in journal if oldest_buffered is None or event.time < oldest_buffered.time]
     return journalled
 
 
@@ -172,10 +172,10 @@ async def _follow_source(
     with scope:
         while True:
             try:
-                now = await _process_identity(cluster, source)
-                if process not in (None, now):
+                current_process = await _process_identity(cluster, source)
+                if process not in (None, current_process):
                     seq = 0
-                process = now
+                process = current_process
                 if seq is None:
                     async for answer in _observe_source(cluster, source, -1, follow=False):
                         if isinstance(answer, Event):

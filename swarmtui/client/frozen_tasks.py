@@ -28,8 +28,8 @@ async def find_frozen_tasks(directory: Path, cluster_id: str, tasks: Iterable[Ta
 
     `strict` adds those with a stopped child, and those that have ended. The caller must see the tasks' processes.
     """
-    running = [one for one in tasks if TaskState.STARTING <= one.status.state <= TaskState.RUNNING]
-    running = [one for one in running if not is_paused(one)]
+    running = [task for task in tasks if TaskState.STARTING <= task.status.state <= TaskState.RUNNING]
+    running = [task for task in running if not is_paused(task)]
     containers = [task for task in running if task.status.container_id]
     states = await _container_states(directory, cluster_id) if containers else None
     stopped = processes = [task for task in running if task.status.pid and not task.status.container_id]
@@ -46,9 +46,9 @@ async def find_frozen_tasks(directory: Path, cluster_id: str, tasks: Iterable[Ta
 def _is_stopped(pid: int, *, with_children: bool) -> bool:
     with suppress(*UNREADABLE):
         process = psutil.Process(pid)
-        for one in (process, *(process.children(recursive=True) if with_children else ())):
+        for member in (process, *(process.children(recursive=True) if with_children else ())):
             with suppress(*UNREADABLE):
-                if one.status() == psutil.STATUS_STOPPED:
+                if member.status() == psutil.STATUS_STOPPED:
                     return True
     return False
 
@@ -68,6 +68,9 @@ async def _container_states(directory: Path, cluster_id: str) -> dict[str, str] 
     with trio.move_on_after(ENGINE_TIMEOUT_S), suppress(EngineAway, EngineRefused):
         for address in node_engines(directory):
             async with aclosing(Engine(address)) as engine:
-                states |= {one["Id"]: one["State"] for one in await engine.list_containers({CLUSTER: cluster_id})}
+                states |= {
+                    container["Id"]: container["State"]
+                    for container in await engine.list_containers({CLUSTER: cluster_id})
+                }
         return states
     return None

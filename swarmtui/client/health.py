@@ -40,14 +40,14 @@ async def wait_healthy(state: ReplicatedState, names: Collection[str], timeout_s
     with trio.move_on_after(timeout_s):
         while True:
             try:
-                found = await _find_unhealthy(state, names)
+                reasons_by_service = await _find_unhealthy(state, names)
             except (NoHost, NoCluster):
                 raise
             except TryAgain as error:
                 reasons = [str(error)]
             else:
-                reasons, unhealthy = list(found.values()), list(found)
-                if not found:
+                reasons, unhealthy = list(reasons_by_service.values()), list(reasons_by_service)
+                if not reasons_by_service:
                     await wait_for_procfile_servers(Tasks(state), names)
                     break
             await trio.sleep(POLL_INTERVAL_S)
@@ -82,23 +82,23 @@ async def _find_unhealthy(state: ReplicatedState, names: Collection[str]) -> dic
     if read.frozen:
         raise TryAgain(f"the tasks' states are not known: {read.frozen}")
     nodes = [record for record in read.records if isinstance(record, Node)]
-    every = [record for record in read.records if isinstance(record, Service)]
+    all_services = [record for record in read.records if isinstance(record, Service)]
     tasks = [record for record in read.records if isinstance(record, Task)]
-    off = down_nodes(nodes) | {node.node_id for node in host.nodes if node.power is not Power.RUNNING}
-    services = _select_services(every, names)
-    one_shots = names_to_complete(every)
+    off_node_ids = down_nodes(nodes) | {node.node_id for node in host.nodes if node.power is not Power.RUNNING}
+    services = _select_services(all_services, names)
+    one_shots = names_to_complete(all_services)
     now = time.time()
 
     def judge(frozen: Collection[str]) -> dict[str, str]:
         reasons = {}
         for service in services:
-            verdict = judge_service(service, tasks, nodes, off, frozen)
-            if why := why_not_ready(verdict, TEST, now, must_complete=service.name in one_shots):
-                reasons[service.name] = why
+            verdict = judge_service(service, tasks, nodes, off_node_ids, frozen)
+            if reason := why_not_ready(verdict, TEST, now, must_complete=service.name in one_shots):
+                reasons[service.name] = reason
         return reasons
 
     awaited = {service.name for service in services}
-    reachable = [task for task in tasks if task.service_name in awaited and task.node_id not in off]
+    reachable = [task for task in tasks if task.service_name in awaited and task.node_id not in off_node_ids]
     # Looking for frozen tasks takes time, so it is done only once the records show nothing wrong.
     if found := judge(()) or judge([task.id for task in await Tasks(state).frozen(reachable)]):
         return found
@@ -118,10 +118,10 @@ async def _find_unhealthy(state: ReplicatedState, names: Collection[str]) -> dic
 def _select_services(services: Sequence[Service], names: Collection[str]) -> list[Service]:
     if not names:
         return [service for service in services if not (service.stopped or service.schedule)]
-    known = {key: service for service in services for key in (service.id, service.name)}
-    if absent := [name for name in names if name not in known]:
+    by_id_or_name = {key: service for service in services for key in (service.id, service.name)}
+    if absent := [name for name in names if name not in by_id_or_name]:
         raise Refused("absent", f"no such service: {absent[0]}; see swarmtui service ls")
-    return [known[name] for name in names]
+    return [by_id_or_name[name] for name in names]
 
 
 async def last_output(tasks: Tasks, services: Collection[str] | None = None) -> list[str]:
@@ -131,12 +131,12 @@ async def last_output(tasks: Tasks, services: Collection[str] | None = None) -> 
     """
     lines = []
     with trio.move_on_after(OUTPUT_TIMEOUT_S), suppress(ClientError):
-        every = sorted(await tasks.list(), key=lambda task: (has_failed(task), task.spec_version))
+        all_tasks = sorted(await tasks.list(), key=lambda task: (has_failed(task), task.spec_version))
         if services is None:
-            shown = {(task.name, has_failed(task)): task for task in every}.values()
+            shown = {(task.name, has_failed(task)): task for task in all_tasks}.values()
             chosen = sorted(shown, key=lambda task: (task.name, task.spec_version))
         else:
-            chosen = list({task.service_name: task for task in every if task.service_name in services}.values())
+            chosen = list({task.service_name: task for task in all_tasks if task.service_name in services}.values())
         for task in chosen:
             with suppress(ClientError):
                 if output := [

@@ -39,8 +39,8 @@ class FetchedJournal:
         for piece in self._pieces:
             for line in zlib.decompress(piece).splitlines():
                 with contextlib.suppress(MalformedObject):  # a crash can leave a partial line in mid-file
-                    if (found := decode_line(line, JOURNAL_CLASSES)) is not None:
-                        yield found
+                    if (timed_object := decode_line(line, JOURNAL_CLASSES)) is not None:
+                        yield timed_object
 
 
 async def fetch_journals(

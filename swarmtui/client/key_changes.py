@@ -94,7 +94,7 @@ class ChangeReader:
         for part in parts:
             changes += [KeyChange(key.id, key, key.version) for key in _key_records(part)]
             versions = part.removed_at or (part.index,) * len(part.removed)
-            changes += [KeyChange(id, None, at) for (_, id), at in zip(part.removed, versions, strict=False)]
+            changes += [KeyChange(id, None, version) for (_, id), version in zip(part.removed, versions, strict=False)]
         for change in changes:
             if change.record is None:
                 self._keys.pop(change.key, None)
@@ -104,15 +104,19 @@ class ChangeReader:
 
     def _skip_to(self, parts: Sequence[RecordsChanged]) -> list[KeyChange]:
         """Take a full list of the current keys, and return what reports the gap before it."""
-        found, index = [key for part in parts for key in _key_records(part)], parts[-1].index
-        known, knew_all_keys = self._keys, self._knows_all_keys
-        self._keys, self._knows_all_keys = {key.id: key.version for key in found}, True
+        current_keys, index = [key for part in parts for key in _key_records(part)], parts[-1].index
+        previous_versions, knew_all_keys = self._keys, self._knows_all_keys
+        self._keys, self._knows_all_keys = {key.id: key.version for key in current_keys}, True
         if self._version in (0, index):
             return []  # the watch starts here, or nothing has happened since
-        written = sorted((key for key in found if key.version > self._version), key=lambda key: key.version)
+        written = sorted((key for key in current_keys if key.version > self._version), key=lambda key: key.version)
         changes = [KeyChange(key.id, key, key.version, missed=True) for key in written]
-        changes += [KeyChange(id, None, index, missed=True) for id in sorted(known.keys() - self._keys.keys())]
-        went_back = any(key.version <= self._version and key.version != known.get(key.id) for key in found)
+        changes += [
+            KeyChange(id, None, index, missed=True) for id in sorted(previous_versions.keys() - self._keys.keys())
+        ]
+        went_back = any(
+            key.version <= self._version and key.version != previous_versions.get(key.id) for key in current_keys
+        )
         if went_back or not (changes and knew_all_keys):
             changes.append(KeyChange("", None, index, missed=True))
         return changes

@@ -61,14 +61,14 @@ class Keys:
     async def _write_unless_locked(self, key: str, value: bytes | None, expected: int | None) -> Result:
         """Refuse to change the key of a holder or waiter, which would let two clients hold the lock."""
         while True:
-            found = await read_consistent(self.get, key)
-            if found is not None and found.lease:
-                owner = found.value.decode(errors="replace")
+            record = await read_consistent(self.get, key)
+            if record is not None and record.lease:
+                owner = record.value.decode(errors="replace")
                 raise Refused("held", f"key {key} belongs to a lock; it is deleted when its owner ({owner}) ends")
             if expected is not None:
                 return await self._state.transact(_transaction(key, value, expected))
             with suppress(Conflict):  # a lock may have taken the key since it was read
-                return await self._state.transact(_transaction(key, value, 0 if found is None else found.version))
+                return await self._state.transact(_transaction(key, value, 0 if record is None else record.version))
 
     async def list(self, prefix: str = "", *, consistency: Consistency = Consistency.LINEARIZABLE) -> KeyList:
         """Return all keys with this prefix, sorted, and the `version` to watch from."""

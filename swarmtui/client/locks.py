@@ -129,12 +129,12 @@ async def hold_lock(
                     if (fence := await contender.acquire(deadline)) is not None:
                         yield fence
             finally:
-                lost = contender.why_lost()
+                loss_reason = contender.why_lost()
                 nursery.cancel_scope.cancel()
                 with trio.move_on_after(RELEASE_TIMEOUT_S, shield=True):
                     await contender.release()
-    if lost:
-        raise LockLost(name, lost)
+    if loss_reason:
+        raise LockLost(name, loss_reason)
 
 
 class _Contender:
@@ -179,9 +179,9 @@ class _Contender:
         clock = trio.lowlevel.current_clock()  # unlike `trio.current_time`, this works in other threads
         return Fence(self._name, version, lambda: self._valid_until - clock.current_time())
 
-    def _give_up_after(self, deadline: float, why: str) -> None:
+    def _give_up_after(self, deadline: float, reason: str) -> None:
         if trio.current_time() >= deadline:
-            raise TryAgain(f"lock {self._name} was not acquired: {why}")
+            raise TryAgain(f"lock {self._name} was not acquired: {reason}")
 
     async def _take_key(self, deadline: float) -> int:
         """Take the holder's key, queueing until the deadline if necessary. Return its version, or 0."""
@@ -199,8 +199,8 @@ class _Contender:
         raise LockHeld(self._name, f"is held by {keys.holder.value.decode(errors='replace')}")
 
     async def _read_lock(self) -> LockKeys:
-        found = await read_consistent(self._state.records, KeyValue.TABLE, prefix=self._claim.key)
-        return self._claim.select_keys(found.records)
+        response = await read_consistent(self._state.records, KeyValue.TABLE, prefix=self._claim.key)
+        return self._claim.select_keys(response.records)
 
     async def _create_lease(self, transaction: Transaction) -> bool:
         """Create the lease and its first key atomically. Return False if the key already exists."""
@@ -306,5 +306,5 @@ class _Contender:
 
 def _holder_name() -> str:
     service, slot, node = (os.environ.get(f"SWARMTUI_{suffix}", "") for suffix in ("SERVICE", "SLOT", "NODE"))
-    who = f"{service}.{slot} on {node}" if service and node else socket.gethostname()
-    return f"{who}, pid {os.getpid()}"
+    location = f"{service}.{slot} on {node}" if service and node else socket.gethostname()
+    return f"{location}, pid {os.getpid()}"

@@ -67,27 +67,29 @@ class Nodes:
     async def list(self) -> list[Node]:
         """Return all nodes, sorted by name."""
         records = (await self._cluster.records(Node.TABLE)).records
-        return sorted((one for one in records if isinstance(one, Node)), key=lambda node: node.name)
+        return sorted((record for record in records if isinstance(record, Node)), key=lambda node: node.name)
 
     async def inspect(self, node: str) -> Node:
         """Return one node. Raises Refused if it does not exist."""
-        found = await self._find(node)
-        if found is None:
+        record = await self._find(node)
+        if record is None:
             raise Refused("absent", f"no such node: {node}; see swarmtui node ls")
-        return found
+        return record
 
     async def _find(self, node: str) -> Node | None:
         nodes = await self.list()
-        by_id = next((one for one in nodes if one.id == node), None)
-        return by_id or next((one for one in nodes if one.name == node), None)
+        by_id = next((record for record in nodes if record.id == node), None)
+        return by_id or next((record for record in nodes if record.name == node), None)
 
     async def update(
         self, node: str, *, availability: Availability | str, order: UpdateOrder | str = "stop-first"
     ) -> None:
         """Set a node's availability. `order` says whether a drain stops or starts tasks first. Raises Conflict on a
         conflicting concurrent update."""
-        wanted = Availability(availability)
-        await self._change(await self.inspect(node), lambda spec: with_availability(spec, wanted, UpdateOrder(order)))
+        new_availability = Availability(availability)
+        await self._change(
+            await self.inspect(node), lambda spec: with_availability(spec, new_availability, UpdateOrder(order))
+        )
 
     async def _change(self, node: Node, change: Callable[[NodeSpec], NodeSpec]) -> None:
         await change_spec(self._cluster, node, change, lambda node, spec: attrs.evolve(node, spec=spec))
@@ -98,48 +100,52 @@ class Nodes:
         """Promote a node to manager and wait until it is a voter. Returns False if it already was a manager. `say`
         receives progress messages. With a timeout of 0, returns immediately; otherwise a node that is not running is
         refused. Raises Unknown on timeout; the promotion continues in the background."""
-        found = await self.inspect(node)
-        is_new = found.spec.role is not NodeRole.MANAGER
-        if is_new and found.role is NodeRole.MANAGER:
-            raise Refused("demoting", f"{found.name} is being demoted; try again when it is a worker")
-        if timeout_s > 0 and (is_new or not await self._is_voter(found.id)):
-            await self._check_running(found, is_new)
+        record = await self.inspect(node)
+        is_new_promotion = record.spec.role is not NodeRole.MANAGER
+        if is_new_promotion and record.role is NodeRole.MANAGER:
+            raise Refused("demoting", f"{record.name} is being demoted; try again when it is a worker")
+        if timeout_s > 0 and (is_new_promotion or not await self._is_voter(record.id)):
+            await self._check_running(record, is_new_promotion)
             await self._wait_for_leader()  # fail early if there is no leader to carry out the promotion
-        if is_new:
-            await self._set_desired_role(found, NodeRole.MANAGER)
-        await self._wait_until_voter(found.id, found.name, timeout_s, say)
-        return is_new
+        if is_new_promotion:
+            await self._set_desired_role(record, NodeRole.MANAGER)
+        await self._wait_until_voter(record.id, record.name, timeout_s, say)
+        return is_new_promotion
 
     async def demote(self, node: str, *, timeout_s: float = ROLE_TIMEOUT_S, say: OnProgress = ignore_progress) -> bool:
         """Demote a manager to worker and wait until it has left the Raft cluster. Returns False if it already was a
         worker. `say` receives progress messages. Raises Refused if quorum would be lost, or Unknown on timeout."""
-        found = await self.inspect(node)
-        changes = found.spec.role is not NodeRole.WORKER
-        if changes:
-            await self._check_demotable(found)
-            await self._set_desired_role(found, NodeRole.WORKER)
+        record = await self.inspect(node)
+        is_new_demotion = record.spec.role is not NodeRole.WORKER
+        if is_new_demotion:
+            await self._check_demotable(record)
+            await self._set_desired_role(record, NodeRole.WORKER)
         await wait_until(
-            f"{found.name} to become a worker",
-            lambda: self._is_worker(found.id),
-            lambda: self._why_still_manager(found.id),
+            f"{record.name} to become a worker",
+            lambda: self._is_worker(record.id),
+            lambda: self._why_still_manager(record.id),
             timeout_s,
             say,
         )
-        return changes
+        return is_new_demotion
 
     async def _wait_until_voter(self, node_id: str, name: str, timeout_s: float, say: OnProgress) -> None:
         votes, why_not = (lambda: self._is_voter(node_id)), (lambda: self._why_not_voter(node_id))
         await wait_until(f"{name} to become a voter", votes, why_not, timeout_s, say)
 
-    async def _check_running(self, node: Node, is_new: bool) -> None:
+    async def _check_running(self, node: Node, is_new_promotion: bool) -> None:
         """Raise Refused, suggesting the command that starts the node, if it is not running."""
         status = await self._cluster.status()
         state = next((row.state for row in status.nodes if row.id == node.id), "")
         if state not in _START_COMMANDS:
             return
         start = f"swarmtui {_START_COMMANDS[state]} {node.name}"
-        later = f"; or queue the promotion: swarmtui node promote -d {node.name}" if is_new else ""
-        what = "it must be running to become a manager" if is_new else "its promotion is pending until it is running"
+        later = f"; or queue the promotion: swarmtui node promote -d {node.name}" if is_new_promotion else ""
+        what = (
+            "it must be running to become a manager"
+            if is_new_promotion
+            else "its promotion is pending until it is running"
+        )
         raise Refused("off", f"{node.name} is {state}; {what}: {start}{later}")
 
     async def _set_desired_role(self, node: Node, role: NodeRole) -> None:
@@ -148,12 +154,12 @@ class Nodes:
     async def _check_demotable(self, node: Node) -> None:
         """Raise Refused if demoting the node would lose the quorum."""
         deadline = trio.current_time() + LEADER_TIMEOUT_S
-        while (why := await self._why_not_leave(await self._wait_for_leader(), node.id)) is None:
+        while (refusal := await self._why_not_leave(await self._wait_for_leader(), node.id)) is None:
             if trio.current_time() > deadline:
                 raise NoLeader(NO_LEADER_TO_ASK)
             await trio.sleep(POLL_INTERVAL_S)
-        if why:
-            raise Refused("quorum", f"{node.name} cannot be demoted: {why}")
+        if refusal:
+            raise Refused("quorum", f"{node.name} cannot be demoted: {refusal}")
 
     async def _why_not_leave(self, leader: str, node_id: str) -> str | None:
         """Return why the manager may not leave, "" if it may, or None if `leader` has failed or no longer leads."""
@@ -183,8 +189,8 @@ class Nodes:
         raise NoLeader(NO_LEADER_TO_ASK)
 
     async def _is_worker(self, node_id: str) -> bool:
-        found = await self._find(node_id)
-        return found is None or found.role is NodeRole.WORKER
+        record = await self._find(node_id)
+        return record is None or record.role is NodeRole.WORKER
 
     async def _is_voter(self, node_id: str) -> bool:
         report = await self._leader_report()
@@ -211,8 +217,8 @@ class Nodes:
         if row is not None and row.state == "unknown":
             return "it is unreachable"
         report = await self._leader_report()
-        if learning := next((peer for peer in _learners(report) if peer.node_id == node_id), None):
-            return f"it is catching up, {learning.catch_up}"
+        if learner := next((peer for peer in _learners(report) if peer.node_id == node_id), None):
+            return f"it is catching up, {learner.catch_up}"
         if faults := [fault.text for fault in (await self._cluster.host.report()).faults] if status.faults else []:
             return f"active faults: {', '.join(faults)}; clear them with swarmtui heal"
         return ""
@@ -279,31 +285,31 @@ class Nodes:
                     raise
 
     async def _is_ready(self, node_id: str) -> bool:
-        found = await self._find(node_id)
-        return found is not None and found.status.state is NodeState.READY
+        record = await self._find(node_id)
+        return record is not None and record.status.state is NodeState.READY
 
     async def remove(
         self, node: str, *, force: bool = False, timeout_s: float = ROLE_TIMEOUT_S, say: OnProgress = ignore_progress
     ) -> None:
         """Permanently remove a node from the cluster and this machine. Ready nodes and managers are refused; `force`
         removes a ready worker, or demotes and removes a manager that is down. Raises Refused or Unknown."""
-        found = await self._find(node)
-        if found is None:
-            here = self._cluster.manifest.node(node)
-            if here is None:
+        record = await self._find(node)
+        if record is None:
+            entry = self._cluster.manifest.node(node)
+            if entry is None:
                 raise Refused("absent", f"no such node: {node}; see swarmtui node ls")
-            await self._cluster.host.forget(here.id)  # an interrupted removal has already deleted the record
+            await self._cluster.host.forget(entry.id)  # an interrupted removal has already deleted the record
             return
-        if NodeRole.MANAGER in (found.role, found.spec.role):
-            await self._check_manager_removable(found, force)
-            await self.demote(found.id, timeout_s=timeout_s, say=say)
-            found = await self.inspect(found.id)
-        elif found.status.state is NodeState.READY and not force and not await self._is_off(found):
-            advice = f"stop it first: swarmtui stop {found.name}, or swarmtui node rm --force {found.name}"
-            raise Refused("ready", f"node {found.name} is not down and can't be removed; {advice}")
-        await self._cluster.transact(Transaction((Remove(Node.TABLE, found.id, spec_version=found.spec_version),)))
+        if NodeRole.MANAGER in (record.role, record.spec.role):
+            await self._check_manager_removable(record, force)
+            await self.demote(record.id, timeout_s=timeout_s, say=say)
+            record = await self.inspect(record.id)
+        elif record.status.state is NodeState.READY and not force and not await self._is_off(record):
+            advice = f"stop it first: swarmtui stop {record.name}, or swarmtui node rm --force {record.name}"
+            raise Refused("ready", f"node {record.name} is not down and can't be removed; {advice}")
+        await self._cluster.transact(Transaction((Remove(Node.TABLE, record.id, spec_version=record.spec_version),)))
         try:
-            await self._cluster.host.forget(found.id)
+            await self._cluster.host.forget(record.id)
         except NoHost:
             return  # the node is on another machine, or a later removal will delete its directory
 
@@ -330,8 +336,8 @@ class Nodes:
 
     async def move(self, node: str, address: str = "") -> str:
         """Change a stopped node's address and return it. An empty address picks a free port. Works without a quorum."""
-        here = self._cluster.manifest.node(node)
-        return await self._cluster.host.move(here.id if here is not None else node, address)
+        entry = self._cluster.manifest.node(node)
+        return await self._cluster.host.move(entry.id if entry is not None else node, address)
 
 
 def _no_leader_message(status: ClusterStatus) -> str:

@@ -106,10 +106,10 @@ async def revive_exited_replicas(cluster: ServiceCalls, service: Service, only: 
     `only` limits that to one replica, such as `web.1`.
     """
     records = (await cluster.records(Task.TABLE, Node.TABLE, service_id=service.id)).records
-    tasks = [one for one in records if isinstance(one, Task)]
-    nodes = [one for one in records if isinstance(one, Node)]
-    chosen = [task for task in tasks if only in ("", task.name)]
-    if service.is_job or not compute_convergence(service, chosen, nodes).ended:
+    tasks = [record for record in records if isinstance(record, Task)]
+    nodes = [record for record in records if isinstance(record, Node)]
+    selected_tasks = [task for task in tasks if only in ("", task.name)]
+    if service.is_job or not compute_convergence(service, selected_tasks, nodes).ended:
         return None
     try:
         return await change_service(cluster, service, partial(with_slots_revived, service_tasks=tasks, only=only))

@@ -130,17 +130,17 @@ def with_time_limit(step: Step, names: Names, for_s: float | None) -> Step:
     return attrs.evolve(step, for_s=for_s)
 
 
-def _refuse_if_tasks_are_coming(names: Names, service: Service, live: Sequence[Task]) -> None:
+def _refuse_if_tasks_are_coming(names: Names, service: Service, running_tasks: Sequence[Task]) -> None:
     """Refuse to pause a service while one of its replicas is about to get a new task, which would not be paused."""
     if service.is_job or service.stopped:
         return
-    standing = compute_convergence(service, names.tasks, names.nodes)
-    started = {task.name for task in live if task.desired_state <= TaskState.RUNNING}
+    convergence = compute_convergence(service, names.tasks, names.nodes)
+    started = {task.name for task in running_tasks if task.desired_state <= TaskState.RUNNING}
     is_updating = phase_of(service) in (Phase.PENDING, Phase.UPDATING, Phase.ROLLING_BACK)
-    missing = standing.wanted - len(started) - standing.ended - standing.unplaceable
-    if not standing.is_settled and (missing > 0 or (is_updating and standing.outdated)):
+    missing = convergence.wanted - len(started) - convergence.ended - convergence.unplaceable
+    if not convergence.is_settled and (missing > 0 or (is_updating and convergence.outdated)):
         problem = f"cannot pause {service.name}: a replica is about to get a new task, which would keep running"
-        raise Refused("task", f"{problem}; wait for it, or pause single replicas such as {live[0].name}")
+        raise Refused("task", f"{problem}; wait for it, or pause single replicas such as {running_tasks[0].name}")
 
 
 def _plan_for_task(names: Names, target: TaskTarget, action: PowerAction, now: float) -> Step:
@@ -172,7 +172,7 @@ def _stopped_dependencies(names: Names, service: Service, skipped: Collection[st
 
     An optional one that has finished or that `up` left out is not among them: its profile may be inactive.
     """
-    by_name = {one.name: one for one in names.services if one.name not in skipped}
+    by_name = {other.name: other for other in names.services if other.name not in skipped}
     needed: set[str] = set()
     reached = list(service.awaited)
     for dependency in reached:  # The list grows during the loop.
@@ -182,8 +182,8 @@ def _stopped_dependencies(names: Names, service: Service, skipped: Collection[st
         if dependency.required or not (other.run_state is RunState.LEFT_OUT or has_finished(other, names.tasks)):
             needed.add(other.name)
             reached += other.spec.depends_on
-    stopped = (one for one in names.services if one.name in needed and one.stopped)
-    return tuple(one for group in starting_order(stopped, names.services) for one in group)
+    stopped = (other for other in names.services if other.name in needed and other.stopped)
+    return tuple(other for group in starting_order(stopped, names.services) for other in group)
 
 
 def why_no_task_runs(names: Names, target: ServiceTarget | TaskTarget, now: float) -> str:
@@ -212,11 +212,11 @@ def _refuse_if_update_paused(names: Names, service: Service) -> None:
     """Refuse while an update is paused halfway, because a restart would give every task the spec that failed."""
     tasks = [task for task in names.tasks if task.service_id == service.id]
     if is_paused_halfway(service, tasks, {node.id: node for node in names.nodes}.get):
-        standing = compute_convergence(service, tasks, names.nodes)
+        convergence = compute_convergence(service, tasks, names.nodes)
         raise Refused(
             "update",
             f"cannot restart {service.name}: its update is paused, and the tasks that still run the "
-            f"other version would get the one that failed; {paused_update_advice(service, standing)}",
+            f"other version would get the one that failed; {paused_update_advice(service, convergence)}",
         )
 
 

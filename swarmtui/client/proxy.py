@@ -69,10 +69,14 @@ class BlockingProxy:
             raise AttributeError(name)
         if name == "manifest":  # it may be read from disk again, which needs trio's clock
             return self._bridge.thread.start(partial(self._read, name)).done.result()
-        found = getattr(self._target, name)
-        if not (inspect.ismethod(found) or name in PARTS):
-            return found
-        bridged = _bridge_method(found, self._bridge) if inspect.ismethod(found) else BlockingProxy(found, self._bridge)
+        attribute = getattr(self._target, name)
+        if not (inspect.ismethod(attribute) or name in PARTS):
+            return attribute
+        bridged = (
+            _bridge_method(attribute, self._bridge)
+            if inspect.ismethod(attribute)
+            else BlockingProxy(attribute, self._bridge)
+        )
         setattr(self, name, bridged)
         return bridged
 

@@ -105,8 +105,8 @@ class RecordingReader:
         """Yield the time and object of each complete line of these classes."""
         try:
             for line in self._lines():
-                if (found := decode_line(line, classes)) is not None:
-                    yield found
+                if (timed_object := decode_line(line, classes)) is not None:
+                    yield timed_object
         except EOFError:
             self.damage = f"{self.path.name} is truncated; showing it up to the last complete event"
         except (MalformedObject, zlib.error):  # gzip's only checksum is at the end, so the damage may be anywhere

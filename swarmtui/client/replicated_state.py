@@ -76,31 +76,33 @@ class ReplicatedState:
 
         # The first attempt may reveal that the cluster is in slow motion. If so, retry with a longer timeout.
         pace = self.connections.clock.factor
-        found = await ask_managers()
-        if not found and (self.connections.clock.factor > pace or await self.connections.reach_any(FIRST_CONNECTION_S)):
-            found = await ask_managers()
-        if fresh := next(filter(_is_fresh, found), None):
+        responses = await ask_managers()
+        if not responses and (
+            self.connections.clock.factor > pace or await self.connections.reach_any(FIRST_CONNECTION_S)
+        ):
+            responses = await ask_managers()
+        if fresh := next(filter(_is_fresh, responses), None):
             return fresh
-        shown = [records for records in found if not records.refused]
-        if shown:
-            return max(shown, key=lambda records: records.index)
+        stale_responses = [records for records in responses if not records.refused]
+        if stale_responses:
+            return max(stale_responses, key=lambda records: records.index)
         quorum = (await self.status()).quorum
         if quorum.reachable < quorum.needed:
-            if not found and not quorum.reachable:
+            if not responses and not quorum.reachable:
                 raise self.connections.unreachable_error(quorum.voters)
             if (await self.search.ask_all()).may_have_quorum:
                 raise NoLeader(NO_LEADER_YET)
             raise NoQuorum(quorum.reachable, quorum.needed, quorum.voters, known=quorum.known)
-        if not found:
+        if not responses:
             raise NoLeader(
                 f"{quorum.reachable} of {quorum.voters} managers are running, but none responded in time; try again"
             )
         # A manager waits two election timeouts, and the first election may begin only then, or be split.
         if fresh := next(filter(_is_fresh, await ask_managers()), None):
             return fresh
-        of_keys = isinstance(call, GetKey) or call.tables == (KeyValue.TABLE,)
-        instead = "read with --stale" if of_keys else "read without --consistent"
-        raise NoLeader(f"no leader yet ({found[0].refused}); try again, or {instead}")
+        reads_keys = isinstance(call, GetKey) or call.tables == (KeyValue.TABLE,)
+        alternative = "read with --stale" if reads_keys else "read without --consistent"
+        raise NoLeader(f"no leader yet ({responses[0].refused}); try again, or {alternative}")
 
     async def _raise_once_quorum_is_lost(self) -> None:
         """In slow motion a manager takes minutes to refuse a read, and while the timers are stopped it never does."""
@@ -133,10 +135,10 @@ class ReplicatedState:
         if records is None and status.quorum.reachable:  # a busy manager may have missed the short timeout of `status`
             with suppress(NoLeader, NoQuorum, NotReached):
                 records = await self.records("node", "service", "task")
-        found = () if records is None else records.records
-        services = tuple(record for record in found if isinstance(record, Service))
-        nodes = tuple(record for record in found if isinstance(record, Node))
-        return Names(status, nodes, services, tuple(record for record in found if isinstance(record, Task)))
+        objects = () if records is None else records.records
+        services = tuple(record for record in objects if isinstance(record, Service))
+        nodes = tuple(record for record in objects if isinstance(record, Node))
+        return Names(status, nodes, services, tuple(record for record in objects if isinstance(record, Task)))
 
     async def status_with_sources(self) -> tuple[ClusterStatus, Records | None, HostReport | None]:
         """Return `status` with the records and the host report it is based on (None where unavailable)."""

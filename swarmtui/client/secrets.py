@@ -55,8 +55,8 @@ class Values(Generic[V]):
     async def list(self) -> Sequence[V]:
         """Return all secrets or configs, sorted by name. A secret's `data` is empty."""
         records = (await self._state.records(self._kind)).records
-        found = newest_by_name(one for one in records if isinstance(one, self._cls))
-        return [found[key] for key in sorted(found)]
+        newest = newest_by_name(record for record in records if isinstance(record, self._cls))
+        return [newest[key] for key in sorted(newest)]
 
     async def inspect(self, name: str) -> V:
         """Return one secret or config. Raises Refused if it does not exist."""
@@ -64,8 +64,8 @@ class Values(Generic[V]):
 
     async def update(self, name: str, data: Data) -> Sequence[Service]:
         """Set a new value, start a rolling update of the services that use it, and return them without waiting."""
-        found = await self.inspect(name)
-        return await self._store_and_roll_out(found.name, self._new_record(found.name, data, found.labels))
+        current = await self.inspect(name)
+        return await self._store_and_roll_out(current.name, self._new_record(current.name, data, current.labels))
 
     async def stage(self, name: str, data: Data, *, labels: Mapping[str, str] | None = None) -> V | None:
         """Create or update a value without updating any service (see `roll_out`). Returns None if no new version is
@@ -93,7 +93,7 @@ class Values(Generic[V]):
         """Remove a secret or config and its older values. Raises Refused while a service uses it."""
         name = (await self.inspect(name)).name
         while generations := (await self._read_generations(name))[0]:
-            await self._try_write(*(Remove(self._kind, one.id) for one in generations[:OPERATIONS_MAX]))
+            await self._try_write(*(Remove(self._kind, value.id) for value in generations[:OPERATIONS_MAX]))
 
     async def _store_and_roll_out(self, name: str, record: V | None, skip: Collection[str] = ()) -> Sequence[Service]:
         """Store `record`, if given, and update the services until all use the newest value. Return those services.
@@ -125,15 +125,17 @@ class Values(Generic[V]):
         """Remove the earlier values that no service needs, even for a rollback."""
         specs = [spec for service in services for spec in (service.spec, service.previous_spec)]
         needed = {reference.id for spec in specs for _, reference in service_references(spec)}
-        unused = [Remove(self._kind, one.id) for one in earlier if one.id not in needed]
+        unused = [Remove(self._kind, value.id) for value in earlier if value.id not in needed]
         if unused:  # if the removal is refused, the next update tries again
             await self._state.propose(Transaction(tuple(unused[:OPERATIONS_MAX])))
 
     async def _read_generations(self, name: str) -> tuple[Sequence[V], Sequence[Service]]:
         """Return the generations of the named value, oldest first, and all services."""
         records = (await read_consistent(self._state.records, self._kind, Service.TABLE)).records
-        named = [one for one in records if isinstance(one, self._cls) and one.name.lower() == name.lower()]
-        return sorted(named, key=lambda one: one.generation), [one for one in records if isinstance(one, Service)]
+        named = [record for record in records if isinstance(record, self._cls) and record.name.lower() == name.lower()]
+        return sorted(named, key=lambda record: record.generation), [
+            record for record in records if isinstance(record, Service)
+        ]
 
     async def _try_write(self, *operations: Operation) -> bool:
         """Commit the operations. Return False if a concurrent change conflicted with them."""
@@ -205,11 +207,11 @@ def read_secrets_key(cluster: NodeConnections) -> SecretsKey:
 
 def find_value(kind: str, argument: str, values: Sequence[V]) -> V:
     """Return the value with this name, ID or unique ID prefix. Raises Refused."""
-    found = [one for one in values if one.name.lower() == argument.lower()]
-    found = found or [one for one in values if argument and one.id.startswith(argument)]
-    if len(found) != 1:
+    matches = [value for value in values if value.name.lower() == argument.lower()]
+    matches = matches or [value for value in values if argument and value.id.startswith(argument)]
+    if len(matches) != 1:
         raise _not_found_error(kind, argument)
-    return found[0]
+    return matches[0]
 
 
 async def reference_binder(cluster: ChangeCalls) -> Callable[[ServiceSpec], ServiceSpec]:
@@ -218,16 +220,16 @@ async def reference_binder(cluster: ChangeCalls) -> Callable[[ServiceSpec], Serv
 
 
 def bind_references(records: Iterable[object], spec: ServiceSpec) -> ServiceSpec:
-    values = newest_by_name(one for one in records if isinstance(one, Secret | Config))
+    values = newest_by_name(record for record in records if isinstance(record, Secret | Config))
 
     def bind_to_newest(kind: str, reference: FileReference) -> FileReference:
         if reference.id:
             return reference
-        found = values.get((kind, reference.name.lower()))
-        if found is None:
+        newest = values.get((kind, reference.name.lower()))
+        if newest is None:
             create = f"create it with: swarmtui {kind} create {reference.name} FILE"
             raise Refused(Verdict.ABSENT, f"no such {kind}: {reference.name}; {create}")
-        return attrs.evolve(reference, id=found.id)
+        return attrs.evolve(reference, id=newest.id)
 
     return with_references(spec, bind_to_newest)
 
@@ -248,8 +250,8 @@ def _next_generation(generations: Sequence[V], record: V) -> V:
 
 def _with_value(service: Service, value: Secret | Config) -> Service:
     def bind_to_value(kind: str, reference: FileReference) -> FileReference:
-        is_meant = (kind, reference.name.lower()) == (value.TABLE, value.name.lower())
-        return attrs.evolve(reference, id=value.id) if is_meant else reference
+        refers_to_value = (kind, reference.name.lower()) == (value.TABLE, value.name.lower())
+        return attrs.evolve(reference, id=value.id) if refers_to_value else reference
 
     spec = with_references(service.spec, bind_to_value)
     return service if spec is service.spec else apply_resume(with_spec(service, spec))

@@ -56,8 +56,8 @@ class Services:
             container = ContainerSpec(
                 args=read_program(command) if isinstance(command, str) else tuple(command),
                 env=env,
-                secrets=tuple(FileReference(one, one) for one in as_names("secrets", secrets)),
-                configs=tuple(FileReference(one, one) for one in as_names("configs", configs)),
+                secrets=tuple(FileReference(secret, secret) for secret in as_names("secrets", secrets)),
+                configs=tuple(FileReference(config, config) for config in as_names("configs", configs)),
             )
             template = with_image_label(TaskSpec(container))
             spec = ServiceSpec(name, task_template=template, mode=ReplicatedMode(replicas))
@@ -70,27 +70,31 @@ class Services:
     async def list(self) -> list[Service]:
         """Return all services, sorted by name."""
         records = (await self._state.records(Service.TABLE)).records
-        return sorted((one for one in records if isinstance(one, Service)), key=lambda service: service.name)
+        return sorted((record for record in records if isinstance(record, Service)), key=lambda service: service.name)
 
     async def inspect(self, service: str) -> Service:
         """Return one service. Raises Refused if it does not exist."""
-        for found in await self.list():
-            if service in (found.id, found.name):
-                return found
+        for record in await self.list():
+            if service in (record.id, record.name):
+                return record
         raise Refused("absent", f"no such service: {service}; see swarmtui service ls")
 
     async def address(self, service: str, port: int | None = None) -> str:
         """Return the service's published address, such as `127.0.0.1:8080`: the first, or the one for the `port`
         that the service listens on. TCP ports come before UDP ports. Raises Refused if there is none."""
-        found = await self.inspect(service)
-        if address := published_address(found.spec, port) or published_address(found.spec, port, "udp"):
+        record = await self.inspect(service)
+        if address := published_address(record.spec, port) or published_address(record.spec, port, "udp"):
             return address
-        ports = [f"{one.published_port}:{one.target_port or 'auto'}" for one in found.spec.endpoint_spec.ports]
-        ports += [f"{one}:{one}" for one in slot_ports(found.spec)]
+        ports = [
+            f"{config.published_port}:{config.target_port or 'auto'}" for config in record.spec.endpoint_spec.ports
+        ]
+        ports += [f"{number}:{number}" for number in slot_ports(record.spec)]
         if port is None or not ports:
-            raise Refused("absent", f"{found.name} does not publish a port; add one to the service's `ports`")
+            raise Refused("absent", f"{record.name} does not publish a port; add one to the service's `ports`")
         advice = "pass the port that it listens on, which follows the colon, or no port for the first"
-        raise Refused("absent", f"{found.name} has no address for port {port}; {advice}; its ports: {', '.join(ports)}")
+        raise Refused(
+            "absent", f"{record.name} has no address for port {port}; {advice}; its ports: {', '.join(ports)}"
+        )
 
     async def wait_healthy(self, *services: str, timeout_s: float = 60.0) -> None:
         """Wait until every replica of these services is healthy or has completed; by default, of all services that are
@@ -105,23 +109,25 @@ class Services:
         """Replace the service's spec with `change(spec)`, and resume a paused update. A default image label follows the
         change. After a concurrent update, `change` is called again with the new spec; Conflict is raised if both set
         the same field. With `against`, a service read earlier, any concurrent change to the spec raises Conflict."""
-        found = against or await self.inspect(service)
+        record = against or await self.inspect(service)
         bind = await reference_binder(self._state)
-        await self._change_spec(found, lambda spec: bind(change(spec)), require_same_spec=against is not None)
-        await resume_update(self._state, found)
+        await self._change_spec(record, lambda spec: bind(change(spec)), require_same_spec=against is not None)
+        await resume_update(self._state, record)
 
     async def _change_spec(
         self, service: Service, change: Callable[[ServiceSpec], ServiceSpec], *, require_same_spec: bool = False
     ) -> None:
         def apply_change(spec: ServiceSpec) -> ServiceSpec:
-            new = change(spec)
-            return attrs.evolve(new, task_template=with_image_label(new.task_template, before=spec.task_template))
+            new_spec = change(spec)
+            return attrs.evolve(
+                new_spec, task_template=with_image_label(new_spec.task_template, before=spec.task_template)
+            )
 
         if not require_same_spec:
             await change_spec(self._state, service, apply_change, with_spec)
             return
-        wanted = with_spec(service, apply_change(service.spec))
-        await self._state.transact(Transaction((update_operation(service, wanted),)))
+        updated = with_spec(service, apply_change(service.spec))
+        await self._state.transact(Transaction((update_operation(service, updated),)))
 
     async def scale(self, service: str, replicas: int) -> None:
         """Set the number of replicas. Raises Refused for a global service, or if they would share a fixed port."""
@@ -130,8 +136,8 @@ class Services:
             if not isinstance(spec.mode, ReplicatedMode | ReplicatedJobMode):
                 raise Refused("invalid", f"{spec.name} is global: it runs one task per node and cannot be scaled")
             scaled = attrs.evolve(spec, mode=attrs.evolve(spec.mode, replicas=replicas))
-            if why := why_limited_to_one_task(scaled):
-                raise Refused("invalid", f"{spec.name}: {why}")
+            if reason := why_limited_to_one_task(scaled):
+                raise Refused("invalid", f"{spec.name}: {reason}")
             return scaled
 
         await self._change_spec(await self.inspect(service), with_replicas)
@@ -157,16 +163,16 @@ class Services:
         from swarmtui.client.power import start_service  # loads the rules of health, which few programs need
         from swarmtui.client.power_plan import plan_start
 
-        found = await self.inspect(service)
-        await start_service(self._state, plan_start(await self._state.names(), found))
+        record = await self.inspect(service)
+        await start_service(self._state, plan_start(await self._state.names(), record))
 
     async def remove(self, service: str) -> None:
         """Remove the service immediately. Its tasks are removed once they have stopped."""
-        found = await self.inspect(service)
-        await self._state.transact(Transaction((Remove(Service.TABLE, found.id),)))
+        record = await self.inspect(service)
+        await self._state.transact(Transaction((Remove(Service.TABLE, record.id),)))
 
     async def tasks(self, service: str) -> Sequence[Task]:
         """Return the service's tasks, including past ones."""
-        found = await self.inspect(service)
-        records = (await self._state.records(Task.TABLE, service_id=found.id)).records
-        return [one for one in records if isinstance(one, Task)]
+        service_record = await self.inspect(service)
+        records = (await self._state.records(Task.TABLE, service_id=service_record.id)).records
+        return [record for record in records if isinstance(record, Task)]

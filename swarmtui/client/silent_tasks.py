@@ -90,8 +90,11 @@ def _ports_to_probe(service: Service, task: Task) -> tuple[SilentTask, set[int]]
     is_serving = task.status.state is TaskState.RUNNING and task.desired_state <= TaskState.RUNNING
     if not (published and port and is_serving):
         return None
-    own = {one.published_port for one in published if is_bound_directly(one)}
+    bound_ports = {config.published_port for config in published if is_bound_directly(config)}
     if task.status.ports:  # a container, whose internal port differs from the published one
-        ports = {one.published_port for one in task.status.ports}
+        ports = {config.published_port for config in task.status.ports}
         return SilentTask(task, task.status.ports[0].target_port, is_given=False), ports
-    return SilentTask(task, port, is_given=any(not one.target_port for one in published)), {*process_ports(task), *own}
+    return SilentTask(task, port, is_given=any(not config.target_port for config in published)), {
+        *process_ports(task),
+        *bound_ports,
+    }

@@ -58,7 +58,9 @@ async def gather_status(cluster: NodeConnections) -> tuple[ClusterStatus, Record
             raise error
     assessment = responses.assessment
     managers = [report for report in responses.reports.values() if report.raft_role]
-    best = max(managers, key=lambda one: (one.node_id == assessment.leader, one.applied, one.term), default=None)
+    best = max(
+        managers, key=lambda report: (report.node_id == assessment.leader, report.applied, report.term), default=None
+    )
     objects = await _read_records(cluster, best, assessment) if best is not None else None
     return _build_status(responses, objects, assessment), objects, responses.host
 
@@ -139,16 +141,16 @@ async def _read_records(cluster: NodeConnections, manager: NodeReport, assessmen
     Only a follower must confirm the read with a quorum. A leader has just reported that it has one, and without a
     leader nothing can be confirmed.
     """
-    leads = manager.node_id == assessment.leader
-    follows = assessment.quorum.held and not leads
-    call = ListRecords((Node.TABLE, Service.TABLE, Task.TABLE), Consistency.VIEW if follows else Consistency.STALE)
+    is_leader = manager.node_id == assessment.leader
+    is_follower = assessment.quorum.held and not is_leader
+    call = ListRecords((Node.TABLE, Service.TABLE, Task.TABLE), Consistency.VIEW if is_follower else Consistency.STALE)
     try:
         records = await cluster.ask(manager.name, call, OBJECTS_TIMEOUT_S)
     except ClientError:
         return None
     if not isinstance(records, Records):
         return None
-    return records if follows else attrs.evolve(records, stale=not leads or bool(records.frozen))
+    return records if is_follower else attrs.evolve(records, stale=not is_leader or bool(records.frozen))
 
 
 def _build_status(responses: _Responses, objects: Records | None, assessment: QuorumAssessment) -> ClusterStatus:
@@ -161,7 +163,7 @@ def _build_status(responses: _Responses, objects: Records | None, assessment: Qu
     down = down_nodes(stored.values())
     halted = {id for id, power in powers.items() if power.power is not Power.RUNNING}
     paused = {id for id, power in powers.items() if power.power is Power.PAUSED}
-    leader = next((one for one in responses.reports.values() if one.node_id == assessment.leader), None)
+    leader = next((report for report in responses.reports.values() if report.node_id == assessment.leader), None)
 
     def status_of_node(node: NodeEntry) -> NodeStatus:
         report, power = responses.reports.get(node.name), powers.get(node.id)
@@ -180,7 +182,8 @@ def _build_status(responses: _Responses, objects: Records | None, assessment: Qu
         stale=objects is None or objects.stale,
         nodes=tuple(status_of_node(node) for node in manifest.nodes),
         services=tuple(
-            service_status(service, tasks, down, halted) for service in sorted(services, key=lambda one: one.name)
+            service_status(service, tasks, down, halted)
+            for service in sorted(services, key=lambda service: service.name)
         ),
         tasks=task_counts(tasks, down | (halted - paused), paused),
         faults=tuple(fault.command for fault in faults_of_poll(host, tasks, stored.values())),

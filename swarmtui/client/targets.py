@@ -147,11 +147,11 @@ def resolve(argument: str, view: Names, kinds: Collection[TargetKind] = EVERY_KI
 
 def nodes_with_host_name(argument: str, nodes: Sequence[Node]) -> list[Node]:
     """Return the node with this host name, if any. Raises SeveralTargets, as when a machine rejoins a Docker swarm."""
-    twins = [node for node in nodes if argument and node.description.hostname == argument]
-    if len(twins) > 1:
-        names = " or ".join(sorted(f"{node.name} ({node.status.state})" for node in twins))
-        raise SeveralTargets(f"{argument} is ambiguous: {len(twins)} nodes have this host name; use {names}")
-    return twins
+    matches = [node for node in nodes if argument and node.description.hostname == argument]
+    if len(matches) > 1:
+        names = " or ".join(sorted(f"{node.name} ({node.status.state})" for node in matches))
+        raise SeveralTargets(f"{argument} is ambiguous: {len(matches)} nodes have this host name; use {names}")
+    return matches
 
 
 def resolve_end(argument: str, view: Names) -> End:
@@ -178,9 +178,13 @@ def ends_by_argument(rules: Iterable[TrafficRule | None]) -> dict[str, End]:
     return {argument: end for end in ends for argument in (str(end), argument_for(end))}
 
 
-def resolve_heal_target(argument: str, view: Names, named: Mapping[str, End]) -> End:
+def resolve_heal_target(argument: str, view: Names, faulty_ends: Mapping[str, End]) -> End:
     """Resolve an argument of `heal`. Targets in `named` (from current faults) resolve without a lookup."""
-    return named[argument] if argument in named and not refers_to_node(argument, view) else resolve_end(argument, view)
+    return (
+        faulty_ends[argument]
+        if argument in faulty_ends and not refers_to_node(argument, view)
+        else resolve_end(argument, view)
+    )
 
 
 def refers_to_node(argument: str, view: Names) -> bool:
@@ -211,7 +215,7 @@ def describe_shadowed_services(arguments: Iterable[str], view: Names) -> tuple[s
     """Return a warning for each argument of a fault that means a node although a service has that name."""
     services = {service.name for service in view.services}
     shadowed = (argument for argument in arguments if argument in services and refers_to_node(argument, view))
-    return tuple(f"{one} means a node; write service/{one} for the service, or node/{one}" for one in shadowed)
+    return tuple(f"{name} means a node; write service/{name} for the service, or node/{name}" for name in shadowed)
 
 
 def argument_for(end: End) -> str:
@@ -223,8 +227,10 @@ def argument_for(end: End) -> str:
 
 def current_tasks(view: Names, service: Service) -> list[Task]:
     """Return the tasks of a service that should be running, sorted by slot."""
-    own = (task for task in view.tasks if task.service_id == service.id)
-    tasks = [task for task in own if task.desired_state <= TaskState.RUNNING and not task.status.state.is_terminal]
+    service_tasks = (task for task in view.tasks if task.service_id == service.id)
+    tasks = [
+        task for task in service_tasks if task.desired_state <= TaskState.RUNNING and not task.status.state.is_terminal
+    ]
     return sorted(tasks, key=lambda task: (task.slot, task.node_id, task.spec_version))
 
 

@@ -64,9 +64,11 @@ class Tasks:
         """Return current and past tasks, sorted by name and then newest first. Optionally filter by service or node."""
         tables = (Task.TABLE, Service.TABLE)
         records = (await self._state.records(*tables)).records
-        tasks = [one for one in records if isinstance(one, Task)]
+        tasks = [record for record in records if isinstance(record, Task)]
         if service:
-            ids = {one.id for one in records if isinstance(one, Service) and service in (one.id, one.name)}
+            ids = {
+                record.id for record in records if isinstance(record, Service) and service in (record.id, record.name)
+            }
             tasks = [task for task in tasks if task.service_id in ids or task.service_name == service]
         if node:
             entry = self._state.connections.manifest.node(node)
@@ -75,9 +77,9 @@ class Tasks:
 
     async def inspect(self, task: str) -> Task:
         """Return one task. Raises Refused if it does not exist."""
-        for found in await self.list():
-            if task in (found.id, found.name):
-                return found
+        for record in await self.list():
+            if task in (record.id, record.name):
+                return record
         raise Refused("absent", f"no such task: {task}; see swarmtui ps")
 
     async def frozen(self, tasks: Sequence[Task], *, strict: bool = False) -> Sequence[Task]:
@@ -101,8 +103,8 @@ class Tasks:
         tasks = live_tasks(names, target) if isinstance(target, ServiceTarget) else [live_task(names, target)]
         if not tasks:
             raise Refused("task", f"{target.name} has no running task")
-        for one in tasks:
-            await send_signal(self._state.connections, one, node_names(names), action)
+        for signalled_task in tasks:
+            await send_signal(self._state.connections, signalled_task, node_names(names), action)
         if action in ("kill", "stop"):  # so that later reads see it
             await wait_until_ended(self._state, tasks, with_grace=action == "stop")
 
@@ -111,14 +113,14 @@ class Tasks:
     ) -> AsyncIterator[TaskLine]:
         """Yield a task's output; with `follow`, continue until it exits. `since` is a Unix timestamp. Raises Refused or
         NotReached."""
-        found, missed = await self.inspect(task), False
+        record, missed = await self.inspect(task), False
         async for answer in self._state.connections.stream(
-            _assigned_node(found), TaskOutput(found.id, follow, tail, since)
+            _assigned_node(record), TaskOutput(record.id, follow, tail, since)
         ):
             if isinstance(answer, OutputLines):
                 missed |= bool(answer.missing)
                 for line in answer.lines:
-                    yield TaskLine(found, line, missed)
+                    yield TaskLine(record, line, missed)
                     missed = False
 
 
@@ -141,8 +143,8 @@ async def wait_until_ended(state: TaskReads, tasks: Sequence[Task], *, with_grac
     grace_s = max(time_to_stop_s(task.spec.container_spec) for task in tasks) if with_grace else 0
     with trio.move_on_after(grace_s + REPORTED_WITHIN_S), suppress(ClientError):
         while not (read := await state.records(Task.TABLE, service_id=tasks[0].service_id)).stale:
-            own = [one for one in read.records if isinstance(one, Task) and one.id in ids]
-            if all(task.status.state.is_terminal and task.desired_state > TaskState.RUNNING for task in own):
+            awaited_tasks = [record for record in read.records if isinstance(record, Task) and record.id in ids]
+            if all(task.status.state.is_terminal and task.desired_state > TaskState.RUNNING for task in awaited_tasks):
                 return
             await trio.sleep(POLL_INTERVAL_S)
 

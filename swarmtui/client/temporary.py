@@ -114,8 +114,8 @@ def start(
     )
     if timeout_s is not None and not timeout_s > 0:
         raise ValueError(f"timeout_s must be positive, not {timeout_s}")
-    added = {key: as_text(f"the value of {key}", value) for key, value in (environment or {}).items()}
-    return TemporaryConnection(request, added)
+    extra_variables = {key: as_text(f"the value of {key}", value) for key, value in (environment or {}).items()}
+    return TemporaryConnection(request, extra_variables)
 
 
 def _as_ports(ports: Sequence[int]) -> tuple[int, ...]:
@@ -134,11 +134,11 @@ def without_volume_paths(variables: Mapping[str, str], directory: Path) -> dict[
     A volume that holds the test's own `directory` is shared in any case, and so are the programs.
     """
     volumes = [value for key, value in variables.items() if key.startswith(VOLUME_VARIABLE_PREFIX) and value]
-    foreign = [path for path in volumes if not directory.is_relative_to(path)]
+    hidden_paths = [path for path in volumes if not directory.is_relative_to(path)]
     return {
         key: value
         for key, value in variables.items()
-        if key in PROGRAM_VARIABLES or not any(path in value for path in foreign)
+        if key in PROGRAM_VARIABLES or not any(path in value for path in hidden_paths)
     }
 
 
@@ -181,8 +181,8 @@ class TemporaryConnection(Connection):
     _caller: _Caller
     port_uses: OldPortReader  # once it has started; what nobody has taken is reported when the block ends
 
-    def __init__(self, request: StartRequest, added: Mapping[str, str]) -> None:
-        super().__init__(self._run_cluster(added))
+    def __init__(self, request: StartRequest, extra_variables: Mapping[str, str]) -> None:
+        super().__init__(self._run_cluster(extra_variables))
         self.request = request
         self.directory = Path.cwd()
         self.inherited: Mapping[str, str] = dict(os.environ)
@@ -210,7 +210,7 @@ class TemporaryConnection(Connection):
         super().__exit__(*error)
 
     @asynccontextmanager
-    async def _run_cluster(self, added: Mapping[str, str]) -> AsyncIterator[Cluster]:
+    async def _run_cluster(self, extra_variables: Mapping[str, str]) -> AsyncIterator[Cluster]:
         held = (one.fixed_ports for one, caller in _running.copy().items() if self._caller.blocks(caller))
         request = attrs.evolve(self.request, held_ports=tuple(port for ports in held for port in ports))
         owner = await trio.lowlevel.open_process(
@@ -218,7 +218,7 @@ class TemporaryConnection(Connection):
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             cwd=self.directory,
-            env={**without_volume_paths(self.inherited, self.directory), **added},
+            env={**without_volume_paths(self.inherited, self.directory), **extra_variables},
             start_new_session=True,  # Ctrl-C and a closed terminal must not interrupt the owner
         )
         try:

@@ -20,7 +20,7 @@ def ignore_progress(text: str) -> None:
 
 
 async def wait_until(
-    what: str,
+    goal: str,
     is_done: Callable[[], Awaitable[bool]],
     why_not: Callable[[], Awaitable[str]],
     timeout_s: float,
@@ -40,13 +40,13 @@ async def wait_until(
             if trio.current_time() >= progress_at:
                 progress_at = trio.current_time() + PROGRESS_INTERVAL_S
                 reason = await why_not()
-                line = f"waiting for {what}" + (f": {reason}" if reason else "")
+                line = f"waiting for {goal}" + (f": {reason}" if reason else "")
                 if line != last_line:
                     last_line = line
                     say(line)
             await trio.sleep(POLL_INTERVAL_S)
     raise Unknown(
-        f"timed out after {timeout_s:g} s waiting for {last_line.removeprefix('waiting for ') or what}; "
+        f"timed out after {timeout_s:g} s waiting for {last_line.removeprefix('waiting for ') or goal}; "
         "the change continues in the background, see swarmtui raft state and "
         "swarmtui events --since 1m --no-follow --filter kind=node"
     )

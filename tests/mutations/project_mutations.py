@@ -35,9 +35,9 @@ MUTATIONS = (
         name="starts-every-stopped-dependency",
         rule="start skips an optional dependency that has finished or that up left out",
         file="swarmtui/client/power_plan.py",
-        old="    stopped = (one for one in names.services if one.name in needed and one.stopped)\n",
+        old="    stopped = (other for other in names.services if other.name in needed and other.stopped)\n",
         new="    needed |= {dependency.service for dependency in reached}\n"
-        "    stopped = (one for one in names.services if one.name in needed and one.stopped)\n",
+        "    stopped = (other for other in names.services if other.name in needed and other.stopped)\n",
         tests=(f"{DIRECTED}::test_start_does_not_repeat_a_finished_optional_dependency",),
     ),
 )

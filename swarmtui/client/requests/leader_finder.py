@@ -171,9 +171,9 @@ class LeaderFinder:
 
 
 def _should_try_elsewhere(outcomes: tuple[Outcome, ...]) -> bool:
-    return all(one.fate is Fate.REFUSED and one.rule in ELSEWHERE_RULES for one in outcomes)
+    return all(outcome.fate is Fate.REFUSED and outcome.rule in ELSEWHERE_RULES for outcome in outcomes)
 
 
-def _unknown_outcomes(manager: str, why: str, call: Propose, rule: str = LOST) -> tuple[Outcome, ...]:
-    lost = Outcome(Fate.UNKNOWN, rule=rule, reason=f"sent to {manager}, but {why}; {CHECK_BEFORE_RETRY}")
+def _unknown_outcomes(manager: str, reason: str, call: Propose, rule: str = LOST) -> tuple[Outcome, ...]:
+    lost = Outcome(Fate.UNKNOWN, rule=rule, reason=f"sent to {manager}, but {reason}; {CHECK_BEFORE_RETRY}")
     return (lost,) * call.count

@@ -106,7 +106,7 @@ class QuorumReads:
             source.lags_until = trio.current_time() + SKIP_S
             return
         newest = max(attestations, key=lambda attestation: attestation.term)
-        leader = next((name for name, one in self._by_name.items() if one.id == node_of(newest.leader)), "")
+        leader = next((name for name, manager in self._by_name.items() if manager.id == node_of(newest.leader)), "")
         if leader and leader != self._cluster.leader and leader not in self._cluster.suspects:
             self._cluster.leader = leader
             return
@@ -121,8 +121,8 @@ class QuorumReads:
         if manifest is not self._manifest:
             self._manifest = manifest
             links = [(node.id, self._cluster.find_link(node.id)) for node in manifest.managers]
-            before = {one.link: one for one in self._by_name.values()}
-            self._by_name = {link.name: before.get(link) or _Manager(id, link) for id, link in links if link}
+            by_link = {manager.link: manager for manager in self._by_name.values()}
+            self._by_name = {link.name: by_link.get(link) or _Manager(id, link) for id, link in links if link}
         return self._by_name
 
     def _choose_source(self, manager: str) -> _Manager | None:
@@ -144,19 +144,23 @@ class QuorumReads:
         impossible.
         """
         needed = majority(len(self._by_name)) - 1
-        candidates = [one for one in self._by_name.values() if one is not source and one.can_attest]
+        candidates = [
+            candidate for candidate in self._by_name.values() if candidate is not source and candidate.can_attest
+        ]
         leader = self._by_name.get(self._cluster.leader)
         if leader is not None and leader is not source:
             if leader not in candidates:
                 return []
-            candidates.sort(key=lambda one: one is not leader)
-        chosen = [one for one in candidates if one.link.connected][:needed]
-        if len(chosen) == needed and (leader not in candidates or leader in chosen):
-            return chosen
-        for one in [one for one in candidates if not one.link.connected][: max(1, needed - len(chosen))]:
-            if not one.is_connecting:
-                one.is_connecting = True
-                self._cluster.nursery.start_soon(_connect, one)
+            candidates.sort(key=lambda candidate: candidate is not leader)
+        attesters = [candidate for candidate in candidates if candidate.link.connected][:needed]
+        if len(attesters) == needed and (leader not in candidates or leader in attesters):
+            return attesters
+        for candidate in [candidate for candidate in candidates if not candidate.link.connected][
+            : max(1, needed - len(attesters))
+        ]:
+            if not candidate.is_connecting:
+                candidate.is_connecting = True
+                self._cluster.nursery.start_soon(_connect, candidate)
         return []
 
 

@@ -148,18 +148,18 @@ class NodeConnections:
 
     async def reports(self, timeout_s: float = QUICK_REPORT_S) -> list[NodeReport]:
         """Return the status reports of the managers that respond in time."""
-        found: list[NodeReport] = []
+        reports: list[NodeReport] = []
 
         async def ask(name: str) -> None:
             if (report := await self.report(name, timeout_s)) is not None:
-                found.append(report)
+                reports.append(report)
 
         async with open_unwrapping_nursery() as nursery:
             for manager in self.manifest.managers:
                 nursery.start_soon(ask, manager.name)
-        if not found:
+        if not reports:
             self.forget_slow_motion()
-        return found
+        return reports
 
     def forget_slow_motion(self) -> None:
         """Return to normal timeouts, because no manager is left to report the end of slow motion."""

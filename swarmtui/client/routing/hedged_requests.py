@@ -74,11 +74,11 @@ class HedgedRequest(Generic[T]):
                     self._ask_all_others(nursery)
         if self._refusal is not None:
             raise self._refusal
-        found = [answer for answer in self._answers.values() if answer is not None]
-        self._mark_suspects(any(map(self.is_enough, found)))
+        responses = [answer for answer in self._answers.values() if answer is not None]
+        self._mark_suspects(any(map(self.is_enough, responses)))
         if self._is_hedged:
             self._remember_relay()
-        return found
+        return responses
 
     def _ask_all_others(self, nursery: trio.Nursery) -> None:
         if self._is_hedged:

@@ -133,20 +133,22 @@ class HostClient:
         connections once, and `refuse` makes new ones fail. Affects both directions unless `one_way` is set. Warns with
         FaultMissedWarning."""
         delay = Delay(as_number("delay_ms", delay_ms), as_number("jitter_ms", jitter_ms))
-        loss, for_s, fails = as_number("loss", loss), _as_time_limit(for_s), bool(reset or refuse)
+        loss, for_s, breaks_connections = as_number("loss", loss), _as_time_limit(for_s), bool(reset or refuse)
         sides, doubts = await self._resolve_sides([[source], [target]])
-        (one,), (other,) = sides
-        if fails and (cut or one.kind is EndKind.NODE):
+        (source_end,), (target_end,) = sides
+        if breaks_connections and (cut or source_end.kind is EndKind.NODE):
             problem = "cannot be combined with a cut" if cut else "apply only between services and tasks"
             raise Refused("host", f"reset and refuse {problem}")
-        if loss and one.kind is not EndKind.NODE:
+        if loss and source_end.kind is not EndKind.NODE:
             raise Refused("host", "loss applies only to the nodes' own traffic; use a delay or a cut between services")
         if cut and (loss or delay != Delay()):
             self._injected.warn(f"cut {source} {target}: nothing passes a cut, so its delay and loss are ignored")
-        if one.kind is EndKind.NODE:
-            call = host_calls.SetLink(one.name, other.name, one_way, cut, delay.delay_ms, delay.jitter_ms, loss, for_s)
+        if source_end.kind is EndKind.NODE:
+            call = host_calls.SetLink(
+                source_end.name, target_end.name, one_way, cut, delay.delay_ms, delay.jitter_ms, loss, for_s
+            )
             return await self._inject(call, doubts)
-        has_delay = not cut and (delay != Delay() or not fails)  # the host refuses an empty delay
+        has_delay = not cut and (delay != Delay() or not breaks_connections)  # the host refuses an empty delay
         rule = TrafficRule(sides, delay if has_delay else None, one_way, resets=bool(reset), refuses=bool(refuse))
         return await self._inject(host_calls.SetTraffic(rule, for_s))
 
@@ -236,15 +238,15 @@ class HostClient:
 
     async def heal_and_report(self, nodes: Sequence[str]) -> Done:
         """Like `heal`, but also return a `summary`, which leaves out the nodes that failed to start."""
-        given = as_names("nodes", nodes)
-        if self._are_nodes(given):
-            return await self.end_faults(host_calls.Heal(given))
+        arguments = as_names("nodes", nodes)
+        if self._are_nodes(arguments):
+            return await self.end_faults(host_calls.Heal(arguments))
         names = await self._names()
         named = ends_by_argument(fault.traffic for fault in (await self.report(CONNECT_TIMEOUT_S)).faults)
-        ends = [resolve_heal_target(argument, names, named) for argument in given]
+        ends = [resolve_heal_target(argument, names, named) for argument in arguments]
         services = tuple(end for end in ends if end.kind is EndKind.SERVICE)
-        healed = tuple(end.name for end in ends if end.kind is EndKind.NODE)
-        return await self.end_faults(host_calls.Heal(healed, services))
+        node_names = tuple(end.name for end in ends if end.kind is EndKind.NODE)
+        return await self.end_faults(host_calls.Heal(node_names, services))
 
     async def undo(self) -> str:
         """Undo the most recent fault."""

@@ -25,8 +25,8 @@ class InjectedFaults:
 
     @property
     def reports(self) -> list[FaultReport]:
-        known = (report for report in self._reports.values() if report is not None)
-        return [attrs.evolve(report, gaps=(*report.gaps, *self._doubts[report.id])) for report in known]
+        reports = (report for report in self._reports.values() if report is not None)
+        return [attrs.evolve(report, gaps=(*report.gaps, *self._doubts[report.id])) for report in reports]
 
     async def add(self, id: int, doubts: tuple[str, ...]) -> None:
         self._reports[id], self._doubts[id] = None, doubts
@@ -37,12 +37,12 @@ class InjectedFaults:
         active = {id: report for id, report in self._reports.items() if report is None or report.ended is None}
         if not active:
             return
-        found = {report.id: report for report in await self._find(GetFaults(tuple(active), scan))}
-        for id, known in active.items():
-            if id in found:
-                self._reports[id] = found[id]
-            elif known is not None:  # it ended, and the host was restarted
-                self._reports[id] = attrs.evolve(known, ended=time.time(), connections=None, idle=0)
+        latest = {report.id: report for report in await self._find(GetFaults(tuple(active), scan))}
+        for id, previous in active.items():
+            if id in latest:
+                self._reports[id] = latest[id]
+            elif previous is not None:  # it ended, and the host was restarted
+                self._reports[id] = attrs.evolve(previous, ended=time.time(), connections=None, idle=0)
 
     @asynccontextmanager
     async def ending_all(self) -> AsyncIterator[None]:

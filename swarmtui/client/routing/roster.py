@@ -72,10 +72,10 @@ class Roster:
     def _file_stamp(self) -> tuple[int, int]:
         """Return the file's inode and modification time, to detect that it was replaced."""
         try:
-            found = os.stat(self._file)
+            stat = os.stat(self._file)
         except OSError:
             return (0, 0)
-        return (found.st_ino, found.st_mtime_ns)
+        return (stat.st_ino, stat.st_mtime_ns)
 
     def _refresh_if_due(self) -> None:
         now = trio.current_time()
@@ -95,5 +95,5 @@ class Roster:
         if manifest.id == self._manifest.id:
             self._manifest = manifest
             self._build_index()
-            known = {node.id for node in manifest.nodes}
-            self._links = {id: link for id, link in self._links.items() if id in known}
+            node_ids = {node.id for node in manifest.nodes}
+            self._links = {id: link for id, link in self._links.items() if id in node_ids}

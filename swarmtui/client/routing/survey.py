@@ -97,8 +97,8 @@ class ManagerReports(Struct, frozen=True):
         """
         if self.best_contact >= Contact.RELAYS:
             return True
-        able = [name for name in self.ranked() if self.contact(name) is not Contact.IN_MINORITY]
-        return bool(able) and len(able) >= majority(len(self.reports[able[0]].voters))
+        possible_voters = [name for name in self.ranked() if self.contact(name) is not Contact.IN_MINORITY]
+        return bool(possible_voters) and len(possible_voters) >= majority(len(self.reports[possible_voters[0]].voters))
 
     @property
     def is_election_due(self) -> bool:
