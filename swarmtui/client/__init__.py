@@ -108,5 +108,7 @@ _DEFINING_MODULES = {
 def __getattr__(name: str) -> Any:
     if name not in __all__:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    value = globals()[name] = getattr(import_module(f"{__name__}.{_DEFINING_MODULES.get(name, 'errors')}"), name)
+    module_name = _DEFINING_MODULES.get(name, "errors")
+    value = getattr(import_module(f"{__name__}.{module_name}"), name)
+    globals()[name] = value
     return value

@@ -14,14 +14,15 @@ from swarmtui.client.trio_thread import TrioThread
 
 
 class AsyncioConnection:
+    """The context manager of a client under asyncio. The client itself runs in a `TrioThread`."""
+
     def __init__(self, connection: AbstractAsyncContextManager[Cluster]) -> None:
         self._thread = TrioThread(connection)
 
     async def __aenter__(self) -> Cluster:
         try:
-            return cast(
-                Cluster, BlockingProxy(await asyncio.wrap_future(self._thread.opened), _AsyncioBridge(self._thread))
-            )
+            cluster = await asyncio.wrap_future(self._thread.opened)
+            return cast(Cluster, BlockingProxy(cluster, _AsyncioBridge(self._thread)))
         except BaseException:
             await self.__aexit__()
             raise
@@ -71,21 +72,24 @@ class _CancellableBlock:
     def __init__(self) -> None:
         task = asyncio.current_task()
         assert task is not None
-        self._task, self._cancelled_before = task, task.cancelling()
-        self._runs = self._interrupted = False
+        self._task = task
+        self._cancelled_before = task.cancelling()
+        self._is_running = False
+        self._was_interrupted = False
 
     def interrupt(self) -> None:
         with suppress(RuntimeError):  # the loop is closed
             self._task.get_loop().call_soon_threadsafe(self._cancel)
 
     def _cancel(self) -> None:
-        if self._runs:
-            self._interrupted = self._task.cancel()
+        if self._is_running:
+            self._was_interrupted = self._task.cancel()
 
     def __enter__(self) -> None:
-        self._runs = True
+        self._is_running = True
 
     def __exit__(self, kind: type[BaseException] | None, *_: object) -> bool:
-        self._runs = False
-        is_ours_alone = self._interrupted and self._task.uncancel() <= self._cancelled_before
-        return is_ours_alone and kind is asyncio.CancelledError
+        self._is_running = False
+        # Swallow the cancellation only if no one else has cancelled the task as well.
+        is_only_cancellation = self._was_interrupted and self._task.uncancel() <= self._cancelled_before
+        return is_only_cancellation and kind is asyncio.CancelledError

@@ -52,13 +52,16 @@ async def save_backup(
         except BackupRefused as error:
             raise Refused("file", str(error)) from None
         except ClientError as error:  # try the next manager
-            failure = failure if _is_no_quorum(failure) else error
+            if not _is_no_quorum(failure):
+                failure = error
     if _is_no_quorum(failure):
         raise await _no_quorum_error(state)
     raise failure or state.connections.unreachable_error(len(state.connections.manifest.managers))
 
 
 async def _managers_by_progress(state: ReplicatedState) -> list[str]:
+    """Return the names of the managers that respond, the most up-to-date first."""
+
     async def ask(name: str) -> NodeReport | None:
         return await state.connections.report(name, REPORT_TIMEOUT_S)
 

@@ -66,7 +66,8 @@ class _BlockingBridge:
 
     @contextmanager
     def lock(self, context: AbstractAsyncContextManager[Fence]) -> Iterator[Fence]:
-        lost, held_locks = threading.Event(), self._locks.held
+        lost = threading.Event()
+        held_locks = self._locks.held
         hold = self.thread.hold(context, lost.set)
         try:
             held_locks[lost] = hold.entered.result()

@@ -54,7 +54,7 @@ async def connect_to(
     try:
         credentials = load_role_credentials(path, role)
     except (OSError, NotCertified) as error:
-        reason = (error.strerror if isinstance(error, OSError) else None) or error
+        reason = error.strerror if isinstance(error, OSError) and error.strerror else error
         raise NoCluster(f"cannot read the {role} certificate in {path}: {reason}") from None
     credentials.prefers_socket = prefers_socket
     async with open_unwrapping_nursery() as nursery:
@@ -67,8 +67,11 @@ async def connect_to(
 
 def _default_role(path: Path) -> str:
     """Return `task` if the directory has only a task's certificate, otherwise `admin`."""
-    admin, task = str(PeerRole.ADMIN), str(PeerRole.TASK)
-    return task if (path / f"{task}.pem").exists() and not (path / f"{admin}.pem").exists() else admin
+    admin = str(PeerRole.ADMIN)
+    task = str(PeerRole.TASK)
+    if (path / f"{task}.pem").exists() and not (path / f"{admin}.pem").exists():
+        return task
+    return admin
 
 
 class Cluster:

@@ -67,11 +67,15 @@ class VersionCheck:
         if host is None or rank(host.version) >= rank(__version__):
             self._up_to_date_until = trio.current_time() + RECHECK_S
         elif missing := unsupported_features(request, host.version):
-            problem = f"the cluster runs an older swarmtui ({host.version}) that does not support {', '.join(missing)}"
-            raise Refused(OLDER_CLUSTER, f"{problem}; upgrade it to {__version__} with: swarmtui up")
+            raise Refused(
+                OLDER_CLUSTER,
+                f"the cluster runs an older swarmtui ({host.version}) that does not support {', '.join(missing)}; "
+                f"upgrade it to {__version__} with: swarmtui up",
+            )
 
 
 def unsupported_features(request: object, version: str) -> list[str]:
+    """Return the names of everything in the request that a cluster of this version does not support."""
     if version == FIRST_RELEASE and _starts_node(request):
         # Nodes of the first release load their launcher from the installed package, and cannot run a newer one.
         return ["starting a node after a newer version is installed"]
@@ -93,12 +97,14 @@ def _starts_node(request: object) -> bool:
 
 
 def _unknown_names(value: Any, schema: Schema) -> Iterator[str]:
+    """Yield the classes, fields and enum members within `value` that the schema lacks."""
     name = type(value).__name__
     if isinstance(value, enum.Enum):
         if name in schema and str(value.value) not in ("", *schema[name]):
             yield f"{name} {value.value}"
     elif isinstance(value, tuple | list | Mapping):
-        for item in value.values() if isinstance(value, Mapping) else value:
+        items = value.values() if isinstance(value, Mapping) else value
+        for item in items:
             yield from _unknown_names(item, schema)
     elif attrs.has(type(value)) or isinstance(value, Call):
         if name not in schema:

@@ -58,23 +58,28 @@ class CopiedCluster(NoCluster):
         if _is_other_cluster(original, directory):
             advice += f", or select the original with {cluster_option(original.parent)}"
         super().__init__(f"{describe_copy(directory, original)}; {advice}")
-        self.directory, self.original = directory, original
+        self.directory = directory
+        self.original = original
 
 
 class UntrustedCluster(NoCluster):
     """A cluster's directory belongs to another user, or others may write to it."""
 
     def __init__(self, directory: Path) -> None:
-        stat, quoted = directory.stat(), shlex.quote(str(directory))
+        stat = directory.stat()
+        quoted = shlex.quote(str(directory))
         if stat.st_uid != os.getuid():
             fault = f"belongs to {directory_identity.user_name(stat.st_uid)}, not to you"
             repair = f"sudo chown -R {os.getuid()}:{os.getgid()} {quoted} && chmod -R go-rwx {quoted}"
         else:
-            fault, repair = "is writable by other users", f"chmod -R go-rwx {quoted}"
+            fault = "is writable by other users"
+            repair = f"chmod -R go-rwx {quoted}"
         self.directory = directory
         self.warning = f"{directory} {fault}; if the cluster is yours, repair it with: {repair}"
-        anyway = f"; to use it as it is, add {cluster_option(directory.parent)}"
-        super().__init__(self.warning + (anyway if os.access(directory, os.R_OK | os.X_OK) else ""))
+        message = self.warning
+        if os.access(directory, os.R_OK | os.X_OK):
+            message += f"; to use it as it is, add {cluster_option(directory.parent)}"
+        super().__init__(message)
 
 
 def default_cluster_parent() -> Path:
@@ -93,14 +98,16 @@ def read_manifest(directory: Path) -> Manifest:
 def find_copy_source(directory: Path) -> Path | None:
     """Return where the original of this `.swarmtui/` is or was, or None if it is not a copy.
 
-    Raises NoCluster, also if it may be either.
+    Raises NoCluster if the manifest is unreadable, or if it is uncertain whether the directory was moved or copied.
     """
     manifest = read_manifest(directory)
     facts = read_origin_facts(directory, manifest, registered_directory(manifest.id))
     origin = judge_origin(facts)
     if origin is Origin.UNCERTAIN:
         raise NoCluster(uncertain_origin_message(directory, manifest))
-    return (facts.rival or Path(manifest.home or directory)) if origin is Origin.COPY else None
+    if origin is not Origin.COPY:
+        return None
+    return facts.rival or Path(manifest.home or directory)
 
 
 def uncertain_origin_message(directory: Path, manifest: Manifest) -> str:
@@ -112,11 +119,13 @@ def uncertain_origin_message(directory: Path, manifest: Manifest) -> str:
 
 
 def describe_copy(directory: Path, original: Path) -> str:
-    where = "in" if _is_other_cluster(original, directory) else "that was in"
-    return f"{directory.parent} holds a copy of the cluster {where} {original.parent}"
+    if _is_other_cluster(original, directory):
+        return f"{directory.parent} holds a copy of the cluster in {original.parent}"
+    return f"{directory.parent} holds a copy of the cluster that was in {original.parent}"
 
 
 def _is_other_cluster(original: Path, directory: Path) -> bool:
+    """Whether `original` still holds a cluster, and is not just another path to `directory`."""
     return os.path.isdir(original / "nodes") and not is_same_directory(original, directory)
 
 
@@ -155,9 +164,10 @@ def _no_cluster_message() -> str:
     if not running:
         return "no cluster here, and none is running; start one with swarmtui up"
     if len(running) == 1:
-        (only,) = running
-        where, selector = only.directory.parent, shlex.quote(_selector_for(only, running))
-        return f"no cluster here; {only.name} is running in {where}: select it with --cluster {selector}"
+        (cluster,) = running
+        project = cluster.directory.parent
+        selector = shlex.quote(_selector_for(cluster, running))
+        return f"no cluster here; {cluster.name} is running in {project}: select it with --cluster {selector}"
     names = ", ".join(_selector_for(cluster, running) for cluster in running)
     return f"no cluster here; {names} are running: select one with --cluster"
 
@@ -169,19 +179,21 @@ def _selector_for(cluster: FoundCluster, running: list[FoundCluster]) -> str:
 
 
 def _find_selected(selection: str, start: Path) -> Path:
+    """Return the `.swarmtui/` that a directory or a cluster's name selects. Among namesakes, a running one wins."""
     path = (start / selection).expanduser()
     for directory in (path, path / DIRECTORY_NAME):
         if holds_cluster(directory):
             return directory.resolve()
-    if os.path.isdir(closed := path / DIRECTORY_NAME):
-        check_trusted(closed)  # it may be unreadable because it belongs to another user
-    named = [cluster for cluster in list_clusters() if cluster.name == selection]
-    running = [cluster for cluster in named if cluster.running] or named
-    if len(running) == 1:
-        return running[0].directory
-    if running:
-        directories = ", ".join(str(cluster.directory.parent) for cluster in running)
-        raise NoCluster(f"{len(running)} clusters are called {selection}: specify a directory instead ({directories})")
+    unreadable = path / DIRECTORY_NAME
+    if os.path.isdir(unreadable):
+        check_trusted(unreadable)  # it may be unreadable because it belongs to another user
+    namesakes = [cluster for cluster in list_clusters() if cluster.name == selection]
+    matches = [cluster for cluster in namesakes if cluster.running] or namesakes
+    if len(matches) == 1:
+        return matches[0].directory
+    if matches:
+        directories = ", ".join(str(cluster.directory.parent) for cluster in matches)
+        raise NoCluster(f"{len(matches)} clusters are called {selection}: specify a directory instead ({directories})")
     raise NoCluster(f"no cluster {selection!r}: expected a cluster's directory or a name from swarmtui ls")
 
 
@@ -216,6 +228,7 @@ def check_trusted(directory: Path) -> None:
 
 
 def _may_hold_cluster(directory: Path) -> bool:
+    """Whether the directory holds a cluster, or cannot be entered to find out."""
     return holds_cluster(directory) or (os.path.isdir(directory) and not os.access(directory, os.X_OK))
 
 
@@ -233,8 +246,10 @@ def cluster_option(base: Path) -> str:
 
 
 def no_cluster_yet_message(file: Path, other: Path) -> str:
-    select = f"select the one in {other.parent} with {cluster_option(other.parent)}"
-    return f"{file} has no cluster yet: start one with swarmtui up, or {select}"
+    return (
+        f"{file} has no cluster yet: start one with swarmtui up, "
+        f"or select the one in {other.parent} with {cluster_option(other.parent)}"
+    )
 
 
 def holds_cluster(directory: Path) -> bool:

@@ -7,7 +7,9 @@ from __future__ import annotations
 
 from swarmtui.util.errors import ExpectedError
 
-REFUSED, UNKNOWN, TRY_LATER = 1, 3, 4
+REFUSED = 1
+UNKNOWN = 3
+TRY_LATER = 4
 
 
 class ClientError(ExpectedError):
@@ -47,12 +49,14 @@ class NoQuorum(TryAgain):
         """`instead` suggests an alternative that needs no quorum. `known` is False if managers may just be slow."""
         if known:
             problem = f"no quorum: {reachable} of {voters} managers reachable, {needed} needed"
-            advice = "running tasks keep running" + (f", or {instead}" if instead else "")
+            advice = f"running tasks keep running, or {instead}" if instead else "running tasks keep running"
         else:
             problem = f"quorum unknown: {reachable} of {voters} managers responded in time, {needed} needed"
             advice = "try again"
         super().__init__(problem, advice=advice)
-        self.reachable, self.needed, self.voters = reachable, needed, voters
+        self.reachable = reachable
+        self.needed = needed
+        self.voters = voters
 
 
 class NoLeader(TryAgain):
@@ -91,7 +95,8 @@ class NotHealthy(ClientError):
 class OldPortWarning(UserWarning):
     """A service that uses `port`, such as a published port that `start` replaced, would reach another program.
 
-    Or the development cluster has refused a task at that port, or has served a caller that may be one.
+    It is also issued if the development cluster has refused a task of the temporary cluster at that port, or has served
+    a caller that may be such a task.
     """
 
     def __init__(self, text: str, port: int = 0) -> None:
@@ -100,7 +105,7 @@ class OldPortWarning(UserWarning):
 
 
 class FaultMissedWarning(UserWarning):
-    """A network fault does not affect traffic that it should, so a test may pass without having met it."""
+    """A network fault does not affect traffic that it should, so a test may pass without experiencing the fault."""
 
 
 class StartFailed(ClientError):

@@ -39,7 +39,9 @@ async def merged_events(
     if since is None and follow:
         since = began
     buffered = await _buffered_events(cluster)
-    journalled = await _journalled_events(cluster, buffered) if since is None or since < began else []
+    journalled: list[Event] = []
+    if since is None or since < began:
+        journalled = await _journalled_events(cluster, buffered)
     past = [event for event in (*buffered, *journalled) if since is None or event.time >= since]
     for event in sorted(past, key=lambda event: (event.time, event.node, event.seq)):
         if event.time <= end:
@@ -112,7 +114,7 @@ async def _buffered_events(cluster: NodeConnections) -> list[Event]:
         try:
             async for answer in _observe_source(cluster, source, -1, follow=False):
                 if isinstance(answer, Event):
-                    buffered.append(answer)  # noqa: PERF401 - what came counts, also of one who falls silent
+                    buffered.append(answer)  # noqa: PERF401 - keep the events of a source that then stops responding
         except (ClientError, CallFailed):
             return
 

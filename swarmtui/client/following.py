@@ -29,7 +29,10 @@ class Backoff:
 
     async def sleep(self) -> None:
         lasted_s = trio.current_time() - self._began
-        self._delay_s = RETRY_DELAY_S if lasted_s > RETRY_DELAY_MAX_S else min(RETRY_DELAY_MAX_S, 2 * self._delay_s)
+        if lasted_s > RETRY_DELAY_MAX_S:
+            self._delay_s = RETRY_DELAY_S
+        else:
+            self._delay_s = min(RETRY_DELAY_MAX_S, 2 * self._delay_s)
         await trio.sleep(self._delay_s)
         self._began = trio.current_time()
 

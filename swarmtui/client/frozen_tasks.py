@@ -30,23 +30,37 @@ async def find_frozen_tasks(directory: Path, cluster_id: str, tasks: Iterable[Ta
     """
     running = [task for task in tasks if TaskState.STARTING <= task.status.state <= TaskState.RUNNING]
     running = [task for task in running if not is_paused(task)]
-    containers = [task for task in running if task.status.container_id]
-    states = await _container_states(directory, cluster_id) if containers else None
-    stopped = processes = [task for task in running if task.status.pid and not task.status.container_id]
-    with trio.move_on_after(THROTTLED_S):
-        while stopped := [task for task in stopped if _is_stopped(task.status.pid, with_children=strict)]:  # noqa: ASYNC110 (no event exists)
-            await trio.sleep(SAMPLE_INTERVAL_S)
-    paused = [task for task in containers if states and states.get(task.status.container_id) == "paused"]
-    ended = [task for task in processes if _has_ended(task.status.pid)]
+    container_tasks = [task for task in running if task.status.container_id]
+    process_tasks = [task for task in running if task.status.pid and not task.status.container_id]
+    states = None
+    if container_tasks:
+        states = await _container_states(directory, cluster_id)
+    stopped = await _tasks_that_stay_stopped(process_tasks, with_children=strict)
+    paused = [task for task in container_tasks if states and states.get(task.status.container_id) == "paused"]
+    ended = [task for task in process_tasks if _has_ended(task.status.pid)]
     if states is not None:
-        ended += [task for task in containers if states.get(task.status.container_id) not in ("running", "paused")]
-    return stopped + paused + [task for task in ended if strict and task.status.state is TaskState.RUNNING]
+        ended += [task for task in container_tasks if states.get(task.status.container_id) not in ("running", "paused")]
+    if not strict:
+        return stopped + paused
+    return stopped + paused + [task for task in ended if task.status.state is TaskState.RUNNING]
+
+
+async def _tasks_that_stay_stopped(tasks: list[Task], *, with_children: bool) -> list[Task]:
+    """Return the tasks whose process is stopped in every sample taken during THROTTLED_S."""
+    with trio.move_on_after(THROTTLED_S):
+        while True:  # there is no event to wait for, so poll
+            tasks = [task for task in tasks if _is_stopped(task.status.pid, with_children=with_children)]
+            if not tasks:
+                break
+            await trio.sleep(SAMPLE_INTERVAL_S)
+    return tasks
 
 
 def _is_stopped(pid: int, *, with_children: bool) -> bool:
     with suppress(*UNREADABLE):
         process = psutil.Process(pid)
-        for member in (process, *(process.children(recursive=True) if with_children else ())):
+        children = process.children(recursive=True) if with_children else []
+        for member in (process, *children):
             with suppress(*UNREADABLE):
                 if member.status() == psutil.STATUS_STOPPED:
                     return True
@@ -68,9 +82,7 @@ async def _container_states(directory: Path, cluster_id: str) -> dict[str, str] 
     with trio.move_on_after(ENGINE_TIMEOUT_S), suppress(EngineAway, EngineRefused):
         for address in node_engines(directory):
             async with aclosing(Engine(address)) as engine:
-                states |= {
-                    container["Id"]: container["State"]
-                    for container in await engine.list_containers({CLUSTER: cluster_id})
-                }
+                containers = await engine.list_containers({CLUSTER: cluster_id})
+                states |= {container["Id"]: container["State"] for container in containers}
         return states
     return None

@@ -36,7 +36,8 @@ _PORT_VARIABLE = re.compile(r"\bPORT\b")
 
 async def wait_healthy(state: ReplicatedState, names: Collection[str], timeout_s: float) -> None:
     """Wait until the named services are healthy. Raises NotHealthy, Refused, NoHost or NoCluster."""
-    reasons, unhealthy = ["the cluster did not respond"], list[str]()
+    reasons = ["the cluster did not respond"]
+    unhealthy: list[str] = []
     with trio.move_on_after(timeout_s):
         while True:
             try:
@@ -46,7 +47,8 @@ async def wait_healthy(state: ReplicatedState, names: Collection[str], timeout_s
             except TryAgain as error:
                 reasons = [str(error)]
             else:
-                reasons, unhealthy = list(reasons_by_service.values()), list(reasons_by_service)
+                reasons = list(reasons_by_service.values())
+                unhealthy = list(reasons_by_service)
                 if not reasons_by_service:
                     await wait_for_procfile_servers(Tasks(state), names)
                     break
@@ -58,7 +60,7 @@ async def wait_healthy(state: ReplicatedState, names: Collection[str], timeout_s
 
 
 async def wait_for_procfile_servers(tasks: Tasks, names: Collection[str] = ()) -> None:
-    """Give the new tasks of these services, or of all, time to listen on a Procfile's `PORT`. They need not do so."""
+    """Give new tasks of these services, or of all, time to listen on a Procfile's `PORT`. It is no error if none do."""
     with suppress(TryAgain):
         for task in await tasks.list():
             is_awaited = not names or task.service_name in names or task.service_id in names
@@ -70,7 +72,10 @@ async def wait_for_procfile_servers(tasks: Tasks, names: Collection[str] = ()) -
 
 
 def _expected_port(task: Task) -> int:
-    """Every line of a Procfile gets a `PORT`, but only `web` and those that mention it are likely to use it."""
+    """Return the port on which the task will probably listen, or 0.
+
+    Every line of a Procfile gets a `PORT`, but only `web` and those that mention it are likely to use it.
+    """
     is_server = task.service_name == "web" or any(map(_PORT_VARIABLE.search, task.spec.container_spec.args))
     return slot_port(task.spec, task.slot) if is_server and task.status.state is TaskState.RUNNING else 0
 
@@ -99,20 +104,22 @@ async def _find_unhealthy(state: ReplicatedState, names: Collection[str]) -> dic
 
     awaited = {service.name for service in services}
     reachable = [task for task in tasks if task.service_name in awaited and task.node_id not in off_node_ids]
+    if reasons := judge(()):
+        return reasons
     # Looking for frozen tasks takes time, so it is done only once the records show nothing wrong.
-    if found := judge(()) or judge([task.id for task in await Tasks(state).frozen(reachable)]):
-        return found
+    frozen_tasks = await Tasks(state).frozen(reachable)
+    if reasons := judge([task.id for task in frozen_tasks]):
+        return reasons
     # Some programs never listen on their port, so wait only for recently started tasks.
-    new = [task for task in tasks if is_younger(task, LISTEN_TIMEOUT_S, now)]
-    silent = await silent_tasks(
-        [(one, [t for t in new if t.service_id == one.id]) for one in services], is_port_listening
-    )
-    found = {one.task.service_name: f"{one.task.name} is not listening on port {one.port}" for one in silent}
-    return found | {
-        one.service: f"port {one.port} of {one.service} is not listening" + (f": {one.trouble}" if one.trouble else "")
-        for one in host.published
-        if one.service in awaited and not one.listening
-    }
+    new_tasks = [task for task in tasks if is_younger(task, LISTEN_TIMEOUT_S, now)]
+    probed = [(service, [task for task in new_tasks if task.service_id == service.id]) for service in services]
+    for silent in await silent_tasks(probed, is_port_listening):
+        reasons[silent.task.service_name] = f"{silent.task.name} is not listening on port {silent.port}"
+    for published in host.published:
+        if published.service in awaited and not published.listening:
+            reason = f"port {published.port} of {published.service} is not listening"
+            reasons[published.service] = f"{reason}: {published.trouble}" if published.trouble else reason
+    return reasons
 
 
 def _select_services(services: Sequence[Service], names: Collection[str]) -> list[Service]:
@@ -132,16 +139,18 @@ async def last_output(tasks: Tasks, services: Collection[str] | None = None) -> 
     lines = []
     with trio.move_on_after(OUTPUT_TIMEOUT_S), suppress(ClientError):
         all_tasks = sorted(await tasks.list(), key=lambda task: (has_failed(task), task.spec_version))
+        # In each dictionary, the last task with a given key replaces the earlier ones.
         if services is None:
-            shown = {(task.name, has_failed(task)): task for task in all_tasks}.values()
-            chosen = sorted(shown, key=lambda task: (task.name, task.spec_version))
+            newest_by_slot = {(task.name, has_failed(task)): task for task in all_tasks}
+            shown_tasks = sorted(newest_by_slot.values(), key=lambda task: (task.name, task.spec_version))
         else:
-            chosen = list({task.service_name: task for task in all_tasks if task.service_name in services}.values())
-        for task in chosen:
+            last_by_service = {task.service_name: task for task in all_tasks if task.service_name in services}
+            shown_tasks = list(last_by_service.values())
+        for task in shown_tasks:
             with suppress(ClientError):
-                if output := [
-                    f"  {plain_line(one.line.text)}" async for one in tasks.output(task.id, tail=OUTPUT_LINES)
-                ]:
+                task_lines = tasks.output(task.id, tail=OUTPUT_LINES)
+                output = [f"  {plain_line(task_line.line.text)}" async for task_line in task_lines]
+                if output:
                     lines += [f"last output of {task.name}:", *output]
     return lines
 

@@ -13,12 +13,17 @@ POLL_INTERVAL_S = 0.01
 
 
 async def wait_for_host_exit(directory: Path, margin_s: float = EXIT_MARGIN_S) -> bool:
-    """Wait until no host holds the directory. Return False `margin_s` after the limit that the host has announced."""
+    """Wait until no host holds the directory.
+
+    Return False if one still does `margin_s` after the shutdown time limit that it has announced.
+    """
     began = trio.current_time()
     with trio.move_on_after(margin_s) as waiting:
-        while (host := running_host(directory)) is not None or is_locked(directory):
+        while True:
+            host = running_host(directory)
             if host is not None:
                 waiting.deadline = began + host.shutdown_limit_s + margin_s
+            elif not is_locked(directory):
+                return True
             await trio.sleep(POLL_INTERVAL_S)
-        return True
     return False

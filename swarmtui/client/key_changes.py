@@ -5,9 +5,9 @@ the needed ones are gone, or the reader was too slow, a manager sends the curren
 the known ones, and the differences are marked `missed`.
 
 A watch that began at a given version does not know which keys existed then, so it cannot name those that were deleted.
-It ends the gap with a marker, a change without a key. So does any gap that leaves no difference, and one in which the
-store went back to older values, as after `swarm init --force-new-cluster`. A watch after a version that the log has not
-reached begins with a marker, because that version belongs to another cluster.
+It ends the gap with a marker, which is a change without a key. A gap also ends with a marker if the keys show no
+difference, or if the store went back to older values, as after `swarm init --force-new-cluster`. A watch after a
+version that the log has not reached begins with a marker, because that version belongs to another cluster.
 """
 
 from __future__ import annotations
@@ -38,10 +38,13 @@ class KeyChange:
 
 async def watch_keys(state: ReplicatedState, prefix: str, after: int) -> AsyncIterator[KeyChange]:
     """Yield the changes of keys with this prefix. See `Keys.watch`."""
-    start = await _limit_to_log(state, after) if after else 0
+    start = 0
+    if after:
+        start = await _limit_to_log(state, after)
     if start < after:
         yield KeyChange("", None, start, missed=True)
-    reader, backoff = ChangeReader(prefix, start), Backoff()
+    reader = ChangeReader(prefix, start)
+    backoff = Backoff()
     while True:
         async for part in follow_records(state.search, reader.begin_stream()):
             for change in reader.receive(part):
@@ -90,6 +93,7 @@ class ChangeReader:
         return changes
 
     def _follow(self, parts: Sequence[RecordsChanged]) -> list[KeyChange]:
+        """Take an update that continues from the last one, and return its changes."""
         changes = []
         for part in parts:
             changes += [KeyChange(key.id, key, key.version) for key in _key_records(part)]
@@ -103,10 +107,13 @@ class ChangeReader:
         return changes
 
     def _skip_to(self, parts: Sequence[RecordsChanged]) -> list[KeyChange]:
-        """Take a full list of the current keys, and return what reports the gap before it."""
-        current_keys, index = [key for part in parts for key in _key_records(part)], parts[-1].index
-        previous_versions, knew_all_keys = self._keys, self._knows_all_keys
-        self._keys, self._knows_all_keys = {key.id: key.version for key in current_keys}, True
+        """Take a full list of the current keys, and return the changes that stand for the gap before it."""
+        current_keys = [key for part in parts for key in _key_records(part)]
+        index = parts[-1].index
+        previous_versions = self._keys
+        knew_all_keys = self._knows_all_keys
+        self._keys = {key.id: key.version for key in current_keys}
+        self._knows_all_keys = True
         if self._version in (0, index):
             return []  # the watch starts here, or nothing has happened since
         written = sorted((key for key in current_keys if key.version > self._version), key=lambda key: key.version)
@@ -117,7 +124,7 @@ class ChangeReader:
         went_back = any(
             key.version <= self._version and key.version != previous_versions.get(key.id) for key in current_keys
         )
-        if went_back or not (changes and knew_all_keys):
+        if went_back or not changes or not knew_all_keys:
             changes.append(KeyChange("", None, index, missed=True))
         return changes
 

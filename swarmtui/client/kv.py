@@ -67,8 +67,9 @@ class Keys:
                 raise Refused("held", f"key {key} belongs to a lock; it is deleted when its owner ({owner}) ends")
             if expected is not None:
                 return await self._state.transact(_transaction(key, value, expected))
+            version = 0 if record is None else record.version
             with suppress(Conflict):  # a lock may have taken the key since it was read
-                return await self._state.transact(_transaction(key, value, 0 if record is None else record.version))
+                return await self._state.transact(_transaction(key, value, version))
 
     async def list(self, prefix: str = "", *, consistency: Consistency = Consistency.LINEARIZABLE) -> KeyList:
         """Return all keys with this prefix, sorted, and the `version` to watch from."""
@@ -78,7 +79,8 @@ class Keys:
     async def names(self, prefix: str = "", *, consistency: Consistency = Consistency.LINEARIZABLE) -> Sequence[str]:
         """Return the keys with this prefix, sorted, without fetching their values."""
         call = ListRecords((KeyValue.TABLE,), consistency, prefix=as_text("prefix", prefix), omit_values=True)
-        return [record.id for record in (await self._state.read(call)).records]
+        response = await self._state.read(call)
+        return [record.id for record in response.records]
 
     def lock(
         self,

@@ -25,7 +25,7 @@ PREFIX = "locks/"
 
 
 class ClaimState(enum.Enum):
-    """Where a client stands."""
+    """A client's position with respect to a lock."""
 
     HOLDING = "holding"
     NEXT = "next"  # the lock is free, and the client is first in the queue
@@ -63,9 +63,11 @@ class LockClaim(Struct, frozen=True):
         keys = [record for record in records if isinstance(record, KeyValue)]
         queued = (key for key in keys if key.lease and key.id.startswith(self.key + "/"))
         waiters = sorted(queued, key=lambda key: key.version)
-        return LockKeys(next((key for key in keys if key.id == self.key), None), tuple(waiters))
+        holder = next((key for key in keys if key.id == self.key), None)
+        return LockKeys(holder, tuple(waiters))
 
     def standing(self, keys: LockKeys) -> ClaimState:
+        """Return whether this client holds the lock, is next, waits behind others, or has no key."""
         queue = [waiter.id for waiter in keys.waiters]
         if keys.holder is not None and keys.holder.lease == self.lease.id:
             return ClaimState.HOLDING
@@ -74,7 +76,7 @@ class LockClaim(Struct, frozen=True):
         return ClaimState.NEXT if keys.holder is None and queue[0] == self._queue_key else ClaimState.WAITING
 
     def keys_ahead(self, keys: LockKeys) -> list[KeyValue]:
-        """Return the keys that must go before it is this waiter's turn, in that order."""
+        """Return the keys that must be deleted before it is this waiter's turn, the holder's first."""
         earlier = takewhile(lambda waiter: waiter.id != self._queue_key, keys.waiters)
         return [key for key in (keys.holder, *earlier) if key is not None]
 

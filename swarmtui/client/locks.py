@@ -49,7 +49,7 @@ RENEWALS = 5  # at least how often the lease is renewed within one TTL
 RENEWAL_INTERVAL_MAX_S = 2.0
 ELECTIONS = 2  # a lease must outlast this many elections, of up to two election timeouts each
 RETRY_S = 0.1  # the delay between retries while there is no leader or no quorum
-POLL_INTERVAL_S = 2.0  # for each key ahead of it; a waiter also polls, as the manager that it watches may be cut off
+POLL_INTERVAL_S = 2.0  # a waiter also polls, this often times the keys ahead of it, in case its manager is cut off
 RELEASE_TIMEOUT_S = 3.0  # for releasing the lock; after that the lease is left to expire
 
 LOCK_NAME = re.compile(r"[A-Za-z0-9_.:-]{1,128}")
@@ -169,7 +169,8 @@ class _Contender:
             return None
         # After an outage, the lease may have too little time left to start the body.
         with trio.move_on_after(self._lease.ttl_s) as waiting:
-            while self._valid_until - trio.current_time() < self._grace_s + self._lease.ttl_s / RENEWALS:  # noqa: ASYNC110
+            needed_s = self._grace_s + self._lease.ttl_s / RENEWALS
+            while self._valid_until - trio.current_time() < needed_s:  # noqa: ASYNC110
                 await trio.sleep(RETRY_S)
         if waiting.cancelled_caught:
             self._give_up_after(deadline, self._describe_failed_renewals(self._lease.ttl_s))
@@ -180,6 +181,7 @@ class _Contender:
         return Fence(self._name, version, lambda: self._valid_until - clock.current_time())
 
     def _give_up_after(self, deadline: float, reason: str) -> None:
+        """Raise TryAgain if the deadline has passed."""
         if trio.current_time() >= deadline:
             raise TryAgain(f"lock {self._name} was not acquired: {reason}")
 
@@ -270,10 +272,13 @@ class _Contender:
             return "its lease was revoked"
         if not self.scope.cancelled_caught and trio.current_time() < self._valid_until:
             return ""
-        return self._describe_failed_renewals(self._lease.ttl_s - self._grace_s) if self._renewing else BLOCKED
+        if self._renewing:
+            return self._describe_failed_renewals(self._lease.ttl_s - self._grace_s)
+        return BLOCKED
 
     def _describe_failed_renewals(self, duration_s: float) -> str:
-        return ": ".join(filter(None, (f"its lease could not be renewed for {duration_s:g} s", self._renewal_error)))
+        message = f"its lease could not be renewed for {duration_s:g} s"
+        return f"{message}: {self._renewal_error}" if self._renewal_error else message
 
     async def _renew(self) -> None:
         """Retry a renewal until it succeeds or the lease is gone."""

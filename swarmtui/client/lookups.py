@@ -77,7 +77,8 @@ class Lookups:
                 if response is None or not _is_usable(response) or len(response.rows) > len(keys):
                     return
                 for read, row in zip(unread, response.rows, strict=False):
-                    read.row, read.has_row = row, True
+                    read.row = row
+                    read.has_row = True
                 unread = unread[len(response.rows) :]
         finally:
             for read in batch:

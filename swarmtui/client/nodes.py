@@ -130,8 +130,13 @@ class Nodes:
         return is_new_demotion
 
     async def _wait_until_voter(self, node_id: str, name: str, timeout_s: float, say: OnProgress) -> None:
-        votes, why_not = (lambda: self._is_voter(node_id)), (lambda: self._why_not_voter(node_id))
-        await wait_until(f"{name} to become a voter", votes, why_not, timeout_s, say)
+        await wait_until(
+            f"{name} to become a voter",
+            lambda: self._is_voter(node_id),
+            lambda: self._why_not_voter(node_id),
+            timeout_s,
+            say,
+        )
 
     async def _check_running(self, node: Node, is_new_promotion: bool) -> None:
         """Raise Refused, suggesting the command that starts the node, if it is not running."""
@@ -140,13 +145,13 @@ class Nodes:
         if state not in _START_COMMANDS:
             return
         start = f"swarmtui {_START_COMMANDS[state]} {node.name}"
-        later = f"; or queue the promotion: swarmtui node promote -d {node.name}" if is_new_promotion else ""
-        what = (
-            "it must be running to become a manager"
-            if is_new_promotion
-            else "its promotion is pending until it is running"
-        )
-        raise Refused("off", f"{node.name} is {state}; {what}: {start}{later}")
+        if is_new_promotion:
+            raise Refused(
+                "off",
+                f"{node.name} is {state}; it must be running to become a manager: {start}; "
+                f"or queue the promotion: swarmtui node promote -d {node.name}",
+            )
+        raise Refused("off", f"{node.name} is {state}; its promotion is pending until it is running: {start}")
 
     async def _set_desired_role(self, node: Node, role: NodeRole) -> None:
         await self._change(node, lambda spec: attrs.evolve(spec, role=role))
@@ -154,7 +159,11 @@ class Nodes:
     async def _check_demotable(self, node: Node) -> None:
         """Raise Refused if demoting the node would lose the quorum."""
         deadline = trio.current_time() + LEADER_TIMEOUT_S
-        while (refusal := await self._why_not_leave(await self._wait_for_leader(), node.id)) is None:
+        while True:
+            leader = await self._wait_for_leader()
+            refusal = await self._why_not_leave(leader, node.id)
+            if refusal is not None:
+                break
             if trio.current_time() > deadline:
                 raise NoLeader(NO_LEADER_TO_ASK)
             await trio.sleep(POLL_INTERVAL_S)
@@ -219,8 +228,10 @@ class Nodes:
         report = await self._leader_report()
         if learner := next((peer for peer in _learners(report) if peer.node_id == node_id), None):
             return f"it is catching up, {learner.catch_up}"
-        if faults := [fault.text for fault in (await self._cluster.host.report()).faults] if status.faults else []:
-            return f"active faults: {', '.join(faults)}; clear them with swarmtui heal"
+        if status.faults:
+            host = await self._cluster.host.report()
+            if faults := [fault.text for fault in host.faults]:
+                return f"active faults: {', '.join(faults)}; clear them with swarmtui heal"
         return ""
 
     async def _why_still_manager(self, node_id: str) -> str:
@@ -253,8 +264,13 @@ class Nodes:
                 id=new_id(), name=name, role=role, address=address, availability=availability, labels=dict(labels)
             )
         )
-        ready, why_not = (lambda: self._is_ready(entry.id)), (lambda: self._why_not_voter(entry.id))
-        await wait_until(f"{entry.name} to be ready", ready, why_not, timeout_s, say)
+        await wait_until(
+            f"{entry.name} to be ready",
+            lambda: self._is_ready(entry.id),
+            lambda: self._why_not_voter(entry.id),
+            timeout_s,
+            say,
+        )
         if role is NodeRole.MANAGER:
             await self._wait_until_voter(entry.id, entry.name, timeout_s, say)
         return await self.inspect(entry.id)
@@ -265,15 +281,15 @@ class Nodes:
         If two joins pick the same name, the host refuses the second, which then retries with another.
         """
         while True:
-            taken = {node.name for node in await self.list()} | {node.name for node in self._cluster.manifest.nodes}
-            taken |= {node.name for node in (await self._cluster.host.report()).nodes}
+            taken = {node.name for node in await self.list()}
+            taken |= {node.name for node in self._cluster.manifest.nodes}
+            taken |= await self._names_on_host()
             if requested.name in taken:
                 raise Refused(
                     "exists", f"node {requested.name} already exists; choose another name, or remove it first"
                 )
-            name = requested.name or next(
-                f"n{number}" for number in range(1, len(taken) + 2) if f"n{number}" not in taken
-            )
+            free_names = (f"n{number}" for number in range(1, len(taken) + 2) if f"n{number}" not in taken)
+            name = requested.name or next(free_names)
             entry = attrs.evolve(requested, name=name)
             await self._cluster.transact(Transaction((Create(node_record(entry)),)))
             try:
@@ -281,8 +297,12 @@ class Nodes:
                 return entry
             except Refused:
                 await self._cluster.transact(Transaction((Remove(Node.TABLE, entry.id),)))
-                if requested.name or name not in {node.name for node in (await self._cluster.host.report()).nodes}:
+                if requested.name or name not in await self._names_on_host():
                     raise
+
+    async def _names_on_host(self) -> set[str]:
+        host = await self._cluster.host.report()
+        return {node.name for node in host.nodes}
 
     async def _is_ready(self, node_id: str) -> bool:
         record = await self._find(node_id)
@@ -317,13 +337,16 @@ class Nodes:
         is_off = manager.status.state is NodeState.DOWN or await self._is_off(manager)
         if force and is_off:
             return
-        if any(row.id == manager.id and row.removed for row in (await self._cluster.status()).nodes):
+        status = await self._cluster.status()
+        if any(row.id == manager.id and row.removed for row in status.nodes):
             return
-        command = f"swarmtui node rm --force {manager.name}"
-        down = f"; it is down, so you can demote and remove it with: {command}" if is_off else ""
-        problem = f"node {manager.name} is a cluster manager and a member of the raft cluster"
-        advice = f"it must be demoted to worker before removal: swarmtui node demote {manager.name}{down}"
-        raise Refused("manager", f"{problem}; {advice}")
+        message = (
+            f"node {manager.name} is a cluster manager and a member of the raft cluster; "
+            f"it must be demoted to worker before removal: swarmtui node demote {manager.name}"
+        )
+        if is_off:
+            message += f"; it is down, so you can demote and remove it with: swarmtui node rm --force {manager.name}"
+        raise Refused("manager", message)
 
     async def _is_off(self, node: Node) -> bool:
         """Whether the local host reports that the node has no process."""
@@ -337,7 +360,8 @@ class Nodes:
     async def move(self, node: str, address: str = "") -> str:
         """Change a stopped node's address and return it. An empty address picks a free port. Works without a quorum."""
         entry = self._cluster.manifest.node(node)
-        return await self._cluster.host.move(entry.id if entry is not None else node, address)
+        node_id = node if entry is None else entry.id
+        return await self._cluster.host.move(node_id, address)
 
 
 def _no_leader_message(status: ClusterStatus) -> str:

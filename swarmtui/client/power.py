@@ -81,12 +81,16 @@ async def _signal_tasks(cluster: PowerCalls, names: Names, step: Signal) -> None
 async def start_service(cluster: ServiceCalls, step: Start | Revive, spec: ServiceSpec | None = None) -> Service | None:
     if isinstance(step, Revive):
         return await revive_exited_replicas(cluster, step.service)
+
+    def start_if_stopped(current: Service) -> Service:
+        return apply_start(current) if current.stopped else current
+
+    def start(current: Service) -> Service:
+        new_spec = spec if current.spec == step.service.spec else None
+        return apply_start(current, new_spec, is_restart=step.is_restart)
+
     for dependency in step.first:  # another command may have started it meanwhile
-        await change_service(cluster, dependency, lambda now: apply_start(now) if now.stopped else now)
-
-    def start(now: Service) -> Service:
-        return apply_start(now, spec if now.spec == step.service.spec else None, is_restart=step.is_restart)
-
+        await change_service(cluster, dependency, start_if_stopped)
     return await change_service(cluster, step.service, start)
 
 
@@ -95,9 +99,11 @@ async def stop_service(cluster: ChangeCalls, service: Service) -> Service:
 
 
 async def restart_service(cluster: ChangeCalls, service: Service, spec: ServiceSpec | None) -> Service:
-    return await change_service(
-        cluster, service, lambda now: apply_restart(now, spec if now.spec == service.spec else None)
-    )
+    def restart(current: Service) -> Service:
+        new_spec = spec if current.spec == service.spec else None
+        return apply_restart(current, new_spec)
+
+    return await change_service(cluster, service, restart)
 
 
 async def revive_exited_replicas(cluster: ServiceCalls, service: Service, only: str = "") -> Service | None:

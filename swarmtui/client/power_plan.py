@@ -28,6 +28,8 @@ from swarmtui.wire.host_calls import PowerAction
 
 @attrs.frozen
 class Stop:
+    """Stop a service's tasks until it is started again."""
+
     service: Service
 
 
@@ -138,7 +140,8 @@ def _refuse_if_tasks_are_coming(names: Names, service: Service, running_tasks: S
     started = {task.name for task in running_tasks if task.desired_state <= TaskState.RUNNING}
     is_updating = phase_of(service) in (Phase.PENDING, Phase.UPDATING, Phase.ROLLING_BACK)
     missing = convergence.wanted - len(started) - convergence.ended - convergence.unplaceable
-    if not convergence.is_settled and (missing > 0 or (is_updating and convergence.outdated)):
+    awaits_new_task = missing > 0 or (is_updating and convergence.outdated)
+    if awaits_new_task and not convergence.is_settled:
         problem = f"cannot pause {service.name}: a replica is about to get a new task, which would keep running"
         raise Refused("task", f"{problem}; wait for it, or pause single replicas such as {running_tasks[0].name}")
 
@@ -163,8 +166,9 @@ def _plan_for_task(names: Names, target: TaskTarget, action: PowerAction, now: f
 
 
 def plan_start(names: Names, service: Service, skipped: Collection[str] = ()) -> Start | Revive:
-    is_down = service.stopped or not current_tasks(names, service)
-    return Start(service, _stopped_dependencies(names, service, skipped)) if is_down else Revive(service)
+    if service.stopped or not current_tasks(names, service):
+        return Start(service, _stopped_dependencies(names, service, skipped))
+    return Revive(service)
 
 
 def _stopped_dependencies(names: Names, service: Service, skipped: Collection[str]) -> tuple[Service, ...]:
@@ -191,7 +195,9 @@ def why_no_task_runs(names: Names, target: ServiceTarget | TaskTarget, now: floa
     name = target.service.name if isinstance(target, ServiceTarget) else target.task.service_name
     if isinstance(target, TaskTarget) and target.task.status.state.is_terminal:
         return f"{target.name} is not running; start exited replicas with: swarmtui start {name}"
-    if obstacle := next((find_obstacle(one, names, now) for one in names.services if one.name == name), None):
+    service = next((service for service in names.services if service.name == name), None)
+    obstacle = None if service is None else find_obstacle(service, names, now)
+    if obstacle:
         return f"{target.name} is not running, because {obstacle}; {obstacle.trouble.see}"
     return f"{target.name} is not running; to see why the managers have not started it: swarmtui service ps {name}"
 
@@ -203,8 +209,11 @@ def refuse_unsafe_restart(names: Names, service: Service, now: float) -> None:
 
 
 def refuse_if_kept_down(names: ObstacleRecords, service: Service, now: float) -> None:
+    """Raise KeptDown if the service has running tasks and a dependency would keep new ones from starting."""
     is_running = any(task.service_id == service.id and has_process(task) for task in names.tasks)
-    if is_running and (obstacle := find_obstacle(service, names, now)):
+    if not is_running:
+        return
+    if obstacle := find_obstacle(service, names, now):
         raise KeptDown(service, obstacle)
 
 
@@ -222,11 +231,13 @@ def _refuse_if_update_paused(names: Names, service: Service) -> None:
 
 def _refuse_if_not_replaced(service: Service, target: TaskTarget) -> None:
     """Refuse to restart a task that would only be stopped. A job would also take the exit for its result."""
-    problem = f"cannot restart {target.name}: {service.name} is"
+    name = service.name
     if service.stopped:
-        raise Refused("task", f"{problem} stopped; start it with: swarmtui start {service.name}")
+        raise Refused("task", f"cannot restart {target.name}: {name} is stopped; start it with: swarmtui start {name}")
     if service.is_job:
-        raise Refused("task", f"{problem} a job; run all of it again with: swarmtui restart {service.name}")
+        raise Refused(
+            "task", f"cannot restart {target.name}: {name} is a job; run all of it again with: swarmtui restart {name}"
+        )
 
 
 def _refuse_if_being_updated(service: Service) -> None:

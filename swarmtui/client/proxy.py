@@ -34,7 +34,8 @@ class BlockingStream:
     """An async generator of the client, advanced by one job per item so that a slow reader applies backpressure."""
 
     def __init__(self, thread: TrioThread, items: AsyncGenerator[Any, None]) -> None:
-        self._thread, self._items = thread, items
+        self._thread = thread
+        self._items = items
         self._lock = trio.Lock()
 
     async def next(self) -> Any:
@@ -55,8 +56,11 @@ class BlockingStream:
 
 
 class BlockingProxy:
+    """Stands in for `target` outside its thread. Methods are called through the bridge."""
+
     def __init__(self, target: object, bridge: Bridge) -> None:
-        self._target, self._bridge = target, bridge
+        self._target = target
+        self._bridge = bridge
 
     def __dir__(self) -> list[str]:
         return [name for name in dir(self._target) if not name.startswith("_")]
@@ -70,13 +74,13 @@ class BlockingProxy:
         if name == "manifest":  # it may be read from disk again, which needs trio's clock
             return self._bridge.thread.start(partial(self._read, name)).done.result()
         attribute = getattr(self._target, name)
-        if not (inspect.ismethod(attribute) or name in PARTS):
+        bridged: object
+        if inspect.ismethod(attribute):
+            bridged = _bridge_method(attribute, self._bridge)
+        elif name in PARTS:
+            bridged = BlockingProxy(attribute, self._bridge)
+        else:
             return attribute
-        bridged = (
-            _bridge_method(attribute, self._bridge)
-            if inspect.ismethod(attribute)
-            else BlockingProxy(attribute, self._bridge)
-        )
         setattr(self, name, bridged)
         return bridged
 

@@ -132,7 +132,8 @@ class RecordingReader:
         decompressor = zlib.decompressobj(GZIP)
         with open(self.path, "rb") as file:
             while not decompressor.eof:
-                data, before = file.read(READ_BYTES), decompressor.copy()
+                data = file.read(READ_BYTES)
+                before = decompressor.copy()  # to repeat a failed read byte by byte
                 if not data:
                     raise EOFError
                 try:

@@ -77,10 +77,10 @@ class ReplicatedState:
         # The first attempt may reveal that the cluster is in slow motion. If so, retry with a longer timeout.
         pace = self.connections.clock.factor
         responses = await ask_managers()
-        if not responses and (
-            self.connections.clock.factor > pace or await self.connections.reach_any(FIRST_CONNECTION_S)
-        ):
-            responses = await ask_managers()
+        if not responses:
+            has_slowed_down = self.connections.clock.factor > pace
+            if has_slowed_down or await self.connections.reach_any(FIRST_CONNECTION_S):
+                responses = await ask_managers()
         if fresh := next(filter(_is_fresh, responses), None):
             return fresh
         stale_responses = [records for records in responses if not records.refused]
@@ -98,14 +98,18 @@ class ReplicatedState:
                 f"{quorum.reachable} of {quorum.voters} managers are running, but none responded in time; try again"
             )
         # A manager waits two election timeouts, and the first election may begin only then, or be split.
-        if fresh := next(filter(_is_fresh, await ask_managers()), None):
+        second_responses = await ask_managers()
+        if fresh := next(filter(_is_fresh, second_responses), None):
             return fresh
         reads_keys = isinstance(call, GetKey) or call.tables == (KeyValue.TABLE,)
         alternative = "read with --stale" if reads_keys else "read without --consistent"
         raise NoLeader(f"no leader yet ({responses[0].refused}); try again, or {alternative}")
 
     async def _raise_once_quorum_is_lost(self) -> None:
-        """In slow motion a manager takes minutes to refuse a read, and while the timers are stopped it never does."""
+        """Poll during slow motion, and raise NoQuorum if the quorum is lost.
+
+        In slow motion a manager takes minutes to refuse a read, and while the timers are stopped it never does.
+        """
         while True:
             await trio.sleep(QUORUM_CHECK_S)
             if self.connections.clock.factor > 1:
@@ -127,7 +131,8 @@ class ReplicatedState:
 
     async def status(self) -> ClusterStatus:
         """Query all nodes concurrently and return what `swarmtui status` shows."""
-        return (await self.status_with_sources())[0]
+        status, _, _ = await self.status_with_sources()
+        return status
 
     async def names(self) -> Names:
         """Return the objects that `targets.resolve` searches. If no manager responds, only the nodes are known."""
@@ -138,7 +143,8 @@ class ReplicatedState:
         objects = () if records is None else records.records
         services = tuple(record for record in objects if isinstance(record, Service))
         nodes = tuple(record for record in objects if isinstance(record, Node))
-        return Names(status, nodes, services, tuple(record for record in objects if isinstance(record, Task)))
+        tasks = tuple(record for record in objects if isinstance(record, Task))
+        return Names(status, nodes, services, tasks)
 
     async def status_with_sources(self) -> tuple[ClusterStatus, Records | None, HostReport | None]:
         """Return `status` with the records and the host report it is based on (None where unavailable)."""

@@ -41,14 +41,17 @@ class Values(Generic[V]):
     """`cluster.secrets` and `cluster.configs`: manage secrets and configs by name or ID. Strings become UTF-8."""
 
     def __init__(self, state: ReplicatedState, cls: type[V]) -> None:
-        self._state, self._cls, self._kind = state, cls, cls.TABLE
+        self._state = state
+        self._cls = cls
+        self._kind = cls.TABLE
 
     async def create(self, name: str, data: Data, *, labels: Mapping[str, str] | None = None) -> str:
         """Create a secret or config and return its ID. Raises Refused if the name is taken."""
         record = self._new_record(name, data, labels or {})
-        if (await self._read_generations(name))[0]:
-            again = f"update it with: swarmtui {self._kind} update {name} FILE"
-            raise Refused(Verdict.EXISTS, f"{self._kind} {name} already exists; {again}")
+        generations, _ = await self._read_generations(name)
+        if generations:
+            advice = f"update it with: swarmtui {self._kind} update {name} FILE"
+            raise Refused(Verdict.EXISTS, f"{self._kind} {name} already exists; {advice}")
         await self._state.transact(Transaction((Create(record),)))
         return record.id
 
@@ -72,7 +75,8 @@ class Values(Generic[V]):
         needed: the value is unchanged, or it completes a secret that was restored without one."""
         for _ in range(ATTEMPTS_MAX):
             generations, _ = await self._read_generations(name)
-            operation = staging_operation(self, next(reversed(generations), None), name, data, labels or {})
+            newest = generations[-1] if generations else None
+            operation = staging_operation(self, newest, name, data, labels or {})
             if operation is None:
                 return None
             if await self._try_write(operation) and isinstance(operation, Create):
@@ -87,12 +91,16 @@ class Values(Generic[V]):
 
     async def roll_out(self, name: str, *, skip: Collection[str] = ()) -> Sequence[Service]:
         """Start a rolling update of the services that use an older value, except those in `skip`, and return them."""
-        return await self._store_and_roll_out((await self.inspect(name)).name, None, skip)
+        current = await self.inspect(name)
+        return await self._store_and_roll_out(current.name, None, skip)
 
     async def remove(self, name: str) -> None:
         """Remove a secret or config and its older values. Raises Refused while a service uses it."""
         name = (await self.inspect(name)).name
-        while generations := (await self._read_generations(name))[0]:
+        while True:
+            generations, _ = await self._read_generations(name)
+            if not generations:
+                return
             await self._try_write(*(Remove(self._kind, value.id) for value in generations[:OPERATIONS_MAX]))
 
     async def _store_and_roll_out(self, name: str, record: V | None, skip: Collection[str] = ()) -> Sequence[Service]:
@@ -106,19 +114,20 @@ class Values(Generic[V]):
             generations, services = await self._read_generations(name)
             if not generations:
                 raise _not_found_error(self._kind, name)
-            last, operations = generations[-1], list[Operation]()
-            if record is not None and not _has_same_content(last, record):
-                last = _next_generation(generations, record)
-                operations.append(Create(last))
-            chosen = (one for one in services if one.name not in skip)
-            moved = [new for one in chosen if (new := _with_value(one, last)) is not one][:SERVICES_PER_TRANSACTION_MAX]
-            operations += [Update(service, version=service.version) for service in moved]
+            newest = generations[-1]
+            operations: list[Operation] = []
+            if record is not None and not _has_same_content(newest, record):
+                newest = _next_generation(generations, record)
+                operations.append(Create(newest))
+            candidates = [service for service in services if service.name not in skip]
+            updated = _rebind_services(candidates, newest)[:SERVICES_PER_TRANSACTION_MAX]
+            operations += [Update(service, version=service.version) for service in updated]
             if not operations:
                 await self._remove_unused(generations[:-1], services)
                 return tuple(changed.values())
             if await self._try_write(*operations):
                 record = None
-                changed.update((service.id, service) for service in moved)
+                changed.update((service.id, service) for service in updated)
         raise self._contention_error(name)
 
     async def _remove_unused(self, earlier: Sequence[V], services: Sequence[Service]) -> None:
@@ -132,10 +141,10 @@ class Values(Generic[V]):
     async def _read_generations(self, name: str) -> tuple[Sequence[V], Sequence[Service]]:
         """Return the generations of the named value, oldest first, and all services."""
         records = (await read_consistent(self._state.records, self._kind, Service.TABLE)).records
-        named = [record for record in records if isinstance(record, self._cls) and record.name.lower() == name.lower()]
-        return sorted(named, key=lambda record: record.generation), [
-            record for record in records if isinstance(record, Service)
-        ]
+        values = [record for record in records if isinstance(record, self._cls)]
+        generations = [value for value in values if value.name.lower() == name.lower()]
+        services = [record for record in records if isinstance(record, Service)]
+        return sorted(generations, key=lambda value: value.generation), services
 
     async def _try_write(self, *operations: Operation) -> bool:
         """Commit the operations. Return False if a concurrent change conflicted with them."""
@@ -216,7 +225,8 @@ def find_value(kind: str, argument: str, values: Sequence[V]) -> V:
 
 async def reference_binder(cluster: ChangeCalls) -> Callable[[ServiceSpec], ServiceSpec]:
     """Return a function that binds a spec's unbound references to the newest values, or raises Refused."""
-    return partial(bind_references, (await cluster.records(*KINDS)).records)
+    response = await cluster.records(*KINDS)
+    return partial(bind_references, response.records)
 
 
 def bind_references(records: Iterable[object], spec: ServiceSpec) -> ServiceSpec:
@@ -248,7 +258,19 @@ def _next_generation(generations: Sequence[V], record: V) -> V:
     return attrs.evolve(record, generation=generations[-1].generation + 1) if generations else record
 
 
+def _rebind_services(services: Iterable[Service], value: Secret | Config) -> list[Service]:
+    """Return the new records of those services that refer to another generation of this value."""
+    updated = []
+    for service in services:
+        rebound = _with_value(service, value)
+        if rebound is not service:
+            updated.append(rebound)
+    return updated
+
+
 def _with_value(service: Service, value: Secret | Config) -> Service:
+    """Return the service with its references to this name bound to `value`, or the same object if none changes."""
+
     def bind_to_value(kind: str, reference: FileReference) -> FileReference:
         refers_to_value = (kind, reference.name.lower()) == (value.TABLE, value.name.lower())
         return attrs.evolve(reference, id=value.id) if refers_to_value else reference

@@ -62,7 +62,8 @@ class Services:
             template = with_image_label(TaskSpec(container))
             spec = ServiceSpec(name, task_template=template, mode=ReplicatedMode(replicas))
         if any(service_references(spec)):
-            spec = (await reference_binder(self._state))(spec)
+            bind = await reference_binder(self._state)
+            spec = bind(spec)
         id = new_id()
         await self._state.transact(Transaction((Create(Service(id=id, spec=spec)),)))
         return id
@@ -153,9 +154,8 @@ class Services:
     async def stop(self, service: str) -> None:
         """Stop the service's tasks until `start` is called, and wait until they have ended. The service is kept."""
         stopped = await change_service(self._state, await self.inspect(service), apply_stop)
-        await wait_until_ended(
-            self._state, live_tasks(await self._state.names(), ServiceTarget(stopped)), with_grace=True
-        )
+        names = await self._state.names()
+        await wait_until_ended(self._state, live_tasks(names, ServiceTarget(stopped)), with_grace=True)
 
     async def start(self, service: str) -> None:
         """Start a stopped service and its stopped dependencies, or the replicas that will not be restarted. Running

@@ -33,18 +33,18 @@ class SilentTask(Struct, frozen=True):
 
     def __str__(self) -> str:
         name = self.task.name
-        given = f"$PORT ({self.port}) of {name}: the program must listen there"
-        where = given if self.is_given else f"port {self.port} of {name}"
-        return f"nothing is listening on {where}; see: swarmtui logs {self.task.service_name}"
+        advice = f"see: swarmtui logs {self.task.service_name}"
+        if self.is_given:
+            return f"nothing is listening on $PORT ({self.port}) of {name}: the program must listen there; {advice}"
+        return f"nothing is listening on port {self.port} of {name}; {advice}"
 
 
 async def silent_tasks(
     services: Iterable[tuple[Service, Iterable[Task]]], is_listening: Callable[[int], Awaitable[bool]]
 ) -> list[SilentTask]:
     """Return the running tasks that accept no connection, among the services that publish ports."""
-    probed = [one for service, tasks in services for task in tasks if (one := _ports_to_probe(service, task))][
-        :PROBED_TASKS_MAX
-    ]
+    candidates = [_ports_to_probe(service, task) for service, tasks in services for task in tasks]
+    probed = [candidate for candidate in candidates if candidate is not None][:PROBED_TASKS_MAX]
     answering: set[str] = set()
 
     async def probe(task: Task, port: int) -> None:
@@ -59,11 +59,17 @@ async def silent_tasks(
 
 
 def closed_slot_ports(tasks: Iterable[Task]) -> dict[str, int]:
-    """Return, by task ID, each Procfile `PORT` on which nothing listens. Connecting to it would show in the logs."""
-    ports = {task.id: port for task in tasks if (port := slot_port(task.spec, task.slot))}
+    """Return, by task ID, each Procfile `PORT` on which nothing listens.
+
+    This asks the kernel, because a test connection would show in the program's logs.
+    """
+    ports = {}
+    for task in tasks:
+        if port := slot_port(task.spec, task.slot):
+            ports[task.id] = port
     try:
         listening = sock_diag.listening_ports() if ports else set()
-    except OSError:  # only Linux tells
+    except OSError:  # only Linux supports the query
         return {}
     return {id: port for id, port in ports.items() if port not in listening}
 
@@ -94,7 +100,5 @@ def _ports_to_probe(service: Service, task: Task) -> tuple[SilentTask, set[int]]
     if task.status.ports:  # a container, whose internal port differs from the published one
         ports = {config.published_port for config in task.status.ports}
         return SilentTask(task, task.status.ports[0].target_port, is_given=False), ports
-    return SilentTask(task, port, is_given=any(not config.target_port for config in published)), {
-        *process_ports(task),
-        *bound_ports,
-    }
+    is_assigned = any(not config.target_port for config in published)
+    return SilentTask(task, port, is_given=is_assigned), {*process_ports(task), *bound_ports}

@@ -61,7 +61,9 @@ async def gather_status(cluster: NodeConnections) -> tuple[ClusterStatus, Record
     best = max(
         managers, key=lambda report: (report.node_id == assessment.leader, report.applied, report.term), default=None
     )
-    objects = await _read_records(cluster, best, assessment) if best is not None else None
+    objects = None
+    if best is not None:
+        objects = await _read_records(cluster, best, assessment)
     return _build_status(responses, objects, assessment), objects, responses.host
 
 
@@ -80,11 +82,12 @@ class _Responses(Struct):
     @property
     def assessment(self) -> QuorumAssessment:
         """The leader and quorum. The host's report of stopped nodes takes precedence over refused connections."""
-        off = {id for id, power in self.power_by_node.items() if power.power is not Power.RUNNING}
+        if self.host:
+            off = {id for id, power in self.power_by_node.items() if power.power is not Power.RUNNING}
+        else:
+            off = self.refused
         managers = [node.id for node in self.manifest.managers]
-        return assess_quorum(
-            self.reports.values(), managers, off if self.host else self.refused, self.refused, self._unnoticed_cuts()
-        )
+        return assess_quorum(self.reports.values(), managers, off, self.refused, self._unnoticed_cuts())
 
     def _unnoticed_cuts(self) -> Cuts:
         """Return the cut links during slow motion, because a leader then notices them late or never."""
@@ -104,8 +107,10 @@ async def _ask_all_nodes(cluster: NodeConnections) -> _Responses:
         def update_deadline() -> None:
             if responses.assessment.quorum.known:
                 timeout_s = STATUS_TIMEOUT_S
+            elif responses.reports or responses.host:
+                timeout_s = NO_LEADER_TIMEOUT_S
             else:
-                timeout_s = NO_LEADER_TIMEOUT_S if responses.reports or responses.host else NO_ANSWER_TIMEOUT_S
+                timeout_s = NO_ANSWER_TIMEOUT_S
             nursery.cancel_scope.deadline = max(begun + timeout_s, trio.current_time() + NEXT_ANSWER_S)
 
         async def ask_node(node: NodeEntry) -> None:
@@ -150,11 +155,15 @@ async def _read_records(cluster: NodeConnections, manager: NodeReport, assessmen
         return None
     if not isinstance(records, Records):
         return None
-    return records if is_follower else attrs.evolve(records, stale=not is_leader or bool(records.frozen))
+    if is_follower:
+        return records
+    return attrs.evolve(records, stale=not is_leader or bool(records.frozen))
 
 
 def _build_status(responses: _Responses, objects: Records | None, assessment: QuorumAssessment) -> ClusterStatus:
-    manifest, host, powers = responses.manifest, responses.host, responses.power_by_node
+    manifest = responses.manifest
+    host = responses.host
+    powers = responses.power_by_node
     records = objects.records if objects is not None else ()
     stored = {record.id: record for record in records if isinstance(record, Node)}
     tasks = [record for record in records if isinstance(record, Task)]
@@ -164,14 +173,16 @@ def _build_status(responses: _Responses, objects: Records | None, assessment: Qu
     halted = {id for id, power in powers.items() if power.power is not Power.RUNNING}
     paused = {id for id, power in powers.items() if power.power is Power.PAUSED}
     leader = next((report for report in responses.reports.values() if report.node_id == assessment.leader), None)
+    published_ports = host.published if host is not None else ()
+    link_faults = host.links if host else {}
 
     def status_of_node(node: NodeEntry) -> NodeStatus:
-        report, power = responses.reports.get(node.name), powers.get(node.id)
-        status = _node_status(
-            node, report, _node_state(node.id, report, power, responses, assessment), power, stored.get(node.id)
-        )
-        is_outside = leader is not None and node.id not in dict((*leader.voters, *leader.learners))
-        return attrs.evolve(status, removed=is_outside and status.role == "manager" and status.state in _OFF)
+        report = responses.reports.get(node.name)
+        power = powers.get(node.id)
+        state = _node_state(node.id, report, power, responses, assessment)
+        status = _node_status(node, report, state, power, stored.get(node.id))
+        is_outside_raft = leader is not None and node.id not in dict((*leader.voters, *leader.learners))
+        return attrs.evolve(status, removed=is_outside_raft and status.role == "manager" and status.state in _OFF)
 
     return ClusterStatus(
         cluster=manifest.id,
@@ -187,32 +198,37 @@ def _build_status(responses: _Responses, objects: Records | None, assessment: Qu
         ),
         tasks=task_counts(tasks, down | (halted - paused), paused),
         faults=tuple(fault.command for fault in faults_of_poll(host, tasks, stored.values())),
-        ports=tuple(_describe_port_problem(port) for port in host.published if port.trouble)
-        if host is not None
-        else (),
-        cuts=sorted_pairs(cut_pairs(host.links if host else {}, names, (node.name for node in manifest.managers), 0.0)),
+        ports=tuple(_describe_port_problem(port) for port in published_ports if port.trouble),
+        cuts=sorted_pairs(cut_pairs(link_faults, names, (node.name for node in manifest.managers), now=0.0)),
     )
 
 
 def _describe_port_problem(port: PublishedPort) -> str:
-    state = "" if port.listening else " is not listening"
-    return f"port {port.port} of {port.service}{state}: {port.trouble}"
+    if port.listening:
+        return f"port {port.port} of {port.service}: {port.trouble}"
+    return f"port {port.port} of {port.service} is not listening: {port.trouble}"
 
 
 def _node_status(
     node: NodeEntry, report: NodeReport | None, state: str, power: NodePower | None, stored: Node | None
 ) -> NodeStatus:
+    pid = None
+    if report:
+        pid = report.pid
+    elif power and power.pid:
+        pid = power.pid
+    manager_report = report if report and report.raft_role else None
     return NodeStatus(
         name=node.name,
         id=node.id,
         address=node.address,
-        pid=report.pid if report else (power.pid or None) if power else None,
+        pid=pid,
         role=str(stored.role if stored else node.role),
         state=state,
-        term=report.term if report and report.raft_role else None,
-        commit=report.commit if report and report.raft_role else None,
-        applied=report.applied if report and report.raft_role else None,
-        last=report.last if report and report.raft_role else None,
+        term=manager_report.term if manager_report else None,
+        commit=manager_report.commit if manager_report else None,
+        applied=manager_report.applied if manager_report else None,
+        last=manager_report.last if manager_report else None,
         availability=str(stored.spec.availability if stored else node.availability),
         status=str(stored.status.state) if stored else "unknown",
         disk=report.disk if report else "",
@@ -233,7 +249,8 @@ def _node_state(
         return _POWERED_OFF[power.power]
     if report is not None:
         role = report.raft_role or "worker"
-        return "candidate" if role == "pre-candidate" else role  # the released value; see `pre_vote`
+        # Released versions show a pre-candidate as "candidate". `NodeStatus.pre_vote` tells them apart.
+        return "candidate" if role == "pre-candidate" else role
     if node_id in responses.refused:
         return "down" if responses.host is None else "unknown"
     if node_id in assessment.heard:

@@ -80,6 +80,8 @@ class NoSuchTarget(Refused):
 
 
 class SeveralTargets(Refused):
+    """More than one node, service or task has this name or ID prefix."""
+
     def __init__(self, reason: str) -> None:
         super().__init__("ambiguous-target", reason)
 
@@ -115,6 +117,7 @@ class Names:
 
 
 def node_names(view: Names) -> dict[str, str]:
+    """Return the name of each node by its ID."""
     names = {node.id: node.name for node in view.nodes}
     return names | {node.id: node.name for node in view.status.nodes}
 
@@ -138,15 +141,20 @@ def resolve(argument: str, view: Names, kinds: Collection[TargetKind] = EVERY_KI
         raise NoSuchTarget(_no_such_target_message(argument, candidates, kinds))
     if len(matches) > 1:
         listed = ", ".join(f"{target.kind} {target.name} ({target.id[:12]})" for target in matches[:4])
-        forms = " or ".join(f"{target.kind}{KIND_SEPARATOR}{target.name}" for target in matches)
-        which = "a longer ID prefix" if len({target.kind for target in matches}) < len(matches) else forms
-        raise SeveralTargets(f"{argument} is ambiguous ({len(matches)} matches found): {listed}; use {which}")
+        if len({target.kind for target in matches}) == len(matches):  # the kind tells them apart
+            remedy = " or ".join(f"{target.kind}{KIND_SEPARATOR}{target.name}" for target in matches)
+        else:
+            remedy = "a longer ID prefix"
+        raise SeveralTargets(f"{argument} is ambiguous ({len(matches)} matches found): {listed}; use {remedy}")
     (target,) = matches
     return attrs.evolve(target, is_slot=argument == target.name) if isinstance(target, TaskTarget) else target
 
 
 def nodes_with_host_name(argument: str, nodes: Sequence[Node]) -> list[Node]:
-    """Return the node with this host name, if any. Raises SeveralTargets, as when a machine rejoins a Docker swarm."""
+    """Return the node with this host name, if any.
+
+    Raises SeveralTargets if several have it, as happens when a machine rejoins a Docker swarm.
+    """
     matches = [node for node in nodes if argument and node.description.hostname == argument]
     if len(matches) > 1:
         names = " or ".join(sorted(f"{node.name} ({node.status.state})" for node in matches))
@@ -173,18 +181,17 @@ def resolve_end(argument: str, view: Names) -> End:
 
 def ends_by_argument(rules: Iterable[TrafficRule | None]) -> dict[str, End]:
     """Return the services and slots that these faults name, keyed by each way of writing them."""
-    ends = [end for rule in rules if rule for side in rule.sides for end in side if end.kind is EndKind.SERVICE]
+    sides = [side for rule in rules if rule for side in rule.sides]
+    ends = [end for side in sides for end in side if end.kind is EndKind.SERVICE]
     ends += [End(EndKind.SERVICE, end.name) for end in ends]
     return {argument: end for end in ends for argument in (str(end), argument_for(end))}
 
 
 def resolve_heal_target(argument: str, view: Names, faulty_ends: Mapping[str, End]) -> End:
-    """Resolve an argument of `heal`. Targets in `named` (from current faults) resolve without a lookup."""
-    return (
-        faulty_ends[argument]
-        if argument in faulty_ends and not refers_to_node(argument, view)
-        else resolve_end(argument, view)
-    )
+    """Resolve an argument of `heal`. The `faulty_ends`, which current faults name, resolve without a lookup."""
+    if argument in faulty_ends and not refers_to_node(argument, view):
+        return faulty_ends[argument]
+    return resolve_end(argument, view)
 
 
 def refers_to_node(argument: str, view: Names) -> bool:
@@ -204,10 +211,10 @@ def resolve_sides(sides: Sequence[Sequence[str]], view: Names) -> tuple[tuple[En
     if nodes and len(nodes) < len(ends):
         services = {service.name for service in view.services}
         argument = next((argument for argument in nodes if argument in services), nodes[0])
-        hint = f"; write {TargetKind.SERVICE}{KIND_SEPARATOR}{argument} for the service" if argument in services else ""
-        raise Refused(
-            "mixed-targets", f"{argument} means a node, and one fault names either nodes, or services and tasks{hint}"
-        )
+        message = f"{argument} means a node, and one fault names either nodes, or services and tasks"
+        if argument in services:
+            message += f"; write {TargetKind.SERVICE}{KIND_SEPARATOR}{argument} for the service"
+        raise Refused("mixed-targets", message)
     return tuple(tuple(ends[argument] for argument in side) for side in sides)
 
 
@@ -222,7 +229,8 @@ def argument_for(end: End) -> str:
     """Return an argument that `resolve_end` resolves unambiguously to this end."""
     if end.kind is EndKind.NODE or end == OUTSIDE_END:
         return end.name
-    return f"{TargetKind.TASK if end.slot else TargetKind.SERVICE}{KIND_SEPARATOR}{end}"
+    kind = TargetKind.TASK if end.slot else TargetKind.SERVICE
+    return f"{kind}{KIND_SEPARATOR}{end}"
 
 
 def current_tasks(view: Names, service: Service) -> list[Task]:
@@ -260,7 +268,9 @@ def live_tasks(view: Names, target: ServiceTarget | TaskTarget) -> list[Task]:
 
 def live_task(view: Names, target: TaskTarget) -> Task:
     """Return the target's task. If it has no process, return an earlier task of its slot that is still stopping."""
-    return target.task if has_process(target.task) else next(iter(live_tasks(view, target)), target.task)
+    if has_process(target.task):
+        return target.task
+    return next(iter(live_tasks(view, target)), target.task)
 
 
 def _all_targets(view: Names) -> list[Target]:
@@ -297,18 +307,22 @@ def _node_with_role(argument: str, view: Names) -> NodeTarget | None:
 def _no_such_role_message(argument: str, view: Names) -> str:
     if argument == "leader":
         return "there is no leader; specify a node, or try again after the election"
-    is_service = any(service.name == argument for service in view.services)
-    hint = f", or service/{argument} for the service" if is_service else ""
-    return f"no {argument} is running; specify a node" + hint
+    if any(service.name == argument for service in view.services):
+        return f"no {argument} is running; specify a node, or service/{argument} for the service"
+    return f"no {argument} is running; specify a node"
 
 
 def _no_such_target_message(argument: str, candidates: Sequence[Target], kinds: Collection[TargetKind]) -> str:
-    wanted = [kind for kind in TargetKind if kind in kinds]
-    kind_list = " or ".join(filter(None, (", ".join(wanted[:-1]), wanted[-1])))
-    names = [target.name for target in candidates] + ([*NODE_ROLES] if TargetKind.NODE in kinds else [])
-    close = did_you_mean(argument, names, cutoff=LOOSELY_SIMILAR)
-    known = sorted({target.name for target in candidates if target.kind is not TargetKind.TASK})
-    more = " …" if len(known) > LISTED_NAMES_MAX else ""
-    there = f"; available: {', '.join(known[:LISTED_NAMES_MAX])}{more}" if known else ""
-    hint = f"; {close}" if close else there
-    return f"no such {kind_list}: {argument or repr(argument)}{hint}"
+    *first_kinds, last_kind = [kind for kind in TargetKind if kind in kinds]
+    kind_list = f"{', '.join(first_kinds)} or {last_kind}" if first_kinds else last_kind
+    message = f"no such {kind_list}: {argument or repr(argument)}"
+    names = [target.name for target in candidates]
+    if TargetKind.NODE in kinds:
+        names += NODE_ROLES
+    if suggestion := did_you_mean(argument, names, cutoff=LOOSELY_SIMILAR):
+        return f"{message}; {suggestion}"
+    available = sorted({target.name for target in candidates if target.kind is not TargetKind.TASK})
+    if not available:
+        return message
+    ellipsis = " …" if len(available) > LISTED_NAMES_MAX else ""
+    return f"{message}; available: {', '.join(available[:LISTED_NAMES_MAX])}{ellipsis}"

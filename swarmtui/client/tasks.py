@@ -72,7 +72,8 @@ class Tasks:
             tasks = [task for task in tasks if task.service_id in ids or task.service_name == service]
         if node:
             entry = self._state.connections.manifest.node(node)
-            tasks = [task for task in tasks if task.node_id == (entry.id if entry else node)]
+            node_id = entry.id if entry else node
+            tasks = [task for task in tasks if task.node_id == node_id]
         return sorted(tasks, key=lambda task: (task.service_name, task.slot, task.name, -task.spec_version))
 
     async def inspect(self, task: str) -> Task:
@@ -113,7 +114,8 @@ class Tasks:
     ) -> AsyncIterator[TaskLine]:
         """Yield a task's output; with `follow`, continue until it exits. `since` is a Unix timestamp. Raises Refused or
         NotReached."""
-        record, missed = await self.inspect(task), False
+        record = await self.inspect(task)
+        missed = False
         async for answer in self._state.connections.stream(
             _assigned_node(record), TaskOutput(record.id, follow, tail, since)
         ):
@@ -142,7 +144,10 @@ async def wait_until_ended(state: TaskReads, tasks: Sequence[Task], *, with_grac
     ids = {task.id for task in tasks}
     grace_s = max(time_to_stop_s(task.spec.container_spec) for task in tasks) if with_grace else 0
     with trio.move_on_after(grace_s + REPORTED_WITHIN_S), suppress(ClientError):
-        while not (read := await state.records(Task.TABLE, service_id=tasks[0].service_id)).stale:
+        while True:
+            read = await state.records(Task.TABLE, service_id=tasks[0].service_id)
+            if read.stale:
+                return
             awaited_tasks = [record for record in read.records if isinstance(record, Task) and record.id in ids]
             if all(task.status.state.is_terminal and task.desired_state > TaskState.RUNNING for task in awaited_tasks):
                 return

@@ -39,6 +39,8 @@ OWNER_MODULE = "swarmtui.commands.temporary"
 
 @attrs.frozen(kw_only=True)
 class StartRequest:
+    """The arguments of `start`, as the owner process receives them."""
+
     files: tuple[str, ...] = ()
     services: tuple[str, ...] = ()
     profiles: tuple[str, ...] = ()
@@ -51,7 +53,7 @@ class StartRequest:
     timeout_s: float | None = None
     build: bool = False
     is_for_fixture: bool = False  # whether advice should name pytest's settings instead of the arguments of `start`
-    held_ports: tuple[int, ...] = ()  # by clusters that cannot end while the caller waits for this one
+    held_ports: tuple[int, ...] = ()  # held by clusters that cannot end while the caller waits for this one
 
 
 @attrs.frozen
@@ -71,7 +73,7 @@ class StartReply:
     directory: str = ""
     error: str = ""
     warning: StartWarning | None = None
-    fixed_ports: tuple[int, ...] = ()  # that the cluster holds because they cannot be replaced
+    fixed_ports: tuple[int, ...] = ()  # the ports that the cluster holds because they cannot be replaced
     notes: tuple[str, ...] = ()  # what `up` would have printed to standard error
     cautions: tuple[str, ...] = ()  # shown even if the test passes
 
@@ -131,7 +133,8 @@ def _as_ports(ports: Sequence[int]) -> tuple[int, ...]:
 def without_volume_paths(variables: Mapping[str, str], directory: Path) -> dict[str, str]:
     """Omit the variables that lead to the caller's volumes, which it has under `swarmtui run web pytest`.
 
-    A volume that holds the test's own `directory` is shared in any case, and so are the programs.
+    A volume that holds the test's own `directory` is shared in any case, so its variables are kept. So are those that
+    locate programs.
     """
     volumes = [value for key, value in variables.items() if key.startswith(VOLUME_VARIABLE_PREFIX) and value]
     hidden_paths = [path for path in volumes if not directory.is_relative_to(path)]
@@ -143,7 +146,10 @@ def without_volume_paths(variables: Mapping[str, str], directory: Path) -> dict[
 
 
 def _warn(warning: StartWarning) -> None:
-    """A filter can make only a replaced port fail the start. The rest would break suites that run with `-W error`."""
+    """Issue a warning of the start. A filter can turn it into an error only if it is about a replaced port.
+
+    If the others could be errors too, they would break suites that run with `-W error`.
+    """
     if warning.served_ports:
         warnings.warn(warning.as_warning(), stacklevel=1)
     else:
@@ -176,10 +182,10 @@ _running: dict[TemporaryConnection, _Caller] = {}
 
 
 class TemporaryConnection(Connection):
-    """What `start` returns. The pytest plugin changes `request`, `directory`, `inherited` and `warn` at first."""
+    """What `start` returns. The pytest plugin sets `request`, `directory`, `inherited` and `warn` before entering."""
 
     _caller: _Caller
-    port_uses: OldPortReader  # once it has started; what nobody has taken is reported when the block ends
+    port_uses: OldPortReader  # set once the cluster runs; the uses that no one has taken are reported at the end
 
     def __init__(self, request: StartRequest, extra_variables: Mapping[str, str]) -> None:
         super().__init__(self._run_cluster(extra_variables))
@@ -211,8 +217,11 @@ class TemporaryConnection(Connection):
 
     @asynccontextmanager
     async def _run_cluster(self, extra_variables: Mapping[str, str]) -> AsyncIterator[Cluster]:
-        held = (one.fixed_ports for one, caller in _running.copy().items() if self._caller.blocks(caller))
-        request = attrs.evolve(self.request, held_ports=tuple(port for ports in held for port in ports))
+        held_ports: list[int] = []
+        for connection, caller in _running.copy().items():
+            if self._caller.blocks(caller):
+                held_ports += connection.fixed_ports
+        request = attrs.evolve(self.request, held_ports=tuple(held_ports))
         owner = await trio.lowlevel.open_process(
             command(OWNER_MODULE, encode_json(request)),
             stdin=subprocess.PIPE,
@@ -228,20 +237,22 @@ class TemporaryConnection(Connection):
                 raise StartFailed(reply.error)
             for text in reply.cautions:
                 warn_without_failing(UserWarning(text))
-            self.fixed_ports, _running[self] = reply.fixed_ports, self._caller
-            self.notes, self.port_uses = reply.notes, OldPortReader(Path(reply.directory))
+            self.fixed_ports = reply.fixed_ports
+            _running[self] = self._caller
+            self.notes = reply.notes
+            self.port_uses = OldPortReader(Path(reply.directory))
             async with connect_to(Path(reply.directory), warns=True, is_temporary=True) as cluster:
                 try:
                     yield cluster
                 finally:
                     cluster.host._injected.warns = self._error is None  # a filter can make a warning replace the error
                     if self._error is not None and _is_failure(self._error):
-                        await _add_note(
-                            cluster, self._error, [f"note: {one}" for one in (*self.notes, *self.port_uses.take())]
-                        )
-            for use in self.port_uses.take() if self._error is None else ():
-                if use.port not in request.accept_ports:
-                    warnings.warn(OldPortWarning(str(use), use.port), stacklevel=1)
+                        notes = [f"note: {note}" for note in (*self.notes, *self.port_uses.take())]
+                        await _add_note(cluster, self._error, notes)
+            if self._error is None:
+                for use in self.port_uses.take():
+                    if use.port not in request.accept_ports:
+                        warnings.warn(OldPortWarning(str(use), use.port), stacklevel=1)
         finally:
             _running.pop(self, None)
             with trio.CancelScope(shield=True):
@@ -253,15 +264,16 @@ class TemporaryConnection(Connection):
 def _is_failure(error: BaseException) -> bool:
     """Whether the block failed rather than being interrupted. `pytest.fail` raises a BaseException too."""
     asyncio = sys.modules.get("asyncio")  # importing it is slow
-    interruptions = (KeyboardInterrupt, SystemExit, GeneratorExit, trio.Cancelled)
-    return not isinstance(error, (*interruptions, asyncio.CancelledError) if asyncio else interruptions)
+    if asyncio and isinstance(error, asyncio.CancelledError):
+        return False
+    return not isinstance(error, (KeyboardInterrupt, SystemExit, GeneratorExit, trio.Cancelled))
 
 
 async def _add_note(cluster: Cluster, error: BaseException, first_lines: Sequence[str]) -> None:
     from swarmtui.client.health import last_output  # loads the rules of health, which few programs need
 
     lines = [*first_lines, *await last_output(cluster.tasks)]
-    with suppress(AttributeError):  # a frozen class of exceptions
+    with suppress(AttributeError):  # an exception of a frozen class cannot take a note
         if lines:
             error.add_note("\n".join(lines))
 
@@ -270,8 +282,10 @@ async def _read_reply(owner: trio.Process) -> StartReply:
     assert owner.stdout is not None
     line = b""
     while not line.endswith(b"\n"):
-        if not (data := await owner.stdout.receive_some(1)):  # the next reply may follow at once
-            return StartReply(error=f"{OWNER_MODULE} exited with code {await owner.wait()}")
+        data = await owner.stdout.receive_some(1)  # one byte, because the next reply may follow at once
+        if not data:
+            exit_code = await owner.wait()
+            return StartReply(error=f"{OWNER_MODULE} exited with code {exit_code}")
         line += data
     return decode_json(line, StartReply)
 
@@ -283,6 +297,8 @@ async def _remove_cluster(owner: trio.Process) -> str:
     async with owner.stdin, owner.stdout:
         with suppress(trio.BrokenResourceError):
             await owner.stdin.send_all(b"\n")  # closing is not enough if the caller has forked
-        while not (reply := await _read_reply(owner)).error:
-            continue  # skip the replies of a start that was interrupted
-        return reply.error if await owner.wait() else ""
+        reply = await _read_reply(owner)
+        while not reply.error:  # skip the replies of a start that was interrupted
+            reply = await _read_reply(owner)
+        exit_code = await owner.wait()
+        return reply.error if exit_code else ""

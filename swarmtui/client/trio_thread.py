@@ -34,10 +34,12 @@ class TrioThread:
     """
 
     def __init__(self, resource: AbstractAsyncContextManager[Any]) -> None:
-        self.opened, self.ended = _uncancellable_future(), _uncancellable_future()
+        self.opened = _uncancellable_future()
+        self.ended = _uncancellable_future()
         self._pid = os.getpid()
         self._token: Future[trio.lowlevel.TrioToken] = _uncancellable_future()
-        self._opening, self._running = trio.CancelScope(), trio.CancelScope()
+        self._opening = trio.CancelScope()
+        self._running = trio.CancelScope()
         self._nursery: trio.Nursery | None = None
         self._releases: set[trio.Event] = set()  # one per active `HeldContext`
         self._thread = threading.Thread(target=self._run, args=(resource,), name="swarmtui", daemon=True)
@@ -63,7 +65,12 @@ class TrioThread:
 
     def close(self) -> None:
         """Cancel all jobs and release all holds, or cancel the opening of the resource."""
-        self.run_soon(lambda: (self._running if self.opened.done() else self._opening).cancel())
+
+        def cancel() -> None:
+            scope = self._running if self.opened.done() else self._opening
+            scope.cancel()
+
+        self.run_soon(cancel)
 
     def run_soon(self, function: Callable[[], object]) -> bool:
         """Schedule a function in the trio thread. Return False if the thread has ended."""
@@ -85,7 +92,8 @@ class TrioThread:
         except BaseException as error:
             if not self._token.done():
                 self._token.set_exception(trio.RunFinishedError())
-            (self.ended if self.opened.done() else self.opened).set_exception(error)
+            pending = self.ended if self.opened.done() else self.opened
+            pending.set_exception(error)
         if not self.opened.done():
             self.opened.set_exception(_closed_error())
         if not self.ended.done():
@@ -115,7 +123,8 @@ class TrioJob:
 
     def __init__(self, thread: TrioThread, work: Callable[[], Awaitable[Any]]) -> None:
         self.done = _uncancellable_future()
-        self._thread, self._work = thread, work
+        self._thread = thread
+        self._work = work
         self._scope = trio.CancelScope()
 
     def cancel(self) -> None:
@@ -149,7 +158,10 @@ class HeldContext:
         releases: set[trio.Event],
     ) -> None:
         self.entered = _uncancellable_future()
-        self._thread, self._context, self._on_lost, self._releases = thread, context, on_lost, releases
+        self._thread = thread
+        self._context = context
+        self._on_lost = on_lost
+        self._releases = releases
         self._released = trio.Event()
         self.job = thread.start(self._run)
         self.job.done.add_done_callback(self._fail_if_not_entered)

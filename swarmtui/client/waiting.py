@@ -32,7 +32,8 @@ async def wait_until(
     """
     if timeout_s <= 0:
         return
-    progress_at, last_line = trio.current_time() + FIRST_PROGRESS_S, ""
+    progress_at = trio.current_time() + FIRST_PROGRESS_S
+    last_line = ""
     with trio.move_on_after(timeout_s):
         while True:
             if await is_done():
@@ -40,7 +41,7 @@ async def wait_until(
             if trio.current_time() >= progress_at:
                 progress_at = trio.current_time() + PROGRESS_INTERVAL_S
                 reason = await why_not()
-                line = f"waiting for {goal}" + (f": {reason}" if reason else "")
+                line = f"waiting for {goal}: {reason}" if reason else f"waiting for {goal}"
                 if line != last_line:
                     last_line = line
                     say(line)

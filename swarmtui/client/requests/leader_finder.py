@@ -165,7 +165,8 @@ class LeaderFinder:
         if isinstance(answer, CallFailed):
             self._connections.stop_preferring(manager)  # it may be paused or partitioned
             if caller.connection.ended is not None:  # the manager has probably died
-                self._leader_lost_at, self._lost_leader_id = trio.current_time(), peer.node_id
+                self._leader_lost_at = trio.current_time()
+                self._lost_leader_id = peer.node_id
             return _unknown_outcomes(manager, str(answer), call)
         return _unknown_outcomes(manager, f"the response was an unexpected {type(answer).__name__}", call)
 

@@ -70,7 +70,10 @@ class QuorumReads:
     async def read(self, manager: str, keys: tuple[str, ...]) -> KeyRows | None:
         """Read the keys from `manager`, or from the leader if it is "". Return None if a quorum read fails."""
         source = self._choose_source(manager)
-        if source is None or not (attesters := self._choose_attesters(source)):
+        if source is None:
+            return None
+        attesters = self._choose_attesters(source)
+        if not attesters:
             return None
         ids = (source.id, *[attester.id for attester in attesters])
         requests = [_AttestationRequest(attester) for attester in attesters]
@@ -131,8 +134,10 @@ class QuorumReads:
         if manager:
             link = self._cluster.find_link(manager)
             source = None if link is None else managers.get(link.name)
-        elif (source := managers.get(self._cluster.leader)) is None:
-            source = next((managers.get(node.name) for node in self._cluster.managers()), None)
+        else:
+            source = managers.get(self._cluster.leader)
+            if source is None:
+                source = next((managers.get(node.name) for node in self._cluster.managers()), None)
         if source is None or not source.link.connected or trio.current_time() < source.lags_until:
             return None
         if source.link.name in self._cluster.suspects:
@@ -140,8 +145,9 @@ class QuorumReads:
         return source
 
     def _choose_attesters(self, source: _Manager) -> list[_Manager]:
-        """Choose connected managers that, with the source, form a majority including the leader. Return [] if
-        impossible.
+        """Choose connected managers that, with the source, form a majority including the leader.
+
+        If there are too few, start connecting to more and return [].
         """
         needed = majority(len(self._by_name)) - 1
         candidates = [
@@ -155,9 +161,9 @@ class QuorumReads:
         attesters = [candidate for candidate in candidates if candidate.link.connected][:needed]
         if len(attesters) == needed and (leader not in candidates or leader in attesters):
             return attesters
-        for candidate in [candidate for candidate in candidates if not candidate.link.connected][
-            : max(1, needed - len(attesters))
-        ]:
+        unconnected = [candidate for candidate in candidates if not candidate.link.connected]
+        missing = max(1, needed - len(attesters))
+        for candidate in unconnected[:missing]:
             if not candidate.is_connecting:
                 candidate.is_connecting = True
                 self._cluster.nursery.start_soon(_connect, candidate)

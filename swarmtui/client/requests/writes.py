@@ -258,7 +258,8 @@ def _split_into_calls(writes: list[_Write]) -> Iterator[list[_Write]]:
     for write in writes:
         if group and (size + len(write.encoded) > BATCH_BYTES_MAX or write.timeout_s != group[0].timeout_s):
             yield group
-            group, size = [], 0
+            group = []
+            size = 0
         group.append(write)
         size += len(write.encoded)
     if group:

@@ -101,8 +101,9 @@ class HedgedRequest(Generic[T]):
     def _finish_if_done(self) -> None:
         """End the request if a response is acceptable, or if no manager is left that is worth waiting for."""
         answers = [answer for answer in self._answers.values() if answer is not None]
-        left = set(self._names) - self._answers.keys()
-        if any(map(self.is_enough, answers)) or not left or (answers and left <= self._silent):
+        unanswered = set(self._names) - self._answers.keys()
+        only_silent_remain = bool(answers) and unanswered <= self._silent
+        if any(map(self.is_enough, answers)) or not unanswered or only_silent_remain:
             self._scope.cancel()
 
     async def _hedge_when_quiet(self, name: str, nursery: trio.Nursery) -> None:
@@ -130,5 +131,6 @@ class HedgedRequest(Generic[T]):
         for name in self._names:
             answer = self._answers.get(name)
             lags = answer is not None and not self.is_enough(answer)
-            if name in self._silent or (was_enough and (lags or (name == self._late and answer is None))):
+            was_overtaken = name == self._late and answer is None
+            if name in self._silent or (was_enough and (lags or was_overtaken)):
                 self.cluster.suspect(name)

@@ -53,7 +53,7 @@ class HostClient:
     the cluster is not running."""
 
     _read_names: Callable[[], Awaitable[Names]]  # set by `ReplicatedState`, which is created after this client
-    # set by `Cluster`
+    # Set by `Cluster`.
     _apply_to_tasks: Callable[[Names, ServiceTarget | TaskTarget, PowerAction, float | None], Awaitable[None]]
 
     def __init__(
@@ -133,12 +133,15 @@ class HostClient:
         connections once, and `refuse` makes new ones fail. Affects both directions unless `one_way` is set. Warns with
         FaultMissedWarning."""
         delay = Delay(as_number("delay_ms", delay_ms), as_number("jitter_ms", jitter_ms))
-        loss, for_s, breaks_connections = as_number("loss", loss), _as_time_limit(for_s), bool(reset or refuse)
+        loss = as_number("loss", loss)
+        for_s = _as_time_limit(for_s)
+        breaks_connections = bool(reset or refuse)
         sides, doubts = await self._resolve_sides([[source], [target]])
         (source_end,), (target_end,) = sides
-        if breaks_connections and (cut or source_end.kind is EndKind.NODE):
-            problem = "cannot be combined with a cut" if cut else "apply only between services and tasks"
-            raise Refused("host", f"reset and refuse {problem}")
+        if breaks_connections and cut:
+            raise Refused("host", "reset and refuse cannot be combined with a cut")
+        if breaks_connections and source_end.kind is EndKind.NODE:
+            raise Refused("host", "reset and refuse apply only between services and tasks")
         if loss and source_end.kind is not EndKind.NODE:
             raise Refused("host", "loss applies only to the nodes' own traffic; use a delay or a cut between services")
         if cut and (loss or delay != Delay()):
@@ -160,7 +163,7 @@ class HostClient:
 
     async def _inject(self, call: Call, doubts: tuple[str, ...] = ()) -> str:
         done = await self._ask_for_done(call)
-        if done.fault_id:  # an older cluster does not tell
+        if done.fault_id:  # an older cluster sends no ID
             await self._injected.add(done.fault_id, doubts)
         return done.text
 
@@ -170,7 +173,7 @@ class HostClient:
         return answer.faults
 
     async def _resolve_sides(self, sides: Sequence[Sequence[str]]) -> tuple[_Sides, tuple[str, ...]]:
-        """Return the ends, and warnings about arguments that may have been meant otherwise."""
+        """Return the ends on each side, and warnings about arguments that name both a node and a service."""
         arguments = [argument for side in sides for argument in side]
         if self._are_nodes(arguments):
             return tuple(tuple(End(EndKind.NODE, argument) for argument in side) for side in sides), ()
@@ -197,14 +200,16 @@ class HostClient:
         """Slow the cluster down by `factor`, or by `steps` from its current pace. Lasts ten minutes, `for_s` seconds,
         or with `hold` until this client disconnects. `stop` makes all timers stand still, with no default time limit.
         """
-        factor = PACE_MAX if stop else factor
-        holder, answered = new_id() if hold else "", trio.Event()
+        if stop:
+            factor = PACE_MAX
+        holder = new_id() if hold else ""
+        answered = trio.Event()
         if hold:
             self._nursery.start_soon(self._hold_pace, holder, answered)
         try:
-            return await self._run_command(
-                host_calls.SetPace(None if factor is None else float(factor), steps, for_s, holder, stop)
-            )
+            if factor is not None:
+                factor = float(factor)
+            return await self._run_command(host_calls.SetPace(factor, steps, for_s, holder, stop))
         finally:
             answered.set()
 
@@ -242,8 +247,9 @@ class HostClient:
         if self._are_nodes(arguments):
             return await self.end_faults(host_calls.Heal(arguments))
         names = await self._names()
-        named = ends_by_argument(fault.traffic for fault in (await self.report(CONNECT_TIMEOUT_S)).faults)
-        ends = [resolve_heal_target(argument, names, named) for argument in arguments]
+        report = await self.report(CONNECT_TIMEOUT_S)
+        faulty_ends = ends_by_argument(fault.traffic for fault in report.faults)
+        ends = [resolve_heal_target(argument, names, faulty_ends) for argument in arguments]
         services = tuple(end for end in ends if end.kind is EndKind.SERVICE)
         node_names = tuple(end.name for end in ends if end.kind is EndKind.NODE)
         return await self.end_faults(host_calls.Heal(node_names, services))
@@ -285,7 +291,7 @@ class HostClient:
         return (await self._ask_for_done(call, timeout_s)).text
 
     async def _ask_for_done(self, call: Call, timeout_s: float = COMMAND_TIMEOUT_S) -> Done:
-        """Return the host's answer, with a `summary` also if the host is older. Raises Refused."""
+        """Return the host's answer. An older host sends no `summary`, so one is derived. Raises Refused."""
         answer = await self.ask(call, timeout_s)
         if not isinstance(answer, Done):
             return Done()

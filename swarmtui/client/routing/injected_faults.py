@@ -14,7 +14,10 @@ from swarmtui.wire.host_calls import FaultReport, GetFaults
 
 
 class InjectedFaults:
-    """`find` asks the host. Nothing is warned of until `warns` is set, because the commands print their own notes."""
+    """The network faults that one client has injected. `find` fetches their reports from the host.
+
+    No warning is issued until `warns` is set, because the commands print their own notes.
+    """
 
     def __init__(self, find: Callable[[GetFaults], Awaitable[Sequence[FaultReport]]]) -> None:
         self._find = find
@@ -29,7 +32,9 @@ class InjectedFaults:
         return [attrs.evolve(report, gaps=(*report.gaps, *self._doubts[report.id])) for report in reports]
 
     async def add(self, id: int, doubts: tuple[str, ...]) -> None:
-        self._reports[id], self._doubts[id] = None, doubts
+        """Track a new fault. `doubts` are warnings about the arguments that it was injected with."""
+        self._reports[id] = None
+        self._doubts[id] = doubts
         await self.warn_of_misses()
 
     async def refresh(self, *, scan: bool = False) -> None:
@@ -37,7 +42,8 @@ class InjectedFaults:
         active = {id: report for id, report in self._reports.items() if report is None or report.ended is None}
         if not active:
             return
-        latest = {report.id: report for report in await self._find(GetFaults(tuple(active), scan))}
+        answer = await self._find(GetFaults(tuple(active), scan))
+        latest = {report.id: report for report in answer}
         for id, previous in active.items():
             if id in latest:
                 self._reports[id] = latest[id]
@@ -46,7 +52,7 @@ class InjectedFaults:
 
     @asynccontextmanager
     async def ending_all(self) -> AsyncIterator[None]:
-        """Surround the host's shutdown, after which it cannot tell what the active faults have affected."""
+        """Wrap the host's shutdown: fetch the final reports before it, and mark all faults as ended after it."""
         with suppress(ClientError):
             await self.refresh(scan=True)
         yield
@@ -61,13 +67,15 @@ class InjectedFaults:
             return
         with suppress(ClientError):  # the call that this follows has succeeded, and must not seem to have failed
             await self.refresh(scan=scan)
-        reports = [attrs.evolve(one, ended=time.time()) for one in self.reports] if all_end else self.reports
-        new = [(one, text) for one in reports for text in one.warnings if (one.id, text) not in self._warned]
-        self._warned.update((one.id, text) for one, text in new)
-        for report, text in new:
+        reports = self.reports
+        if all_end:
+            reports = [attrs.evolve(report, ended=time.time()) for report in reports]
+        misses = [(report, text) for report in reports for text in report.warnings]
+        new_misses = [(report, text) for report, text in misses if (report.id, text) not in self._warned]
+        self._warned.update((report.id, text) for report, text in new_misses)
+        for report, text in new_misses:
             self.warn(f"{report.text}: {text}")
 
     def warn(self, text: str) -> None:
-
         if self.warns:
             warnings.warn(FaultMissedWarning(text), stacklevel=1)

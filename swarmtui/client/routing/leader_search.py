@@ -66,7 +66,7 @@ class LeaderSearch:
 
     def __init__(self, connections: NodeConnections) -> None:
         self.connections = connections
-        self.checked_at = -math.inf  # when those two were last checked
+        self.checked_at = -math.inf  # when the leader and the relay were last checked
         self._search: _Search | None = None
 
     async def find(self) -> ManagerReports:

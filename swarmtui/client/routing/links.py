@@ -135,7 +135,8 @@ class Link:
             dialling.error = NotReached(self.name, "the client is closing")
             raise
         else:
-            self.overload, self.is_refused = "", False
+            self.overload = ""
+            self.is_refused = False
             async with connection:
                 self._caller = caller = Caller(connection)
                 self._finish_dial(dialling)
