@@ -13,7 +13,7 @@ LOOPBACK = "127.0.0.1"
 
 def published_addresses(services: Iterable[ServiceSpec]) -> Mapping[str, str]:
     """Map each service that publishes a port to its address: "web" to "127.0.0.1:8080"."""
-    addresses = {one.name: first_address(one.endpoint_spec.ports) for one in services}
+    addresses = {spec.name: first_address(spec.endpoint_spec.ports) for spec in services}
     return {name: address for name, address in addresses.items() if address}
 
 
@@ -29,8 +29,8 @@ def published_address(spec: ServiceSpec, number: int | None, protocol: str = "tc
     for port in spec.endpoint_spec.ports:
         if port.protocol == protocol and number in (None, port.target_port or port.published_port):
             return _local_address(port)
-    own = slot_ports(spec) if protocol == "tcp" else []
-    return next((f"{LOOPBACK}:{port}" for port in own if number in (None, port)), "")
+    slot_port_numbers = slot_ports(spec) if protocol == "tcp" else []
+    return next((f"{LOOPBACK}:{port}" for port in slot_port_numbers if number in (None, port)), "")
 
 
 def _local_address(port: PortConfig) -> str:

@@ -273,8 +273,8 @@ for _union in (AnyRecord, Operation, ServiceMode, DispatchMessage):
 
 def build_deferred_hooks() -> None:
     """Build all deferred hooks now. Otherwise each delays the first object of its class by milliseconds."""
-    for make in _hook_builders:  # Building a hook can append more builders to the list.
-        make()
+    for build_hook in _hook_builders:  # Building a hook can append more builders to the list.
+        build_hook()
 
 
 # ---- encoding and decoding ----
@@ -323,9 +323,9 @@ def encode_request(transaction: Transaction | OnePut, session: int, serial: int,
 def decode(data: bytes, cls: type[T]) -> T:
     """Decode the result of `encode` as the class or union `cls`. Raises MalformedObject."""
     if cls is Transaction:
-        one = decode_one_put(data)
-        if one is not None:
-            return cast(T, as_transaction(one))
+        one_put = decode_one_put(data)
+        if one_put is not None:
+            return cast(T, as_transaction(one_put))
     try:
         body = _unpack(data)
     except Exception as error:

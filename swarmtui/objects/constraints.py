@@ -95,10 +95,10 @@ def _meets_constraint(node: Node, constraint: Constraint | None) -> bool:
         return False
     if constraint.key.lower() == "node.ip":
         return _address_matches(node, constraint)
-    found = node_attribute(node, constraint.key)
-    if found is None:
+    node_value = node_attribute(node, constraint.key)
+    if node_value is None:
         return False
-    return (found.lower() == constraint.wanted.lower()) is constraint.equal
+    return (node_value.lower() == constraint.wanted.lower()) is constraint.equal
 
 
 def node_attribute(node: Node, key: str) -> str | None:

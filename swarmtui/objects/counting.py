@@ -50,16 +50,16 @@ def count_replicas(
     which the managers notice later or, without a quorum, never. Their tasks are still wanted, but do not run.
     """
     running, _ = replica_counts(service, (task for task in tasks if not is_paused(task)), {*down, *halted})
-    _, wanted = replica_counts(service, tasks, down)
-    return running, wanted
+    _, desired = replica_counts(service, tasks, down)
+    return running, desired
 
 
 def docker_replica_counts(service: Service, tasks: Iterable[Task], down_ids: Collection[str] = ()) -> tuple[int, int]:
     """Like `replica_counts`, but as in Docker a replicated job's desired count is its concurrency, even when done."""
-    running, wanted = replica_counts(service, tasks, down_ids)
+    running, desired = replica_counts(service, tasks, down_ids)
     if isinstance(service.mode, ReplicatedJobMode) and not service.schedule and not service.stopped:
         return running, service.mode.max_concurrent or service.mode.replicas
-    return running, wanted
+    return running, desired
 
 
 def completed_slot_count(service: Service, tasks: Collection[Task]) -> int:

@@ -50,29 +50,31 @@ def seconds_until_met(dependency: Dependency, lookup: RecordLookup) -> float:
     service = lookup.service(dependency.service)
     if service is None or _is_waived(dependency, service):
         return 0.0
-    own = _current_tasks(service, lookup)
-    if not dependency.required and any(map(_has_failed, _last_attempts(own))):
+    tasks = _current_tasks(service, lookup)
+    if not dependency.required and any(map(_has_failed, _last_attempts(tasks))):
         return 0.0
     match dependency.condition:
         case Condition.STARTED:
-            has_started = any(_is_started(task, lookup) for task in own) or any(map(_has_exited, _last_attempts(own)))
+            has_started = any(_is_started(task, lookup) for task in tasks) or any(
+                map(_has_exited, _last_attempts(tasks))
+            )
             return 0.0 if has_started else math.inf
         case Condition.HEALTHY:
-            return min((_seconds_until_healthy(task, lookup) for task in own), default=math.inf)
+            return min((_seconds_until_healthy(task, lookup) for task in tasks), default=math.inf)
         case Condition.COMPLETED:
-            return 0.0 if _is_complete(service, own) else math.inf
+            return 0.0 if _is_complete(service, tasks) else math.inf
 
 
 def _current_tasks(service: Service, lookup: RecordLookup) -> list[Task]:
     """Return the tasks of the current spec, except those from an earlier time at which the service had that spec."""
     matching = []
-    others: dict[str, list[Task]] = {}  # by slot
+    outdated: dict[str, list[Task]] = {}  # by slot
     for task in lookup.tasks(service.id):
         if not matches_spec(task, service, lookup.node(task.node_id)):
-            others.setdefault(task.name, []).append(task)
+            outdated.setdefault(task.name, []).append(task)
         elif not predates_start(task, service):
             matching.append(task)
-    return [task for task in matching if not any(_has_replaced(other, task) for other in others.get(task.name, ()))]
+    return [task for task in matching if not any(_has_replaced(other, task) for other in outdated.get(task.name, ()))]
 
 
 def _has_replaced(new: Task, old: Task) -> bool:
@@ -99,14 +101,16 @@ def unmet_dependencies(depends_on: Iterable[Dependency], lookup: RecordLookup) -
         elif dependency.condition is Condition.COMPLETED and dependency.required:
             service = lookup.service(dependency.service)
             if service is not None and not service.wants_none and not service.schedule:
-                named = {one.service for one in needed}
-                needed += [one for one in service.awaited if one.service not in named]
+                named = {dependency.service for dependency in needed}
+                needed += [dependency for dependency in service.awaited if dependency.service not in named]
     return tuple(missing)
 
 
 def describe_waiting(dependencies: Iterable[Dependency]) -> str:
     """Describe dependencies, as in `waits for db to be healthy and migrate to complete`."""
-    return "waits for " + " and ".join(f"{one.service} {CONDITION_TEXTS[one.condition]}" for one in dependencies)
+    return "waits for " + " and ".join(
+        f"{dependency.service} {CONDITION_TEXTS[dependency.condition]}" for dependency in dependencies
+    )
 
 
 def make_lookup(
@@ -146,8 +150,8 @@ def waits_for_volume(task: Task) -> bool:
 
 def _last_attempts(tasks: Iterable[Task]) -> Iterable[Task]:
     """Return each slot's newest task that is over. A failure before that one says nothing about the next."""
-    over = (task for task in tasks if task.status.state.is_terminal or task.desired_state > TaskState.RUNNING)
-    return {task.name: task for task in sorted(over, key=lambda task: task.spec_version)}.values()
+    ended = (task for task in tasks if task.status.state.is_terminal or task.desired_state > TaskState.RUNNING)
+    return {task.name: task for task in sorted(ended, key=lambda task: task.spec_version)}.values()
 
 
 def _has_failed(task: Task) -> bool:
@@ -156,9 +160,9 @@ def _has_failed(task: Task) -> bool:
 
 def _is_alive(task: Task, lookup: RecordLookup) -> bool:
     node = lookup.node(task.node_id)
-    is_there = node is not None and node.status.state is not NodeState.DOWN
+    is_node_up = node is not None and node.status.state is not NodeState.DOWN
     is_staying = task.desired_state is TaskState.RUNNING and cause_of(task.status) != TaskCause.NODE_STOPPING
-    return is_there and is_staying and not task.status.state.is_terminal
+    return is_node_up and is_staying and not task.status.state.is_terminal
 
 
 def _is_started(task: Task, lookup: RecordLookup) -> bool:
@@ -185,8 +189,8 @@ def _is_complete(service: Service, tasks: Iterable[Task]) -> bool:
         return run_progress(service, tasks).is_complete
     slots = {(task.slot, "" if task.slot else task.node_id) for task in tasks}
     done = {(task.slot, "" if task.slot else task.node_id) for task in tasks if task.status.state is TaskState.COMPLETE}
-    wanted = service.mode.replicas if isinstance(service.mode, ReplicatedMode) else max(1, len(slots))
-    return len(done) >= wanted
+    required_count = service.mode.replicas if isinstance(service.mode, ReplicatedMode) else max(1, len(slots))
+    return len(done) >= required_count
 
 
 def names_to_complete(services: Iterable[Service]) -> set[str]:
@@ -196,25 +200,28 @@ def names_to_complete(services: Iterable[Service]) -> set[str]:
 
 
 def dependency_graph(specs: Iterable[ServiceSpec]) -> dict[str, tuple[str, ...]]:
-    return {spec.name: tuple(one.service for one in spec.depends_on) for spec in specs}
+    return {spec.name: tuple(dependency.service for dependency in spec.depends_on) for spec in specs}
 
 
 def heirs_of(owner: Service, services: Collection[Service]) -> set[str]:
     """Return the names of the services that inherit the owner's mounts through `volumes_from`, even indirectly."""
-    found = [owner.name]
-    for name in found:  # The list grows during the loop.
+    names = [owner.name]
+    for name in names:  # The list grows during the loop.
         for service in services:
             container = service.spec.task_template.container_spec
-            owners = (prefix_of(stack_of(container.labels)) + one for one in volume_owners(container.engine_options))
-            if service.name not in found and name in owners:
-                found.append(service.name)
-    return set(found[1:])
+            owners = (
+                prefix_of(stack_of(container.labels)) + service_name
+                for service_name in volume_owners(container.engine_options)
+            )
+            if service.name not in names and name in owners:
+                names.append(service.name)
+    return set(names[1:])
 
 
-def starting_order(chosen: Iterable[Service], every: Iterable[Service] = ()) -> list[list[Service]]:
+def starting_order(chosen: Iterable[Service], all_services: Iterable[Service] = ()) -> list[list[Service]]:
     """Group the chosen services, dependencies first. `every` adds the services through which they may be linked."""
     by_name = {service.name: service for service in chosen}
-    graph = dependency_graph(service.spec for service in (*by_name.values(), *every))
+    graph = dependency_graph(service.spec for service in (*by_name.values(), *all_services))
     groups = ([by_name[name] for name in group if name in by_name] for group in topological_groups(graph, graph))
     return [group for group in groups if group]
 
@@ -222,32 +229,34 @@ def starting_order(chosen: Iterable[Service], every: Iterable[Service] = ()) -> 
 def find_cycle(name: str, depends_on: Mapping[str, Iterable[str]]) -> list[str]:
     """Return a dependency cycle that starts and ends with `name`, or [] if there is none."""
     predecessors: dict[str, str] = {}  # the predecessor of each visited service
-    reached = [name]
-    while reached:
-        at = reached.pop()
-        for following in depends_on.get(at, ()):
-            if following == name:
-                cycle = [name, at]
-                while at != name:
-                    at = predecessors[at]
-                    cycle.append(at)
+    stack = [name]
+    while stack:
+        current = stack.pop()
+        for dependency in depends_on.get(current, ()):
+            if dependency == name:
+                cycle = [name, current]
+                while current != name:
+                    current = predecessors[current]
+                    cycle.append(current)
                 return cycle[::-1]
-            if following not in predecessors and following in depends_on:
-                predecessors[following] = at
-                reached.append(following)
+            if dependency not in predecessors and dependency in depends_on:
+                predecessors[dependency] = current
+                stack.append(dependency)
     return []
 
 
 def topological_groups(names: Iterable[str], depends_on: Mapping[str, Iterable[str]]) -> list[list[str]]:
     """Sort services topologically into groups, each of which depends only on earlier ones. The sort is stable."""
-    left = dict.fromkeys(names)
+    remaining = dict.fromkeys(names)
     groups: list[list[str]] = []
-    while left:
+    while remaining:
         ready = [
-            name for name in left if not any(other in left and other != name for other in depends_on.get(name, ()))
+            name
+            for name in remaining
+            if not any(other in remaining and other != name for other in depends_on.get(name, ()))
         ]
-        ready = ready or list(left)  # Break a dependency cycle, which manual changes can create.
+        ready = ready or list(remaining)  # Break a dependency cycle, which manual changes can create.
         groups.append(ready)
         for name in ready:
-            del left[name]
+            del remaining[name]
     return groups

@@ -43,7 +43,9 @@ def fixed_port(spec: ServiceSpec) -> int:
 
 def fixed_address(spec: ServiceSpec) -> str:
     """Return a static network address that every container of the service requests, or ""."""
-    return next((address for one in spec.task_template.container_spec.networks for address in one.addresses), "")
+    return next(
+        (address for network in spec.task_template.container_spec.networks for address in network.addresses), ""
+    )
 
 
 def why_tasks_cannot_overlap(spec: ServiceSpec) -> str:
@@ -57,11 +59,17 @@ def why_limited_to_one_task(spec: ServiceSpec) -> str:
     """Explain why the service cannot have as many tasks as it requests, and how to fix that. Return "" if it can."""
     if (address := fixed_address(spec)) and not has_one_task(spec):
         return f"it has the fixed address {address}, so only one task can run"
-    own = next(filter(is_bound_directly, spec.endpoint_spec.ports), None)
-    if own is None or has_one_task(spec):
+    direct_port = next(filter(is_bound_directly, spec.endpoint_spec.ports), None)
+    if direct_port is None or has_one_task(spec):
         return ""
-    if own.publish_mode is PublishMode.HOST:
-        without_address = f'; use "{own.published_port}:{own.target_port}" without an address'
-        way_out = "" if own.protocol != "tcp" else without_address if own.address else "; publish an unprivileged port"
-        return f"the container engine publishes port {own.published_port} directly, so only one task can run{way_out}"
-    return f"its program listens on port {own.published_port} itself, so only one task can run; {auto_port_hint(own)}"
+    if direct_port.publish_mode is PublishMode.HOST:
+        without_address = f'; use "{direct_port.published_port}:{direct_port.target_port}" without an address'
+        way_out = (
+            ""
+            if direct_port.protocol != "tcp"
+            else without_address
+            if direct_port.address
+            else "; publish an unprivileged port"
+        )
+        return f"the container engine publishes port {direct_port.published_port} directly, so only one task can run{way_out}"
+    return f"its program listens on port {direct_port.published_port} itself, so only one task can run; {auto_port_hint(direct_port)}"

@@ -66,8 +66,8 @@ def _if_enabled(health: HealthConfig | None) -> HealthConfig | None:
 
 def merge_health_checks(of_service: HealthConfig | None, of_image: HealthConfig | None) -> HealthConfig | None:
     """Return the check that a container runs, if any. As in Docker, the image supplies each field that is unset."""
-    own = attrs.asdict(of_service or HealthConfig(), recurse=False, filter=lambda _, value: bool(value))
-    return _if_enabled(attrs.evolve(of_image or HealthConfig(), **own))
+    set_fields = attrs.asdict(of_service or HealthConfig(), recurse=False, filter=lambda _, value: bool(value))
+    return _if_enabled(attrs.evolve(of_image or HealthConfig(), **set_fields))
 
 
 def is_unhealthy(task: Task) -> bool:

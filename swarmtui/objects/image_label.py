@@ -16,8 +16,8 @@ DIGEST_LENGTH = 7  # in characters
 def image_label(spec: TaskSpec) -> str:
     """Return a process service's default IMAGE: its program's name and a digest of its task spec."""
     container = attrs.evolve(spec.container_spec, image="")
-    plain = fields_for_digest(attrs.evolve(spec, container_spec=container, force_update=0))
-    digest = hashlib.sha256(json.dumps(plain, sort_keys=True).encode()).hexdigest()
+    fields = fields_for_digest(attrs.evolve(spec, container_spec=container, force_update=0))
+    digest = hashlib.sha256(json.dumps(fields, sort_keys=True).encode()).hexdigest()
     program = PurePath(container.args[0]).name if container.args else "none"
     return f"{program}:{digest[:DIGEST_LENGTH]}"
 
@@ -34,9 +34,9 @@ def with_placement(spec: TaskSpec, placement: Placement) -> TaskSpec:
     """Return `spec` with this placement. A default label follows, because its digest covers the placement."""
     if placement == spec.placement:
         return spec
-    plain = spec if spec.is_container else without_image_label(spec)
-    changed = attrs.evolve(plain, placement=placement)
-    return changed if plain is spec else with_image_label(changed)
+    unlabelled = spec if spec.is_container else without_image_label(spec)
+    changed = attrs.evolve(unlabelled, placement=placement)
+    return changed if unlabelled is spec else with_image_label(changed)
 
 
 def without_image_label(spec: TaskSpec) -> TaskSpec:

@@ -82,8 +82,8 @@ def run_progress(service: Service, tasks: Iterable[Task]) -> JobRun:
         return JobRun(replicas or 0)
     if not status.is_running:
         return JobRun(status.total, status.completed, status.failed, status.error, is_over=True)
-    own = (task for task in tasks if task.service_id == service.id and task.job_iteration == status.iteration)
-    by_age = sorted(own, key=lambda task: task.spec_version)
+    run_tasks = (task for task in tasks if task.service_id == service.id and task.job_iteration == status.iteration)
+    by_age = sorted(run_tasks, key=lambda task: task.spec_version)
     newest = {task.slot or task.node_id: task for task in by_age if task.desired_state < TaskState.REMOVE}
     unfinished = [task for task in newest.values() if task.status.state is not TaskState.COMPLETE]
     active = tuple(task for task in unfinished if task.desired_state <= TaskState.RUNNING)
@@ -105,18 +105,18 @@ def has_finished(service: Service, tasks: Iterable[Task]) -> bool:
     if service.is_job:
         run = run_progress(service, tasks)
         return not service.schedule and run.is_over and run.completed + run.failed >= run.total
-    own = [task.status for task in tasks if task.service_id == service.id]
+    statuses = [task.status for task in tasks if task.service_id == service.id]
     runs_once = service.spec.task_template.restart_policy.condition is not RestartCondition.ANY
-    if not runs_once or not own or not all(status.state.is_terminal for status in own):
+    if not runs_once or not statuses or not all(status.state.is_terminal for status in statuses):
         return False
-    return max(own, key=lambda status: status.timestamp).state in (TaskState.COMPLETE, TaskState.FAILED)
+    return max(statuses, key=lambda status: status.timestamp).state in (TaskState.COMPLETE, TaskState.FAILED)
 
 
 def desired_task_count(service: Service, run: JobRun) -> int:
     if run.is_over or service.stopped:
         return 0
-    left = max(0, run.total - run.completed - run.failed)
-    return min(left, service.mode.at_once) if isinstance(service.mode, ReplicatedJobMode) else left
+    remaining = max(0, run.total - run.completed - run.failed)
+    return min(remaining, service.mode.at_once) if isinstance(service.mode, ReplicatedJobMode) else remaining
 
 
 def describe_job(service: Service, run: JobRun) -> str:
@@ -124,8 +124,8 @@ def describe_job(service: Service, run: JobRun) -> str:
     status = job_status_of(service)
     if not service.schedule or not run.is_over:
         return str(run)
-    coming = f"next {format_local_time(status.next_at)}" if status.next_at else "no run scheduled"
-    return f"{run}, {coming}" if status.iteration else coming
+    next_run = f"next {format_local_time(status.next_at)}" if status.next_at else "no run scheduled"
+    return f"{run}, {next_run}" if status.iteration else next_run
 
 
 def check_job(spec: ServiceSpec) -> None:

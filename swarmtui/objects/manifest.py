@@ -118,8 +118,8 @@ class Manifest:
         return self.compose_project or (self.name.removesuffix(TEMPORARY_SUFFIX) if self.is_temporary else self.name)
 
     def with_home(self, home: str) -> Manifest:
-        former = tuple(one for one in (*self.former_homes, self.home) if one not in ("", home))
-        return attrs.evolve(self, home=home, former_homes=former)
+        former_homes = tuple(path for path in (*self.former_homes, self.home) if path not in ("", home))
+        return attrs.evolve(self, home=home, former_homes=former_homes)
 
     @property
     def managers(self) -> tuple[NodeEntry, ...]:

@@ -23,15 +23,15 @@ def matches_spec(task: Task, service: Service, node: Node | None = None) -> bool
         return is_of_current_run(task, service)
     if task.service_spec_version == service.spec_version:
         return True
-    wanted = service.spec.task_template
+    template = service.spec.task_template
     if task.ports != service.spec.endpoint_spec.ports:
         return False
-    if task.spec is wanted or task.spec == wanted:
+    if task.spec is template or task.spec == template:
         return True
-    constraints = wanted.placement.constraints
-    if node is None or task.spec.placement.constraints == constraints or not meets_placement(node, wanted.placement):
+    constraints = template.placement.constraints
+    if node is None or task.spec.placement.constraints == constraints or not meets_placement(node, template.placement):
         return False
-    return with_placement(task.spec, attrs.evolve(task.spec.placement, constraints=constraints)) == wanted
+    return with_placement(task.spec, attrs.evolve(task.spec.placement, constraints=constraints)) == template
 
 
 def with_slots_revived(service: Service, service_tasks: Sequence[Task], only: str = "") -> Service:

@@ -13,11 +13,11 @@ from swarmtui.parsing.tables import as_integer, typo_hint
 _NAME = re.compile(r"[A-Za-z0-9]([A-Za-z0-9_-]*[A-Za-z0-9])?")
 
 
-def check_name(text: str, what: str = "name") -> str:
+def check_name(text: str, noun: str = "name") -> str:
     """Validate a name that must be usable as a DNS label."""
     if not _NAME.fullmatch(text) or len(text) > NAME_LENGTH_MAX:
         expected = f"at most {NAME_LENGTH_MAX} letters, digits, - and _, starting and ending with a letter or digit"
-        raise ValueError(f"invalid {what} {text!r}: expected {expected}")
+        raise ValueError(f"invalid {noun} {text!r}: expected {expected}")
     return text
 
 

@@ -40,15 +40,15 @@ def task_cause(message: str, error: str) -> tuple[TaskCause, str]:
         return TaskCause.NODE_RESTARTED, ""
     if error.startswith("unhealthy: "):
         return TaskCause.CHECK_FAILED if message == "is unhealthy" else TaskCause.OUTAGE, ""
-    if found := _EXIT.fullmatch(error):
-        return TaskCause.EXITED, found[2] or ""
-    if found := _NO_NODE.match(error):
-        return TaskCause.NO_NODE, found[1]
+    if match := _EXIT.fullmatch(error):
+        return TaskCause.EXITED, match[2] or ""
+    if match := _NO_NODE.match(error):
+        return TaskCause.NO_NODE, match[1]
     return TaskCause.NONE, ""
 
 
 def exit_code(error: str) -> int | None:
-    return int(found[1]) if (found := _EXIT_PREFIX.match(error)) else None
+    return int(match[1]) if (match := _EXIT_PREFIX.match(error)) else None
 
 
 def is_manual_rollback(message: str) -> bool:

@@ -36,7 +36,7 @@ def rewrite_mount(mount: Mount, rewrite: Rewrite) -> Mount:
 def rewrite_task(spec: TaskSpec, rewrite: Rewrite) -> TaskSpec:
     container = spec.container_spec
     if spec.is_container:
-        container = attrs.evolve(container, mounts=tuple(rewrite_mount(one, rewrite) for one in container.mounts))
+        container = attrs.evolve(container, mounts=tuple(rewrite_mount(mount, rewrite) for mount in container.mounts))
     else:
         container = attrs.evolve(container, dir=rewrite(container.dir))
     if container == spec.container_spec:

@@ -48,8 +48,8 @@ def parse_duration_ns(text: str | int) -> int:
     if text == "0":
         return 0
     total, position = Decimal(0), 0
-    lower = text if re.search(r"\dM(?!\w)|\d\s+M(?!\w)", text) else text.lower()  # `5M` could mean months.
-    while (match := _DURATION_PART.match(lower, position)) and match[2] in _CANONICAL_UNITS:
+    lowered = text if re.search(r"\dM(?!\w)|\d\s+M(?!\w)", text) else text.lower()  # `5M` could mean months.
+    while (match := _DURATION_PART.match(lowered, position)) and match[2] in _CANONICAL_UNITS:
         total += Decimal(match[1]) * _UNIT_NS[_CANONICAL_UNITS[match[2]]]
         position = match.end()
     if not position or position != len(text):

@@ -196,7 +196,9 @@ class Service(_Object):
     @property
     def awaited(self) -> tuple[Dependency, ...]:
         """The dependencies that its new tasks wait for."""
-        return tuple(one for one in self.spec.depends_on if one.service not in self.skipped_dependencies)
+        return tuple(
+            dependency for dependency in self.spec.depends_on if dependency.service not in self.skipped_dependencies
+        )
 
     @property
     def mode(self) -> ServiceMode:

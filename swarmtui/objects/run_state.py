@@ -38,8 +38,8 @@ STORED_FLAGS = {
 def with_flags(fields: dict[str, Any]) -> dict[str, Any]:
     """Convert a service's encoded fields to their stored form."""
     state = RunState(fields.get("run_state", RunState.RUNNING))
-    others = {name: value for name, value in fields.items() if name != "run_state"}
-    return others | dict.fromkeys(STORED_FLAGS[state], True)
+    other_fields = {name: value for name, value in fields.items() if name != "run_state"}
+    return other_fields | dict.fromkeys(STORED_FLAGS[state], True)
 
 
 def state_from_flags(fields: Mapping[str, Any]) -> RunState:

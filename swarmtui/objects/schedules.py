@@ -20,13 +20,15 @@ _NICKNAMES = {
     "@yearly": "0 0 1 1 *",
     "@annually": "0 0 1 1 *",
 }
-_HOW = 'expected minute, hour, day, month and weekday, as in "0 3 * * *", or @hourly, @daily, @weekly, @monthly'
+_EXPECTED_SYNTAX = (
+    'expected minute, hour, day, month and weekday, as in "0 3 * * *", or @hourly, @daily, @weekly, @monthly'
+)
 
 
 def check_schedule(value: object) -> str:
     """Validate a schedule and normalize its spaces. "" means no schedule. Raises ValueError."""
     if not isinstance(value, str) or len(value) > SCHEDULE_LENGTH_MAX:
-        raise ValueError(f"a schedule must be a string of at most {SCHEDULE_LENGTH_MAX} characters; {_HOW}")
+        raise ValueError(f"a schedule must be a string of at most {SCHEDULE_LENGTH_MAX} characters; {_EXPECTED_SYNTAX}")
     schedule = " ".join(value.split())
     if schedule:
         _next_time_in_zone(UTC, schedule, 0.0)
@@ -80,7 +82,7 @@ def _next_time_in_zone(zone: tzinfo, schedule: str, after: float) -> float:
             if moment.timestamp() > after:  # When DST ends and an hour repeats, cronsim may yield a past time.
                 return moment.timestamp()
     except CronSimError as error:
-        raise ValueError(f"invalid schedule {schedule!r} ({str(error).lower()}): {_HOW}") from None
+        raise ValueError(f"invalid schedule {schedule!r} ({str(error).lower()}): {_EXPECTED_SYNTAX}") from None
     raise ValueError(f"invalid schedule {schedule!r}: no date matches it")
 
 

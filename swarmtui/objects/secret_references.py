@@ -86,7 +86,7 @@ def without_values(spec: ContainerSpec) -> ContainerSpec:
 
 def newest_by_name(values: Iterable[V]) -> dict[tuple[str, str], V]:
     """Return the newest generation of each value, keyed by kind and lowercase name."""
-    return {(one.TABLE, one.name.lower()): one for one in sorted(values, key=lambda one: one.generation)}
+    return {(value.TABLE, value.name.lower()): value for value in sorted(values, key=lambda value: value.generation)}
 
 
 def ids_in_use(service: Service) -> set[str]:
@@ -118,12 +118,12 @@ def task_files(spec: ContainerSpec) -> list[TaskFile]:
     A file whose target is outside /run/secrets is stored under its own name, with its kind appended if that name is
     taken.
     """
-    inside = f"{SECRETS_DIRECTORY}/"
+    prefix = f"{SECRETS_DIRECTORY}/"
     targets = [(kind, reference, target_path(kind, reference)) for kind, reference in references_of(spec)]
-    taken = {target.removeprefix(inside).partition("/")[0] for _, _, target in targets if target.startswith(inside)}
+    taken = {target.removeprefix(prefix).partition("/")[0] for _, _, target in targets if target.startswith(prefix)}
     files = []
     for kind, reference, target in targets:
-        name = target.removeprefix(inside)
+        name = target.removeprefix(prefix)
         if name == target:
             name = reference.key or reference.name
             while name in taken:
@@ -138,20 +138,20 @@ def reference_errors(spec: ContainerSpec) -> Iterator[str]:
     if len(spec.secrets) + len(spec.configs) > REFERENCES_MAX:
         yield f"a service can have at most {REFERENCES_MAX} secrets and configs"
         return
-    seen: dict[str, str] = {}
+    subjects_by_target: dict[str, str] = {}
     for kind, reference in references_of(spec):
-        what, target = f"{kind} {reference.name}", target_path(kind, reference)
+        subject, target = f"{kind} {reference.name}", target_path(kind, reference)
         if not NAME.fullmatch(name := reference.key or reference.name):
             yield f"invalid {kind} name {name!r}"
         if "\0" in target or _contains_path(target, SECRETS_DIRECTORY):
-            yield f"the target of {what} must name a file, not {reference.target!r}"
+            yield f"the target of {subject} must name a file, not {reference.target!r}"
         owners = (reference.uid or 0, reference.gid or 0)
         if not 0 <= (reference.mode or 0) <= MODE_MAX or not all(0 <= owner <= OWNER_MAX for owner in owners):
-            yield f"{what} must have a mode of at most 0{MODE_MAX:o}, and a uid and gid of at most {OWNER_MAX}"
-        for path, other in seen.items():
+            yield f"{subject} must have a mode of at most 0{MODE_MAX:o}, and a uid and gid of at most {OWNER_MAX}"
+        for path, other in subjects_by_target.items():
             if _contains_path(path, target) or _contains_path(target, path):
-                yield f"{other} and {what} have the same target, {min(path, target)}"
-        seen[target] = what
+                yield f"{other} and {subject} have the same target, {min(path, target)}"
+        subjects_by_target[target] = subject
 
 
 def _contains_path(outer: str, path: str) -> bool:

@@ -31,7 +31,7 @@ KEYED_FIELDS: Mapping[str, Callable[[Any], str]] = {
 
 def entries_by_key(name: str, value: Any) -> dict[str, Any]:
     """Return the entries of a keyed list field or a mapping as a dict."""
-    return {KEYED_FIELDS[name](one): one for one in value} if name in KEYED_FIELDS else dict(value)
+    return {KEYED_FIELDS[name](entry): entry for entry in value} if name in KEYED_FIELDS else dict(value)
 
 
 def find_conflicts(before: Any, ours: Any, theirs: Any) -> list[str]:
@@ -41,18 +41,18 @@ def find_conflicts(before: Any, ours: Any, theirs: Any) -> list[str]:
     return [" ".join(leaf[-2:]) for leaf in changed if their.get(leaf) not in (was.get(leaf), our.get(leaf))]
 
 
-def _walk_settings(value: Any, at: Leaf = ()) -> Iterator[tuple[Leaf, Any]]:
+def _walk_settings(value: Any, path: Leaf = ()) -> Iterator[tuple[Leaf, Any]]:
     """Yield (path, value) for each setting that can change independently: a field, variable, label, port and so on."""
-    name = at[-1] if at else ""
+    name = path[-1] if path else ""
     if isinstance(value, TaskSpec):
         value = without_image_label(value)
     if name in _COUNTERS:
         return
     if name in KEYED_FIELDS or isinstance(value, Mapping):
-        yield from (((*at, key), each) for key, each in entries_by_key(name, value).items())
+        yield from (((*path, key), each) for key, each in entries_by_key(name, value).items())
     elif attrs.has(type(value)):
-        yield (*at, "kind"), type(value)
+        yield (*path, "kind"), type(value)
         for field in attrs.fields(type(value)):
-            yield from _walk_settings(getattr(value, field.name), (*at, field.name))
+            yield from _walk_settings(getattr(value, field.name), (*path, field.name))
     else:
-        yield at, value
+        yield path, value

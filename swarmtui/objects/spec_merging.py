@@ -53,10 +53,10 @@ def _merge(name: str, sides: _Sides, overridden: list[str]) -> Any:
     kinds = {type(base), type(file), type(by_hand)}
     if len(kinds) == 1 and attrs.has(type(file)):
         fields = [field.name for field in attrs.fields(type(file))]
-        chosen = {
+        merged_fields = {
             field: _merge(_qualified_name(name, field), sides.map(attrgetter(field)), overridden) for field in fields
         }
-        return attrs.evolve(file, **chosen)
+        return attrs.evolve(file, **merged_fields)
     if name in KEYED_FIELDS or all(issubclass(kind, Mapping) for kind in kinds):
         return _merge_entries(name, sides.map(partial(entries_by_key, name)), overridden)
     overridden.append(_file_key(name))
@@ -65,15 +65,15 @@ def _merge(name: str, sides: _Sides, overridden: list[str]) -> Any:
 
 def _merge_entries(name: str, parts: _Sides, overridden: list[str]) -> Any:
     """Merge a keyed list or a mapping entry by entry. Either side may have added, changed or removed entries."""
-    left = {}
+    merged = {}
     for key in dict.fromkeys((*parts.by_hand, *parts.file)):
         base, file, by_hand = (part.get(key, _MISSING) for part in (parts.base, parts.file, parts.by_hand))
         if file not in (base, by_hand) and by_hand != base:
             overridden.append(f"{_file_key(name)} {key}")
         value = by_hand if file == base else file
         if value is not _MISSING:
-            left[key] = value
-    return tuple(left.values()) if name in KEYED_FIELDS else left
+            merged[key] = value
+    return tuple(merged.values()) if name in KEYED_FIELDS else merged
 
 
 def _differing_keys(name: str, file: Any, current: Any) -> Iterator[str]:
@@ -85,8 +85,12 @@ def _differing_keys(name: str, file: Any, current: Any) -> Iterator[str]:
                 _qualified_name(name, field.name), getattr(file, field.name), getattr(current, field.name)
             )
     elif name in KEYED_FIELDS or isinstance(file, Mapping):
-        parts, others = entries_by_key(name, file), entries_by_key(name, current)
-        keys = (key for key in (*parts, *others) if parts.get(key, _MISSING) != others.get(key, _MISSING))
+        file_entries, current_entries = entries_by_key(name, file), entries_by_key(name, current)
+        keys = (
+            key
+            for key in (*file_entries, *current_entries)
+            if file_entries.get(key, _MISSING) != current_entries.get(key, _MISSING)
+        )
         yield from (f"{_file_key(name)} {key}" for key in keys)
     else:
         yield _file_key(name)

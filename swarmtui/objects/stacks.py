@@ -44,15 +44,17 @@ def as_stack_member(spec: ServiceSpec, stack: str) -> ServiceSpec:
     prefix, container = prefix_of(stack), spec.task_template.container_spec
 
     def with_prefixed_source(mount: Mount) -> Mount:
-        is_own = spec.task_template.is_container and mount.type is MountType.VOLUME and not mount.external
-        return attrs.evolve(mount, source=prefix + mount.source) if is_own and mount.source else mount
+        is_stack_volume = spec.task_template.is_container and mount.type is MountType.VOLUME and not mount.external
+        return attrs.evolve(mount, source=prefix + mount.source) if is_stack_volume and mount.source else mount
 
     labels, mounts = {**container.labels, STACK_LABEL: stack}, tuple(map(with_prefixed_source, container.mounts))
     return attrs.evolve(
         _with_container(spec, attrs.evolve(container, labels=labels, mounts=mounts)),
         name=check_service_name(prefix + spec.name),
         labels={**spec.labels, STACK_LABEL: stack},
-        depends_on=tuple(attrs.evolve(one, service=prefix + one.service) for one in spec.depends_on),
+        depends_on=tuple(
+            attrs.evolve(dependency, service=prefix + dependency.service) for dependency in spec.depends_on
+        ),
     )
 
 

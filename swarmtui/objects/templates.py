@@ -63,10 +63,10 @@ def check_template(text: str) -> None:
                 "put a field such as {{.Task.Slot}} in a variable, and compute the value in the command"
             )
         if field is None or field[1] not in TEMPLATE_FIELDS:
-            close = did_you_mean(
+            suggestion = did_you_mean(
                 field[1] if field else template, TEMPLATE_FIELDS, lambda name: "{{." + name + "}}", LOOSELY_SIMILAR
             )
-            hint = f"{close} " if close else ""
+            hint = f"{suggestion} " if suggestion else ""
             fields = ", ".join("." + name for name in TEMPLATE_FIELDS)
             raise ValueError(f"unknown template {template}; {hint}valid: {fields}")
 
@@ -103,15 +103,15 @@ def _expand_one(
 ) -> str:
     if template == _BRACES:
         return "{{"
-    if found := _VOLUME.fullmatch(template):
-        return volume(found[1])
-    if found := _INDEX.fullmatch(template):
-        return label(found[1])
-    if found := _SUM.fullmatch(template):
+    if match := _VOLUME.fullmatch(template):
+        return volume(match[1])
+    if match := _INDEX.fullmatch(template):
+        return label(match[1])
+    if match := _SUM.fullmatch(template):
         slot = field("Task.Slot")
-        return str(int(found[1]) + (int(slot) if slot.isdecimal() else 1))  # A global task's slot is a node ID.
-    found = _FIELD.fullmatch(template)
-    return field(found[1]) if found else template
+        return str(int(match[1]) + (int(slot) if slot.isdecimal() else 1))  # A global task's slot is a node ID.
+    match = _FIELD.fullmatch(template)
+    return field(match[1]) if match else template
 
 
 def as_template(text: str) -> str:

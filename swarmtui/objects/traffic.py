@@ -117,8 +117,8 @@ class TrafficRule:
                     return index
         return len(self.sides) - 1 if self.has_rest and place != OUTSIDE_PLACE else None
 
-    def separates(self, one: TaskPlace, other: TaskPlace) -> bool:
-        sides = self.side_index(one), self.side_index(other)
+    def separates(self, first: TaskPlace, second: TaskPlace) -> bool:
+        sides = self.side_index(first), self.side_index(second)
         return None not in sides and sides[0] != sides[1]
 
     def applies_to(self, caller: TaskPlace | None, target: TaskPlace) -> bool:
@@ -157,14 +157,14 @@ def conditions_between(rules: Iterable[TrafficRule], caller: TaskPlace | None, t
 
     Any cut blocks both directions, because TCP needs both. Of several delays, the latest applies.
     """
-    found = Conditions()
+    conditions = Conditions()
     for rule in rules:
         if not rule.applies_to(caller, target):
             continue
-        found = Conditions(
-            is_cut=found.is_cut or rule.is_cut,
-            outbound=rule.delay_for(target, is_outbound=True) or found.outbound,
-            inbound=rule.delay_for(target, is_outbound=False) or found.inbound,
-            is_refused=found.is_refused or rule.refuses_calls_to(target),
+        conditions = Conditions(
+            is_cut=conditions.is_cut or rule.is_cut,
+            outbound=rule.delay_for(target, is_outbound=True) or conditions.outbound,
+            inbound=rule.delay_for(target, is_outbound=False) or conditions.inbound,
+            is_refused=conditions.is_refused or rule.refuses_calls_to(target),
         )
-    return found
+    return conditions

@@ -76,8 +76,8 @@ def phase_of(service: Service) -> Phase:
 def tasks_digest(spec: ServiceSpec) -> str:
     """Return a digest of everything in the spec that affects its tasks, except their number."""
     ports = attrs.asdict(spec.endpoint_spec, filter=lambda field, value: field.name != "published_range" or bool(value))
-    wanted = [fields_for_digest(spec.task_template), ports]
-    return hashlib.sha256(json.dumps(wanted, sort_keys=True).encode()).hexdigest()[:DIGEST_LENGTH]
+    fields = [fields_for_digest(spec.task_template), ports]
+    return hashlib.sha256(json.dumps(fields, sort_keys=True).encode()).hexdigest()[:DIGEST_LENGTH]
 
 
 def current_update(service: Service) -> UpdateStatus | None:
@@ -196,8 +196,8 @@ def with_newer_image(service: Service, image_id: str, spec: ServiceSpec) -> Serv
     """Apply `update` and pin the newer `image_id`. A scheduled job gets that image at its next run."""
     if tasks_digest(spec) == tasks_digest(service.spec) and not service.schedule:
         spec = with_forced_update(spec)
-    with_target = _with_rollback_target(service, spec)
-    return _with_update_status(attrs.evolve(with_target, spec=spec, restarted=False, image_id=image_id))
+    with_rollback_target = _with_rollback_target(service, spec)
+    return _with_update_status(attrs.evolve(with_rollback_target, spec=spec, restarted=False, image_id=image_id))
 
 
 def apply_resume(service: Service, since: int = 0) -> Service:
@@ -209,9 +209,9 @@ def apply_resume(service: Service, since: int = 0) -> Service:
     if status is None or not status.state.is_paused:
         return service
     was_rolling_back = phase_of(service) is Phase.ROLLBACK_PAUSED
-    again = _with_rollback_status(service) if was_rolling_back else _with_update_status(service)
-    assert again.update_status is not None
-    return attrs.evolve(again, update_status=attrs.evolve(again.update_status, since=max(since, service.version)))
+    resumed = _with_rollback_status(service) if was_rolling_back else _with_update_status(service)
+    assert resumed.update_status is not None
+    return attrs.evolve(resumed, update_status=attrs.evolve(resumed.update_status, since=max(since, service.version)))
 
 
 def apply_rollback(service: Service, wall: float, why: str = "", brief_why: str = "") -> Service:
@@ -224,7 +224,7 @@ def apply_rollback(service: Service, wall: float, why: str = "", brief_why: str 
     if before is None:
         raise ValueError(f"service {service.name} has no previous spec to roll back to")
     keeps_tasks = tasks_digest(before) == tasks_digest(service.spec)
-    back = attrs.evolve(
+    rolled_back = attrs.evolve(
         service,
         spec=before,
         image_id=service.image_id if keeps_tasks else service.previous_image_id,
@@ -234,13 +234,13 @@ def apply_rollback(service: Service, wall: float, why: str = "", brief_why: str 
     )
     if service.is_job:  # A job has no rolling update, and its `force_update` must never decrease.
         template = attrs.evolve(before.task_template, force_update=service.spec.task_template.force_update)
-        return attrs.evolve(back, spec=attrs.evolve(before, task_template=template))
-    if back.wants_none and phase_of(service) is Phase.SETTLED and keeps_tasks:
-        return back  # This only undoes a `scale`, and leaves no task to monitor.
+        return attrs.evolve(rolled_back, spec=attrs.evolve(before, task_template=template))
+    if rolled_back.wants_none and phase_of(service) is Phase.SETTLED and keeps_tasks:
+        return rolled_back  # This only undoes a `scale`, and leaves no task to monitor.
     if why and service.file_spec is not None:
         # Revert `file_spec` too. Otherwise the next `up` would take the rollback for a manual change and not retry.
-        back = attrs.evolve(back, file_spec=merge_specs(service.spec, service.file_spec, before)[0])
-    return _with_rollback_status(back, wall, why, brief_why or why)
+        rolled_back = attrs.evolve(rolled_back, file_spec=merge_specs(service.spec, service.file_spec, before)[0])
+    return _with_rollback_status(rolled_back, wall, why, brief_why or why)
 
 
 def apply_force(service: Service, spec: ServiceSpec) -> Service:

@@ -27,8 +27,8 @@ MUTATIONS = (
         name="any-exit-counts-as-a-start",
         rule="only a dependency's last exit counts as its start",
         file="swarmtui/objects/dependencies.py",
-        old="any(map(_has_exited, _last_attempts(own)))",
-        new="any(map(_has_exited, own))",
+        old="any(map(_has_exited, _last_attempts(tasks)))",
+        new="any(map(_has_exited, tasks))",
         tests=(f"{DIRECTED}::test_an_earlier_crash_does_not_count_as_a_start",),
     ),
     Mutation(

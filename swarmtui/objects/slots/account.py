@@ -172,10 +172,10 @@ def _without_surplus_slots(accounts: Sequence[SlotAccount], replicas: int) -> li
     candidates = [slot for slot in idle if slot.is_wanted]
     candidates.sort(key=lambda slot: (slot.has_ended, creation_order(slot.tasks[-1])), reverse=True)
     surplus = {slot.name for slot in idle} - {slot.name for slot in candidates[:missing]}
-    kept = []
+    remaining = []
     for slot in accounts:
         if slot.name not in surplus:
-            kept.append(slot)
+            remaining.append(slot)
         elif slot.stopping:
-            kept.append(replace(slot, is_wanted=False, exits=(), streak=None))
-    return kept
+            remaining.append(replace(slot, is_wanted=False, exits=(), streak=None))
+    return remaining

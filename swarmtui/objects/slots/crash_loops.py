@@ -95,8 +95,8 @@ def _recovers_at(slot: SlotAccount) -> float:
         return math.inf
     crashes = _latest_crashes(slot)
     longest_s = max(crash.healthy_s for crash in crashes)
-    proof_s = min(WINDOW_S, max(RECOVERED_AFTER_S, 2 * longest_s))
-    return max(crashes[-1].at, *(task.status.timestamp for task in slot.runnable)) + proof_s
+    recovery_s = min(WINDOW_S, max(RECOVERED_AFTER_S, 2 * longest_s))
+    return max(crashes[-1].at, *(task.status.timestamp for task in slot.runnable)) + recovery_s
 
 
 def list_exits(slots: Iterable[SlotAccount]) -> list[TaskExit]:
