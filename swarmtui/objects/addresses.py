@@ -34,13 +34,14 @@ def published_address(spec: ServiceSpec, number: int | None, protocol: str = "tc
 
 
 def _local_address(port: PortConfig) -> str:
-    host = f"[{port.address}]" if ":" in port.address else port.address or LOOPBACK
-    return f"{host}:{port.published_port}"
+    if ":" in port.address:  # IPv6
+        return f"[{port.address}]:{port.published_port}"
+    return f"{port.address or LOOPBACK}:{port.published_port}"
 
 
 def slot_port(spec: TaskSpec, slot: int) -> int:
     """Return the `PORT` of a process whose `PORT` is a template of its slot number, as in a Procfile. Else 0."""
-    text = next((entry[len("PORT=") :] for entry in spec.container_spec.env if entry.startswith("PORT=")), "")
+    text = next((entry.removeprefix("PORT=") for entry in spec.container_spec.env if entry.startswith("PORT=")), "")
     if spec.is_container or ".Task.Slot" not in text:
         return 0
     port = fill_template(text, lambda field: str(slot) if field == "Task.Slot" and slot else "?", lambda _: "?")
@@ -48,10 +49,12 @@ def slot_port(spec: TaskSpec, slot: int) -> int:
 
 
 def slot_ports(spec: ServiceSpec) -> list[int]:
-    replicas = replicas_of(spec.mode)
+    """Return the `PORT` of each of the service's slots, or [] if `PORT` is not a template of the slot number."""
     if not slot_port(spec.task_template, 1):
         return []
-    return [slot_port(spec.task_template, slot + 1) for slot in range(1 if replicas is None else replicas)]
+    replicas = replicas_of(spec.mode)
+    slot_count = 1 if replicas is None else replicas
+    return [slot_port(spec.task_template, slot) for slot in range(1, slot_count + 1)]
 
 
 def process_ports(task: Task) -> list[int]:

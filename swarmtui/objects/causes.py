@@ -1,4 +1,4 @@
-"""Reads why a task is in its state, and words that briefly. Code decides by the cause, never by a status's text."""
+"""Reads why a task is in its state, and describes that briefly. Code decides by the cause, never by a status's text."""
 
 from __future__ import annotations
 
@@ -13,6 +13,7 @@ def cause_of(status: TaskStatus) -> str:
 
 
 def detail_of(status: TaskStatus) -> str:
+    """Return the detail that goes with the status's cause, as listed in `TaskCause`, or ""."""
     return status.detail if status.cause else older_wording.task_cause(status.message, status.error)[1]
 
 
@@ -31,7 +32,8 @@ def brief_error(status: TaskStatus) -> str:
     match cause_of(status):
         case TaskCause.EXITED:
             code = status.exit_code if status.cause else older_wording.exit_code(status.error)
-            return ": ".join(filter(None, (f"exit {code}", detail_of(status))))
+            detail = detail_of(status)
+            return f"exit {code}: {detail}" if detail else f"exit {code}"
         case TaskCause.NO_NODE:
             return f"no node fits: {detail_of(status)}"
     return status.error

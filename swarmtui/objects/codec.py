@@ -112,8 +112,12 @@ _KEY_DEFAULTS = {"version": 0, "created_at": 0.0, "updated_at": 0.0, "value": b"
 
 def _key_to_fields(key: KeyValue) -> dict[str, Any]:
     """Encode a single KeyValue as a map, like other objects. The array form is only for bulk data."""
-    fields = {name: value for name, default in _KEY_DEFAULTS.items() if (value := getattr(key, name)) != default}
-    return {"id": key.id, **fields}
+    fields: dict[str, Any] = {"id": key.id}
+    for name, default in _KEY_DEFAULTS.items():
+        value = getattr(key, name)
+        if value != default:
+            fields[name] = value
+    return fields
 
 
 def _key_from_fields(fields: Any, _: Any) -> KeyValue:
@@ -141,7 +145,9 @@ class _Converter(cattrs.Converter):
 
     def gen_unstructure_attrs_fromdict(self, cl: Any) -> Any:
         unstructure = _generate_once(super().gen_unstructure_attrs_fromdict, cl)
-        return (lambda service: with_flags(unstructure(service))) if cl is Service else unstructure
+        if cl is Service:
+            return lambda service: with_flags(unstructure(service))
+        return unstructure
 
 
 def _make_converter(detailed_validation: bool) -> cattrs.Converter:
@@ -303,8 +309,10 @@ def from_plain(data: Any, cls: Any) -> Any:
 def encode(value: object) -> bytes:
     """Encode an object as msgpack. Raises MalformedObject for a lone surrogate or an integer beyond 64 bits."""
     try:
-        if type(value) is Transaction and (one := as_one_put(value)) is not None:
-            return _pack(one)
+        if type(value) is Transaction:
+            one_put = as_one_put(value)
+            if one_put is not None:
+                return _pack(one_put)
         return _pack(plain(value))
     except (OverflowError, UnicodeError) as error:
         raise MalformedObject(f"cannot encode {_type_name(type(value))}: {error}") from None

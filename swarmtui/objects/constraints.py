@@ -25,12 +25,15 @@ ENGINE_LABELS = "engine.labels."
 
 
 class Constraint(Struct, frozen=True):
+    """A parsed constraint: the node's `key` must equal the value `wanted` or, unless `equal`, differ from it."""
+
     key: str
     wanted: str
     equal: bool
 
     def __str__(self) -> str:
-        return f"{self.key} {'==' if self.equal else '!='} {self.wanted}"
+        operator = "==" if self.equal else "!="
+        return f"{self.key} {operator} {self.wanted}"
 
 
 @lru_cache(maxsize=1024)
@@ -77,9 +80,13 @@ def spelling_warnings(constraints: Iterable[str]) -> Iterator[str]:
     """Warn of the constraints that Docker refuses. Earlier releases accepted them, so they are still applied."""
     for text in constraints:
         constraint = parse_constraint(text)
-        if constraint is not None and (why := why_docker_refuses(text)):
-            effect = f"the constraint {text!r} compares with the exact text {constraint.wanted!r}"
-            yield f"{effect}, and Docker would refuse it; {why}"
+        if constraint is None:
+            continue
+        if reason := why_docker_refuses(text):
+            yield (
+                f"the constraint {text!r} compares with the exact text {constraint.wanted!r}, "
+                f"and Docker would refuse it; {reason}"
+            )
 
 
 def is_label_key(key: str) -> bool:
@@ -126,7 +133,8 @@ def _address_matches(node: Node, constraint: Constraint) -> bool:
     text = node.status.address
     has_port = text.count(":") == 1 or "]:" in text  # Docker reports the address without a port.
     try:
-        address = ipaddress.ip_address(text.rpartition(":")[0].strip("[]") if has_port else text)
+        host = text.rpartition(":")[0].strip("[]") if has_port else text
+        address = ipaddress.ip_address(host)
         network = ipaddress.ip_network(constraint.wanted, strict=False)
     except ValueError:
         return False

@@ -44,7 +44,7 @@ def replica_counts(service: Service, tasks: Iterable[Task], down_ids: Collection
 def count_replicas(
     service: Service, tasks: Collection[Task], down: Collection[str], halted: Collection[str]
 ) -> tuple[int, int]:
-    """Return the numbers of running and wanted tasks. A paused task does not run.
+    """Return the numbers of running and desired tasks. A paused task does not count as running.
 
     `down` has the IDs of the nodes that the managers have marked down. `halted` nodes are known to be dead or paused,
     which the managers notice later or, without a quorum, never. Their tasks are still wanted, but do not run.

@@ -55,10 +55,9 @@ def seconds_until_met(dependency: Dependency, lookup: RecordLookup) -> float:
         return 0.0
     match dependency.condition:
         case Condition.STARTED:
-            has_started = any(_is_started(task, lookup) for task in tasks) or any(
-                map(_has_exited, _last_attempts(tasks))
-            )
-            return 0.0 if has_started else math.inf
+            if any(_is_started(task, lookup) for task in tasks):
+                return 0.0
+            return 0.0 if any(map(_has_exited, _last_attempts(tasks))) else math.inf
         case Condition.HEALTHY:
             return min((_seconds_until_healthy(task, lookup) for task in tasks), default=math.inf)
         case Condition.COMPLETED:
@@ -74,7 +73,7 @@ def _current_tasks(service: Service, lookup: RecordLookup) -> list[Task]:
             outdated.setdefault(task.name, []).append(task)
         elif not predates_start(task, service):
             matching.append(task)
-    return [task for task in matching if not any(_has_replaced(other, task) for other in outdated.get(task.name, ()))]
+    return [task for task in matching if not any(_has_replaced(new, task) for new in outdated.get(task.name, ()))]
 
 
 def _has_replaced(new: Task, old: Task) -> bool:
@@ -82,10 +81,13 @@ def _has_replaced(new: Task, old: Task) -> bool:
 
 
 def _is_waived(dependency: Dependency, service: Service) -> bool:
+    """Whether the dependency counts as met regardless of its tasks, because the service is not meant to run now."""
     if service.schedule or replicas_of(service.mode) == 0:
         return True
     must_complete = dependency.required and dependency.condition is Condition.COMPLETED
-    return service.stopped and not (must_complete and service.run_state is RunState.STOPPED)
+    if must_complete and service.run_state is RunState.STOPPED:
+        return False
+    return service.stopped
 
 
 def unmet_dependencies(depends_on: Iterable[Dependency], lookup: RecordLookup) -> tuple[Dependency, ...]:
@@ -94,15 +96,16 @@ def unmet_dependencies(depends_on: Iterable[Dependency], lookup: RecordLookup) -
     If a dependency has completed, its own dependencies are checked too. For example, the database must still be up even
     if the migration that needs it ran yesterday.
     """
-    needed, missing = list(depends_on), []
+    needed = list(depends_on)
+    missing = []
     for dependency in needed:  # The list grows during the loop.
         if seconds_until_met(dependency, lookup) > 0:
             missing.append(dependency)
         elif dependency.condition is Condition.COMPLETED and dependency.required:
             service = lookup.service(dependency.service)
             if service is not None and not service.wants_none and not service.schedule:
-                named = {dependency.service for dependency in needed}
-                needed += [dependency for dependency in service.awaited if dependency.service not in named]
+                needed_names = {other.service for other in needed}
+                needed += [other for other in service.awaited if other.service not in needed_names]
     return tuple(missing)
 
 
@@ -137,10 +140,17 @@ def why_not_running(task: Task, lookup: RecordLookup) -> str:
         return describe_waiting(missing) if missing else ""
     if waits_for_volume(task):
         return task.status.error
-    is_watched = task.status.state is TaskState.STARTING and enabled_health_check(task.spec.container_spec) is not None
-    is_watched |= task.status.state is TaskState.STARTING and bool(task.spec.container_spec.post_start)
-    is_watched |= task.status.state is TaskState.PREPARING and task.spec.is_container  # the image is being pulled
-    return task.status.message if is_watched and task.desired_state is TaskState.RUNNING else ""
+    if task.desired_state is TaskState.RUNNING and _reports_progress(task):
+        return task.status.message
+    return ""
+
+
+def _reports_progress(task: Task) -> bool:
+    """Whether the task is in a step that may take long, and that its status message describes."""
+    if task.status.state is TaskState.STARTING:
+        container = task.spec.container_spec
+        return enabled_health_check(container) is not None or bool(container.post_start)
+    return task.status.state is TaskState.PREPARING and task.spec.is_container  # the image is being pulled
 
 
 def waits_for_volume(task: Task) -> bool:
@@ -149,7 +159,7 @@ def waits_for_volume(task: Task) -> bool:
 
 
 def _last_attempts(tasks: Iterable[Task]) -> Iterable[Task]:
-    """Return each slot's newest task that is over. A failure before that one says nothing about the next."""
+    """Return each slot's newest task that has ended or is being stopped. Earlier failures no longer matter."""
     ended = (task for task in tasks if task.status.state.is_terminal or task.desired_state > TaskState.RUNNING)
     return {task.name: task for task in sorted(ended, key=lambda task: task.spec_version)}.values()
 
@@ -188,9 +198,10 @@ def _is_complete(service: Service, tasks: Iterable[Task]) -> bool:
     if service.is_job:
         return run_progress(service, tasks).is_complete
     slots = {(task.slot, "" if task.slot else task.node_id) for task in tasks}
-    done = {(task.slot, "" if task.slot else task.node_id) for task in tasks if task.status.state is TaskState.COMPLETE}
+    completed_tasks = (task for task in tasks if task.status.state is TaskState.COMPLETE)
+    completed_slots = {(task.slot, "" if task.slot else task.node_id) for task in completed_tasks}
     required_count = service.mode.replicas if isinstance(service.mode, ReplicatedMode) else max(1, len(slots))
-    return len(done) >= required_count
+    return len(completed_slots) >= required_count
 
 
 def names_to_complete(services: Iterable[Service]) -> set[str]:
@@ -200,6 +211,7 @@ def names_to_complete(services: Iterable[Service]) -> set[str]:
 
 
 def dependency_graph(specs: Iterable[ServiceSpec]) -> dict[str, tuple[str, ...]]:
+    """Map each service's name to the names of the services that it depends on."""
     return {spec.name: tuple(dependency.service for dependency in spec.depends_on) for spec in specs}
 
 
@@ -219,7 +231,7 @@ def heirs_of(owner: Service, services: Collection[Service]) -> set[str]:
 
 
 def starting_order(chosen: Iterable[Service], all_services: Iterable[Service] = ()) -> list[list[Service]]:
-    """Group the chosen services, dependencies first. `every` adds the services through which they may be linked."""
+    """Group the chosen services, dependencies first. They may be linked indirectly through `all_services`."""
     by_name = {service.name: service for service in chosen}
     graph = dependency_graph(service.spec for service in (*by_name.values(), *all_services))
     groups = ([by_name[name] for name in group if name in by_name] for group in topological_groups(graph, graph))
@@ -249,13 +261,14 @@ def topological_groups(names: Iterable[str], depends_on: Mapping[str, Iterable[s
     """Sort services topologically into groups, each of which depends only on earlier ones. The sort is stable."""
     remaining = dict.fromkeys(names)
     groups: list[list[str]] = []
+
+    def is_ready(name: str) -> bool:
+        return not any(other in remaining and other != name for other in depends_on.get(name, ()))
+
     while remaining:
-        ready = [
-            name
-            for name in remaining
-            if not any(other in remaining and other != name for other in depends_on.get(name, ()))
-        ]
-        ready = ready or list(remaining)  # Break a dependency cycle, which manual changes can create.
+        ready = [name for name in remaining if is_ready(name)]
+        if not ready:  # Break a dependency cycle, which manual changes can create.
+            ready = list(remaining)
         groups.append(ready)
         for name in ready:
             del remaining[name]

@@ -33,8 +33,10 @@ def with_options(body: Mapping[str, Any], options: Mapping[str, Any]) -> dict[st
         field, _, rest = path.partition(".")
         if rest:
             result[field] = with_options(result.get(field, {}), {rest: value})
+        elif isinstance(value, Mapping):
+            result[field] = {**value, **result.get(field, {})}
         else:
-            result[field] = {**value, **result.get(field, {})} if isinstance(value, Mapping) else value
+            result[field] = value
     return result
 
 

@@ -12,7 +12,9 @@ from swarmtui.objects.states import PublishMode
 
 
 def auto_port_hint(port: PortConfig) -> str:
-    return f'use "{0 if port.published_range else port.published_port}:auto" and have the program listen on $PORT'
+    """Return the advice to publish this port with the target `auto`."""
+    published_port = 0 if port.published_range else port.published_port
+    return f'use "{published_port}:auto" and have the program listen on $PORT'
 
 
 def is_bound_directly(port: PortConfig) -> bool:
@@ -35,41 +37,47 @@ def has_one_task(spec: ServiceSpec) -> bool:
 
 def fixed_port(spec: ServiceSpec) -> int:
     """Return a host port that every task would listen on, or 0. With such a port, only one task can run at a time."""
-    taken = (
-        port.published_port if is_bound_directly(port) else fixed_target_port(port) for port in spec.endpoint_spec.ports
-    )
-    return next(filter(None, taken), 0)
+    for port in spec.endpoint_spec.ports:
+        number = port.published_port if is_bound_directly(port) else fixed_target_port(port)
+        if number:
+            return number
+    return 0
 
 
 def fixed_address(spec: ServiceSpec) -> str:
     """Return a static network address that every container of the service requests, or ""."""
-    return next(
-        (address for network in spec.task_template.container_spec.networks for address in network.addresses), ""
-    )
+    for network in spec.task_template.container_spec.networks:
+        if network.addresses:
+            return network.addresses[0]
+    return ""
 
 
 def why_tasks_cannot_overlap(spec: ServiceSpec) -> str:
     """Return why an old and a new task cannot overlap, such as "listen on port 80", or "" if they can."""
     if port := fixed_port(spec):
         return f"listen on port {port}"
-    return f"have the address {address}" if (address := fixed_address(spec)) else ""
+    if address := fixed_address(spec):
+        return f"have the address {address}"
+    return ""
 
 
 def why_limited_to_one_task(spec: ServiceSpec) -> str:
     """Explain why the service cannot have as many tasks as it requests, and how to fix that. Return "" if it can."""
-    if (address := fixed_address(spec)) and not has_one_task(spec):
-        return f"it has the fixed address {address}, so only one task can run"
-    direct_port = next(filter(is_bound_directly, spec.endpoint_spec.ports), None)
-    if direct_port is None or has_one_task(spec):
+    if has_one_task(spec):
         return ""
-    if direct_port.publish_mode is PublishMode.HOST:
-        without_address = f'; use "{direct_port.published_port}:{direct_port.target_port}" without an address'
-        way_out = (
-            ""
-            if direct_port.protocol != "tcp"
-            else without_address
-            if direct_port.address
-            else "; publish an unprivileged port"
+    if address := fixed_address(spec):
+        return f"it has the fixed address {address}, so only one task can run"
+    port = next(filter(is_bound_directly, spec.endpoint_spec.ports), None)
+    if port is None:
+        return ""
+    if port.publish_mode is not PublishMode.HOST:
+        return (
+            f"its program listens on port {port.published_port} itself, so only one task can run; "
+            f"{auto_port_hint(port)}"
         )
-        return f"the container engine publishes port {direct_port.published_port} directly, so only one task can run{way_out}"
-    return f"its program listens on port {direct_port.published_port} itself, so only one task can run; {auto_port_hint(direct_port)}"
+    problem = f"the container engine publishes port {port.published_port} directly, so only one task can run"
+    if port.protocol != "tcp":
+        return problem
+    if port.address:
+        return f'{problem}; use "{port.published_port}:{port.target_port}" without an address'
+    return f"{problem}; publish an unprivileged port"

@@ -61,7 +61,9 @@ def enabled_health_check(container: ContainerSpec) -> HealthConfig | None:
 
 
 def _if_enabled(health: HealthConfig | None) -> HealthConfig | None:
-    return health if health is not None and health.test and health.test[0] != CheckKind.NONE else None
+    if health is None or not health.test or health.test[0] == CheckKind.NONE:
+        return None
+    return health
 
 
 def merge_health_checks(of_service: HealthConfig | None, of_image: HealthConfig | None) -> HealthConfig | None:
@@ -76,7 +78,10 @@ def is_unhealthy(task: Task) -> bool:
 
 
 def awaits_trial(task: Task) -> bool:
-    """Whether the task's node has yet to report that it ran for HEALTHY_AFTER_S. The lack of news proves nothing."""
+    """Whether the task's node has yet to report that it ran for HEALTHY_AFTER_S.
+
+    Elapsed time is no substitute for that report, because the task or its node may have died in the meantime.
+    """
     return task.on_trial and not task.status.passed_trial
 
 
@@ -91,7 +96,10 @@ def fails_health_check(task: Task) -> bool:
 
 
 def checks_task_port(health: HealthConfig | None) -> bool:
-    match health.test if health is not None else ():
+    """Whether the health check connects to the task's own port."""
+    if health is None:
+        return False
+    match health.test:
         case (CheckKind.TCP,):
             return True
         case (CheckKind.TCP | CheckKind.HTTP, address):

@@ -10,7 +10,8 @@ ALPHABET = "0123456789abcdefghijklmnopqrstuvwxyz"
 
 def new_id() -> str:
     """Return a random ID (129 bits). Never call this while applying the log, which must be deterministic."""
-    number, letters = secrets.randbelow(len(ALPHABET) ** ID_LENGTH), ""  # Draw once: each draw is a system call.
+    number = secrets.randbelow(len(ALPHABET) ** ID_LENGTH)  # Draw once: each draw is a system call.
+    letters = ""
     for _ in range(ID_LENGTH):
         number, digit = divmod(number, len(ALPHABET))
         letters += ALPHABET[digit]

@@ -25,7 +25,8 @@ def image_label(spec: TaskSpec) -> str:
 def with_image_label(spec: TaskSpec, before: TaskSpec | None = None) -> TaskSpec:
     """Return `spec` with an up-to-date default label, unless its label is custom. `before` is the previous spec."""
     image = spec.container_spec.image
-    if image and not (before is not None and image == image_label(before)):
+    has_custom_label = bool(image) and (before is None or image != image_label(before))
+    if has_custom_label:
         return spec
     return attrs.evolve(spec, container_spec=attrs.evolve(spec.container_spec, image=image_label(spec)))
 

@@ -22,9 +22,13 @@ def built_image(spec: ServiceSpec) -> str:
     return spec.task_template.container_spec.labels.get(BUILT_LABEL, "")
 
 
-def uses_same_image(one: ServiceSpec, other: ServiceSpec) -> bool:
-    first, second = one.task_template.container_spec, other.task_template.container_spec
-    return (first.image, first.platform, built_image(one)) == (second.image, second.platform, built_image(other))
+def uses_same_image(first: ServiceSpec, second: ServiceSpec) -> bool:
+    return _image_key(first) == _image_key(second)
+
+
+def _image_key(spec: ServiceSpec) -> tuple[str, str, str]:
+    container = spec.task_template.container_spec
+    return container.image, container.platform, built_image(spec)
 
 
 def with_current_image(service: Service) -> Service:
@@ -34,5 +38,8 @@ def with_current_image(service: Service) -> Service:
 
 def describe_lost_image(name: str, image_id: str) -> str:
     """Say why a rollback is impossible, and what to do instead."""
-    lost = f"the previous image of {name}, {image_id.removeprefix('sha256:')[:12]}, is no longer on the engine"
-    return f"{lost}; build or pull that version again, and update the service to it"
+    short_id = image_id.removeprefix("sha256:")[:12]
+    return (
+        f"the previous image of {name}, {short_id}, is no longer on the engine; "
+        "build or pull that version again, and update the service to it"
+    )

@@ -72,12 +72,15 @@ class JobRun:
 
     def __str__(self) -> str:
         """Format as `3/5 completed` or `3/5 completed, 1 failed`."""
-        return f"{self.completed}/{self.total} completed" + (f", {self.failed} failed" if self.failed else "")
+        if self.failed:
+            return f"{self.completed}/{self.total} completed, {self.failed} failed"
+        return f"{self.completed}/{self.total} completed"
 
 
 def run_progress(service: Service, tasks: Iterable[Task]) -> JobRun:
     """Return the progress of the job's current or last run. `tasks` may include other services and earlier runs."""
-    status, replicas = job_status_of(service), replicas_of(service.mode)
+    status = job_status_of(service)
+    replicas = replicas_of(service.mode)
     if is_run_requested(service):
         return JobRun(replicas or 0)
     if not status.is_running:
@@ -89,7 +92,9 @@ def run_progress(service: Service, tasks: Iterable[Task]) -> JobRun:
     active = tuple(task for task in unfinished if task.desired_state <= TaskState.RUNNING)
     failed = [task for task in unfinished if task.desired_state > TaskState.RUNNING and not _lost_its_node(task)]
     completed = len(newest) - len(unfinished)
-    error = (failed[0].status.error or "its node went down or was drained") if failed else ""
+    error = ""
+    if failed:
+        error = failed[0].status.error or "its node went down or was drained"
     total = completed + len(failed) + len(active) if replicas is None else replicas
     return JobRun(total, completed, len(failed), error, active)
 

@@ -18,11 +18,12 @@ def killed_for_good(service: Service, tasks: Iterable[Task], nodes: Iterable[Nod
 
 
 def services_left_down(services: Iterable[Service], tasks: Sequence[Task], nodes: Sequence[Node]) -> list[str]:
+    """Return the sorted names of the services that have a killed task that nothing will replace."""
     return sorted(service.name for service in services if killed_for_good(service, tasks, nodes))
 
 
 def start_advice(names: Sequence[str]) -> str:
-    """Say that these services are down, and how to start them. A `kill --for` may yet do that."""
+    """Say that these services are down, and how to start them. After `kill --for`, the host starts them later."""
     command = f"swarmtui start {' '.join(names)}"
     if len(names) == 1:
         return f"{names[0]} was killed and is still down; start it with: {command}"

@@ -99,7 +99,7 @@ class Manifest:
     compose_project: str = ""  # the Compose project name; "" without a Compose file, or if created by 0.5.0
     uses_compose_volumes: bool = False  # see `engine.named_volumes`
     uses_compose_names: bool = False  # whether containers get Compose's names; False if created before 0.7.0
-    is_linked_worktree: bool = False  # it leaves Compose's names for volumes to the main worktree
+    is_linked_worktree: bool = False  # if so, only the main git worktree uses Compose's names for volumes
     created_by: str = ""  # the version that created the cluster; "" before 0.8.0
     format: int = MANIFEST_FORMAT
 
@@ -115,9 +115,12 @@ class Manifest:
 
     @property
     def project_name(self) -> str:
-        return self.compose_project or (self.name.removesuffix(TEMPORARY_SUFFIX) if self.is_temporary else self.name)
+        if self.compose_project:
+            return self.compose_project
+        return self.name.removesuffix(TEMPORARY_SUFFIX) if self.is_temporary else self.name
 
     def with_home(self, home: str) -> Manifest:
+        """Return the manifest with a new `home`, and the old one added to `former_homes`."""
         former_homes = tuple(path for path in (*self.former_homes, self.home) if path not in ("", home))
         return attrs.evolve(self, home=home, former_homes=former_homes)
 

@@ -35,11 +35,14 @@ def task_cause(message: str, error: str) -> tuple[TaskCause, str]:
     if not error:
         if message.startswith("pulling"):
             return TaskCause.PULLING, message.removeprefix("pulling").strip()
-        return TaskCause.AWAITS_HEALTH if message.startswith("not healthy") else TaskCause.NONE, ""
+        if message.startswith("not healthy"):
+            return TaskCause.AWAITS_HEALTH, ""
+        return TaskCause.NONE, ""
     if error == "node was restarted":
         return TaskCause.NODE_RESTARTED, ""
     if error.startswith("unhealthy: "):
-        return TaskCause.CHECK_FAILED if message == "is unhealthy" else TaskCause.OUTAGE, ""
+        cause = TaskCause.CHECK_FAILED if message == "is unhealthy" else TaskCause.OUTAGE
+        return cause, ""
     if match := _EXIT.fullmatch(error):
         return TaskCause.EXITED, match[2] or ""
     if match := _NO_NODE.match(error):
@@ -48,7 +51,8 @@ def task_cause(message: str, error: str) -> tuple[TaskCause, str]:
 
 
 def exit_code(error: str) -> int | None:
-    return int(match[1]) if (match := _EXIT_PREFIX.match(error)) else None
+    match = _EXIT_PREFIX.match(error)
+    return int(match[1]) if match else None
 
 
 def is_manual_rollback(message: str) -> bool:
@@ -62,7 +66,9 @@ def rollback_reason(message: str) -> str:
 @lru_cache(maxsize=8192)  # cached, because the console's filter calls this for every event in every frame
 def abbreviate(text: str) -> str:
     """Shorten the errors in a text for a narrow column: `task: non-zero exit (1): why` becomes `exit 1: why`."""
-    return _NO_NODE.sub(r"no node fits: \1", _EXIT_PREFIX.sub(r"exit \1", _UPDATE_FAILED.sub(": ", text)))
+    text = _UPDATE_FAILED.sub(": ", text)
+    text = _EXIT_PREFIX.sub(r"exit \1", text)
+    return _NO_NODE.sub(r"no node fits: \1", text)
 
 
 # ---- the host and the agents ----
@@ -93,8 +99,10 @@ def slow_motion_factor(fault_text: str) -> float:
 
 
 def event_subtype(kind: str, text: str) -> str:
-    found = (what for (of_kind, prefix), what in _EVENT_SUBTYPES.items() if kind == of_kind and text.startswith(prefix))
-    return next(found, "")
+    for (event_kind, prefix), subtype in _EVENT_SUBTYPES.items():
+        if kind == event_kind and text.startswith(prefix):
+            return subtype
+    return ""
 
 
 def new_availability(event_text: str) -> str:
@@ -106,6 +114,7 @@ def partition_sides(event_text: str) -> list[set[str]]:
 
 
 def cut_directions(event_text: str) -> list[tuple[str, str]]:
+    """Return each (source, target) that a cut blocks. Any option in its text means that it is one-way."""
     _, source, target, *options = event_text.split()
     return [(source, target)] if options else [(source, target), (target, source)]
 

@@ -19,7 +19,8 @@ VALUE_BYTES_MAX = 1024 * 1024
 TRANSACTION_BYTES_MAX = 1536 * 1024  # Docker's limit (swarmkit store/memory.go)
 OPERATIONS_MAX = 200  # per transaction
 LEASE_KEYS_MAX = 1000  # per lease
-LEASE_TTL_MIN_S, LEASE_TTL_MAX_S = 1.0, 3600.0
+LEASE_TTL_MIN_S = 1.0
+LEASE_TTL_MAX_S = 3600.0
 LEASE_HOLDER_LENGTH_MAX = 200  # in characters
 SESSION_RESULTS_MAX = 4096  # results kept per client session, which bounds its requests in flight
 

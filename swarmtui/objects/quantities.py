@@ -47,9 +47,12 @@ def parse_duration_ns(text: str | int) -> int:
     text = str(text).strip()
     if text == "0":
         return 0
-    total, position = Decimal(0), 0
+    total = Decimal(0)
+    position = 0
     lowered = text if re.search(r"\dM(?!\w)|\d\s+M(?!\w)", text) else text.lower()  # `5M` could mean months.
-    while (match := _DURATION_PART.match(lowered, position)) and match[2] in _CANONICAL_UNITS:
+    while match := _DURATION_PART.match(lowered, position):
+        if match[2] not in _CANONICAL_UNITS:
+            break
         total += Decimal(match[1]) * _UNIT_NS[_CANONICAL_UNITS[match[2]]]
         position = match.end()
     if not position or position != len(text):
@@ -67,7 +70,8 @@ def format_duration_ns(duration_ns: int) -> str:
     """Format a duration so that `parse_duration_ns` reads it back exactly: `1m30s`, `500ms`, `0s`."""
     if duration_ns == 0:
         return "0s"
-    parts, rest = [], duration_ns
+    parts = []
+    rest = duration_ns
     for unit in ("h", "m"):
         count, rest = divmod(rest, _UNIT_NS[unit])
         if count:
@@ -86,7 +90,8 @@ def parse_size_bytes(text: str | int) -> int:
     match = _SIZE.fullmatch(str(text).strip())
     if match is None:
         raise ValueError(f"invalid size {text!r}: expected {_SIZE_VALID}")
-    size = int(Decimal(match[1]) * 1024 ** "bkmgtp".index(match[2].lower() or "b"))
+    exponent = "bkmgtp".index(match[2].lower() or "b")
+    size = int(Decimal(match[1]) * 1024**exponent)
     if size > SIZE_BYTES_MAX:
         raise ValueError(f"{text!r} is too large; expected {_SIZE_VALID}")
     return size

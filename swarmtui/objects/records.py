@@ -257,7 +257,7 @@ class TaskStatus:
 
 
 NOT_STARTED = "could not be started"  # the message of a task that failed before its program ran
-NODE_WAS_RESTARTED = "node was restarted"  # the error of a task that was lost in that way
+NODE_WAS_RESTARTED = "node was restarted"  # the error of a task that was lost in a restart of its node
 
 
 @attrs.frozen

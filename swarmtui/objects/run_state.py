@@ -47,10 +47,11 @@ def state_from_flags(fields: Mapping[str, Any]) -> RunState:
 
     Releases up to 0.7.0 could also hold a stopped service, which runs nothing either way.
     """
-    stopped, left_out, held = flags = [fields.get(name, False) for name in ("stopped", "left_out", "held")]
+    flags = [fields.get(name, False) for name in ("stopped", "left_out", "held")]
     for flag in flags:
         if type(flag) is not bool:
             raise TypeError(f"bool expected, not {type(flag).__name__}")
+    stopped, left_out, held = flags
     if stopped:
         return RunState.LEFT_OUT if left_out else RunState.STOPPED
     return RunState.HELD if held else RunState.RUNNING

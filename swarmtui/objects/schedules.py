@@ -46,7 +46,8 @@ def check_timezone(value: object) -> str:
 
 def next_time(schedule: str, timezone: str, after: float) -> float:
     """Return the first scheduled time later than `after`, in epoch seconds. Raises ValueError."""
-    return _next_time_in_zone(_named_zone(timezone) if timezone else _local_zone(), schedule, after)
+    zone = _named_zone(timezone) if timezone else _local_zone()
+    return _next_time_in_zone(zone, schedule, after)
 
 
 def has_time_of_day(schedule: str) -> bool:

@@ -20,7 +20,9 @@ from swarmtui.objects.specs import ContainerSpec, FileReference, ServiceSpec
 
 V = TypeVar("V", bound=Secret | Config)
 
-SECRET, CONFIG = KINDS = (Secret.TABLE, Config.TABLE)
+SECRET = Secret.TABLE
+CONFIG = Config.TABLE
+KINDS = (SECRET, CONFIG)
 SECRETS_DIRECTORY = "/run/secrets"
 SECRETS_VARIABLE = "SWARMTUI_SECRETS"
 
@@ -80,7 +82,8 @@ def without_record_ids(spec: ServiceSpec) -> ServiceSpec:
 
 def without_values(spec: ContainerSpec) -> ContainerSpec:
     """Return the spec without record IDs, to compare specs regardless of the contents of their secrets and configs."""
-    secrets, configs = (tuple(attrs.evolve(one, id="") for one in files) for files in (spec.secrets, spec.configs))
+    secrets = tuple(attrs.evolve(reference, id="") for reference in spec.secrets)
+    configs = tuple(attrs.evolve(reference, id="") for reference in spec.configs)
     return attrs.evolve(spec, secrets=secrets, configs=configs)
 
 
@@ -140,8 +143,10 @@ def reference_errors(spec: ContainerSpec) -> Iterator[str]:
         return
     subjects_by_target: dict[str, str] = {}
     for kind, reference in references_of(spec):
-        subject, target = f"{kind} {reference.name}", target_path(kind, reference)
-        if not NAME.fullmatch(name := reference.key or reference.name):
+        subject = f"{kind} {reference.name}"
+        target = target_path(kind, reference)
+        name = reference.key or reference.name
+        if not NAME.fullmatch(name):
             yield f"invalid {kind} name {name!r}"
         if "\0" in target or _contains_path(target, SECRETS_DIRECTORY):
             yield f"the target of {subject} must name a file, not {reference.target!r}"

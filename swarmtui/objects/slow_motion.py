@@ -40,13 +40,15 @@ class Stretch:
 
         Slowing down changes the timers first and stops the clock last. Speeding up does the reverse.
         """
-        if self.is_stopped != stop and (self.is_stopped or self.beats == self.timers == pace):
-            return Stretch(self.timers, self.beats, stop)
         if self.is_stopped:
-            return self
+            return self if stop else Stretch(self.timers, self.beats, is_stopped=False)
+        if stop and self.beats == self.timers == pace:
+            return Stretch(self.timers, self.beats, is_stopped=True)
         if pace > self.timers:
             return Stretch(pace, self.beats)
-        return Stretch(pace if pace == self.beats else self.timers, pace)
+        if pace == self.beats:
+            return Stretch(pace, pace)
+        return Stretch(self.timers, pace)
 
     def transit_s(self, election_timeout_s: float) -> float:
         """Return how many real seconds to delay each Raft message."""
@@ -55,6 +57,9 @@ class Stretch:
 
 def step_pace(pace: float, steps: int) -> float:
     """Return the pace that is `steps` steps slower, or faster if `steps` is negative."""
-    further = [step for step in PACE_STEPS if (step - pace) * steps > 0]
-    way = sorted(further, reverse=steps < 0)[: abs(steps)]
-    return way[-1] if way else pace
+    if steps > 0:
+        paces_ahead = [step for step in PACE_STEPS if step > pace]
+    else:
+        paces_ahead = [step for step in reversed(PACE_STEPS) if step < pace]
+    paces_passed = paces_ahead[: abs(steps)]
+    return paces_passed[-1] if paces_passed else pace

@@ -31,14 +31,24 @@ KEYED_FIELDS: Mapping[str, Callable[[Any], str]] = {
 
 def entries_by_key(name: str, value: Any) -> dict[str, Any]:
     """Return the entries of a keyed list field or a mapping as a dict."""
-    return {KEYED_FIELDS[name](entry): entry for entry in value} if name in KEYED_FIELDS else dict(value)
+    if name not in KEYED_FIELDS:
+        return dict(value)
+    key_of = KEYED_FIELDS[name]
+    return {key_of(entry): entry for entry in value}
 
 
 def find_conflicts(before: Any, ours: Any, theirs: Any) -> list[str]:
     """Return the settings that both sides changed to different values, such as `mode replicas` or `env COLOR`."""
-    was, our, their = dict(_walk_settings(before)), dict(_walk_settings(ours)), dict(_walk_settings(theirs))
-    changed = (leaf for leaf in sorted(our.keys() | was.keys()) if our.get(leaf) != was.get(leaf))
-    return [" ".join(leaf[-2:]) for leaf in changed if their.get(leaf) not in (was.get(leaf), our.get(leaf))]
+    old_settings = dict(_walk_settings(before))
+    our_settings = dict(_walk_settings(ours))
+    their_settings = dict(_walk_settings(theirs))
+    conflicts = []
+    for leaf in sorted(our_settings.keys() | old_settings.keys()):
+        old_value = old_settings.get(leaf)
+        our_value = our_settings.get(leaf)
+        if our_value != old_value and their_settings.get(leaf) not in (old_value, our_value):
+            conflicts.append(" ".join(leaf[-2:]))
+    return conflicts
 
 
 def _walk_settings(value: Any, path: Leaf = ()) -> Iterator[tuple[Leaf, Any]]:
@@ -49,7 +59,8 @@ def _walk_settings(value: Any, path: Leaf = ()) -> Iterator[tuple[Leaf, Any]]:
     if name in _COUNTERS:
         return
     if name in KEYED_FIELDS or isinstance(value, Mapping):
-        yield from (((*path, key), each) for key, each in entries_by_key(name, value).items())
+        for key, entry in entries_by_key(name, value).items():
+            yield (*path, key), entry
     elif attrs.has(type(value)):
         yield (*path, "kind"), type(value)
         for field in attrs.fields(type(value)):

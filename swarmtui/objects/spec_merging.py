@@ -45,7 +45,10 @@ class _Sides(Struct, frozen=True):
 
 
 def _merge(name: str, sides: _Sides, overridden: list[str]) -> Any:
-    base, file, by_hand = sides.base, sides.file, sides.by_hand
+    """Return the merged value of the key `name`. Append to `overridden` the keys where a manual change is lost."""
+    base = sides.base
+    file = sides.file
+    by_hand = sides.by_hand
     if file in (base, by_hand):
         return by_hand
     if by_hand == base:
@@ -85,13 +88,11 @@ def _differing_keys(name: str, file: Any, current: Any) -> Iterator[str]:
                 _qualified_name(name, field.name), getattr(file, field.name), getattr(current, field.name)
             )
     elif name in KEYED_FIELDS or isinstance(file, Mapping):
-        file_entries, current_entries = entries_by_key(name, file), entries_by_key(name, current)
-        keys = (
-            key
-            for key in (*file_entries, *current_entries)
-            if file_entries.get(key, _MISSING) != current_entries.get(key, _MISSING)
-        )
-        yield from (f"{_file_key(name)} {key}" for key in keys)
+        file_entries = entries_by_key(name, file)
+        current_entries = entries_by_key(name, current)
+        for key in (*file_entries, *current_entries):
+            if file_entries.get(key, _MISSING) != current_entries.get(key, _MISSING):
+                yield f"{_file_key(name)} {key}"
     else:
         yield _file_key(name)
 

@@ -138,7 +138,10 @@ class ContainerSpec:
 
     @property
     def attachments(self) -> tuple[NetworkAttachment, ...]:
-        return () if self.network_mode else self.networks or (NetworkAttachment(),)
+        """The networks that the container joins: none with a `network_mode`, and otherwise at least the default one."""
+        if self.network_mode:
+            return ()
+        return self.networks or (NetworkAttachment(),)
 
 
 @attrs.frozen

@@ -41,13 +41,15 @@ def as_stack_member(spec: ServiceSpec, stack: str) -> ServiceSpec:
 
     The volumes of a process get their prefix later, from the agent.
     """
-    prefix, container = prefix_of(stack), spec.task_template.container_spec
+    prefix = prefix_of(stack)
+    container = spec.task_template.container_spec
 
     def with_prefixed_source(mount: Mount) -> Mount:
         is_stack_volume = spec.task_template.is_container and mount.type is MountType.VOLUME and not mount.external
         return attrs.evolve(mount, source=prefix + mount.source) if is_stack_volume and mount.source else mount
 
-    labels, mounts = {**container.labels, STACK_LABEL: stack}, tuple(map(with_prefixed_source, container.mounts))
+    labels = {**container.labels, STACK_LABEL: stack}
+    mounts = tuple(map(with_prefixed_source, container.mounts))
     return attrs.evolve(
         _with_container(spec, attrs.evolve(container, labels=labels, mounts=mounts)),
         name=check_service_name(prefix + spec.name),

@@ -10,4 +10,5 @@ TRANSFER_TIMEOUTS = 2  # election timeouts for which a stopping leader waits for
 
 def time_to_stop_s(spec: ContainerSpec) -> float:
     """Return how long a stopping task may run before it is killed. `pre_stop` hooks get a grace period of their own."""
-    return (2 if spec.pre_stop else 1) * spec.stop_grace_period_ns / SECOND_NS
+    grace_periods = 2 if spec.pre_stop else 1
+    return grace_periods * spec.stop_grace_period_ns / SECOND_NS

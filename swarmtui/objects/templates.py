@@ -80,13 +80,13 @@ def labels_for_templates(spec: ServiceSpec) -> dict[str, str]:
     if not spec.labels:
         return {}
     program = spec.task_template.container_spec
-    texts = (
-        *(*program.command, *program.args, *program.env, program.dir),
-        *(program.healthcheck.test if program.healthcheck else ()),
-        *(mount.source for mount in program.mounts),
-        *(program.labels.get(HOSTNAME_LABEL, ""), program.engine_options.get("Hostname", "")),
-    )
-    return {name: spec.labels[name] for text in texts for name in _INDEX.findall(text) if name in spec.labels}
+    texts = [*program.command, *program.args, *program.env, program.dir]
+    if program.healthcheck:
+        texts += program.healthcheck.test
+    texts += [mount.source for mount in program.mounts]
+    texts += [program.labels.get(HOSTNAME_LABEL, ""), program.engine_options.get("Hostname", "")]
+    names = (name for text in texts for name in _INDEX.findall(text))
+    return {name: spec.labels[name] for name in names if name in spec.labels}
 
 
 def fill_template(
@@ -109,7 +109,8 @@ def _expand_one(
         return label(match[1])
     if match := _SUM.fullmatch(template):
         slot = field("Task.Slot")
-        return str(int(match[1]) + (int(slot) if slot.isdecimal() else 1))  # A global task's slot is a node ID.
+        slot_number = int(slot) if slot.isdecimal() else 1  # A global task's slot is a node ID.
+        return str(int(match[1]) + slot_number)
     match = _FIELD.fullmatch(template)
     return field(match[1]) if match else template
 
@@ -143,5 +144,6 @@ def with_command_texts(program: ContainerSpec, convert: Callable[[str], str]) ->
     check = program.healthcheck
     if check is not None and check.test[:1] in ((CheckKind.COMMAND,), (CheckKind.SHELL,)):
         check = attrs.evolve(check, test=(check.test[0], *map(convert, check.test[1:])))
-    command, args = tuple(map(convert, program.command)), tuple(map(convert, program.args))
+    command = tuple(map(convert, program.command))
+    args = tuple(map(convert, program.args))
     return attrs.evolve(program, command=command, args=args, dir=convert(program.dir), healthcheck=check)

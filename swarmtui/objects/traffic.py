@@ -115,18 +115,22 @@ class TrafficRule:
             for index, side in enumerate(self.sides):
                 if end in side:
                     return index
-        return len(self.sides) - 1 if self.has_rest and place != OUTSIDE_PLACE else None
+        if self.has_rest and place != OUTSIDE_PLACE:
+            return len(self.sides) - 1
+        return None
 
     def separates(self, first: TaskPlace, second: TaskPlace) -> bool:
         sides = self.side_index(first), self.side_index(second)
         return None not in sides and sides[0] != sides[1]
 
     def applies_to(self, caller: TaskPlace | None, target: TaskPlace) -> bool:
-        """Whether the rule lies between these two. An unidentified `caller` (None) is assumed to be on another side."""
-        return self.side_index(target) is not None if caller is None else self.separates(caller, target)
+        """Whether the rule separates the two. An unidentified `caller` (None) is assumed to be on another side."""
+        if caller is None:
+            return self.side_index(target) is not None
+        return self.separates(caller, target)
 
     def may_separate(self, services: Collection[str], target: TaskPlace) -> bool:
-        """Whether the rule lies between `target` and a task of these services, in any slot and on any node."""
+        """Whether the rule separates `target` from a task of these services, in any slot and on any node."""
         if self.is_between_nodes:
             return self.side_index(target) is not None and any(name != OUTSIDE for name in services)
         slots = {"", *(end.slot for side in self.sides for end in side)}
@@ -139,8 +143,10 @@ class TrafficRule:
         return self.refuses and self.covers_direction_to(target)
 
     def delay_for(self, target: TaskPlace, *, is_outbound: bool) -> Delay | None:
-        """Return the delay of the data that a caller across the rule sends to `target`, or else receives from it."""
-        return self.delay if not self.one_way or self.covers_direction_to(target) == is_outbound else None
+        """Return the delay between `target` and a caller on another side. `is_outbound` selects the caller's data."""
+        if self.one_way and self.covers_direction_to(target) != is_outbound:
+            return None
+        return self.delay
 
 
 class Conditions(Struct, frozen=True):

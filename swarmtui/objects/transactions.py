@@ -105,7 +105,8 @@ def _decode_format_1(data: bytes) -> tuple[float, list[bytes]]:
     if len(data) < _ENTRY_HEAD.size:
         raise MalformedObject(f"a transaction entry needs at least {_ENTRY_HEAD.size} bytes, not {len(data)}")
     transactions: list[bytes] = []
-    position, end = _ENTRY_HEAD.size, len(data)
+    position = _ENTRY_HEAD.size
+    end = len(data)
     while position < end:
         start = position + _LENGTH.size
         if start > end:

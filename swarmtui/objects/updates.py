@@ -108,7 +108,7 @@ def update_start_version(service: Service) -> int:
     """Return the store version at which the update began.
 
     An update that supersedes another inherits its start. One that supersedes a rollback does not, because it may bring
-    the version that was rolled back, whose failures must not count twice.
+    back the version that was rolled back, whose failures must not count twice.
     """
     status = service.update_status
     if status is None or not status.state.is_under_way or (not status.slots and status.placed is None):
@@ -141,7 +141,10 @@ def is_rolling_back(service: Service) -> bool:
 
 def is_automatic_rollback(status: UpdateStatus) -> bool:
     """Whether a failure caused the rollback, or has paused it."""
-    is_manual = older_wording.is_manual_rollback(status.message) if status.failure is None else not status.failure
+    if status.failure is None:
+        is_manual = older_wording.is_manual_rollback(status.message)
+    else:
+        is_manual = not status.failure
     return status.state.is_rollback and not is_manual
 
 
@@ -156,7 +159,8 @@ def brief_update_message(status: UpdateStatus) -> str:
         return older_wording.abbreviate(status.message)
     if not status.failure:
         return status.message
-    return f"{AFTER_FAILURE.get(status.state, AFTER_FAILURE[UpdateState.ROLLBACK_STARTED])}: {status.failure}"
+    prefix = AFTER_FAILURE.get(status.state, AFTER_FAILURE[UpdateState.ROLLBACK_STARTED])
+    return f"{prefix}: {status.failure}"
 
 
 def with_brief_message(text: str, status: UpdateStatus | None) -> str:
@@ -239,7 +243,8 @@ def apply_rollback(service: Service, wall: float, why: str = "", brief_why: str 
         return rolled_back  # This only undoes a `scale`, and leaves no task to monitor.
     if why and service.file_spec is not None:
         # Revert `file_spec` too. Otherwise the next `up` would take the rollback for a manual change and not retry.
-        rolled_back = attrs.evolve(rolled_back, file_spec=merge_specs(service.spec, service.file_spec, before)[0])
+        file_spec, _ = merge_specs(service.spec, service.file_spec, before)
+        rolled_back = attrs.evolve(rolled_back, file_spec=file_spec)
     return _with_rollback_status(rolled_back, wall, why, brief_why or why)
 
 
@@ -254,11 +259,11 @@ def apply_restart(service: Service, spec: ServiceSpec | None = None) -> Service:
     """Apply `restart`: replace every task with one of the same version. `spec` may carry newer secrets and configs."""
     phase = phase_of(service)
     is_update = phase is not Phase.SETTLED and not service.restarted
-    spec, previous = with_forced_update(spec or service.spec), service.previous_spec
+    spec = with_forced_update(spec or service.spec)
+    previous = service.previous_spec
     if previous is not None and tasks_digest(previous) == tasks_digest(service.spec):
-        previous = attrs.evolve(
-            previous, task_template=spec.task_template
-        )  # so that rolling back a `scale` does not also replace the tasks
+        # Otherwise rolling back a `scale` would also replace the tasks.
+        previous = attrs.evolve(previous, task_template=spec.task_template)
     service = apply_resume(with_pending_status(service))
     status = service.update_status
     if status is not None and phase is not Phase.SETTLED:
@@ -318,7 +323,8 @@ def _with_update_status(service: Service) -> Service:
         tasks=tasks_digest(service.spec),
         since=service.version,
     )
-    if (before := service.update_status) is not None and before.state.is_under_way:
+    before = service.update_status
+    if before is not None and before.state.is_under_way:
         since = status.since if before.state.is_rollback else before.since  # as in `update_start_version`
         status = attrs.evolve(status, since=since, placed=before.placed)
     return attrs.evolve(service, update_status=status)

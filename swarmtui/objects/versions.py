@@ -24,5 +24,6 @@ def version_label(spec: TaskSpec) -> str:
     fields = fields_for_digest(attrs.evolve(spec, force_update=0))
     digest = hashlib.sha256(json.dumps(fields, sort_keys=True).encode()).hexdigest()[:DIGITS]
     image = spec.container_spec.image if spec.is_container else ""
-    tag = image.partition("@")[0].rpartition("/")[2].partition(":")[2]
+    image_name = image.partition("@")[0].rpartition("/")[2]  # without the digest, the registry and the namespace
+    tag = image_name.partition(":")[2]
     return f"{tag[:TAG_LETTERS_MAX]} {digest}".lstrip()

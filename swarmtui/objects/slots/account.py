@@ -1,4 +1,4 @@
-"""The account of a slot: what serves in it, how its attempts ended, and whether another will come.
+"""The account of a slot: which task serves in it, how its attempts ended, and whether another task will be created.
 
 Everything that reports on a service starts here, so that no two reports disagree. Whether another task will come is
 decided by the leader's own `restart_rule`. An account does not depend on the time.
@@ -31,7 +31,7 @@ from swarmtui.objects.states import NodeState, TaskState
 
 
 class Outlook(enum.Enum):
-    """What becomes of the service's current version in a slot."""
+    """What will happen to the service's current version in a slot."""
 
     ALIVE = enum.auto()  # A task of that version is waiting, starting, running or stopping.
     COMING = enum.auto()  # There is none, and the leader will create one.
@@ -97,8 +97,9 @@ def account_for_slot(
     final = staying[-1] if outlook in (Outlook.COMPLETED, Outlook.FAILED) else None
     number = tasks[0].slot
     node = None if number else nodes.get(tasks[0].node_id)
+    node_name = node.name if node is not None else tasks[0].node_id
     return SlotAccount(
-        name=str(number or (node.name if node is not None else tasks[0].node_id)),
+        name=str(number or node_name),
         node=node,
         is_wanted=bool(staying) and not service.stopped and (bool(number) or may_run_on(node, service)),
         tasks=tasks,
@@ -125,6 +126,7 @@ def _is_stopping(task: Task) -> bool:
 
 
 def _outlook(service: Service, staying: Sequence[Task], nodes: Mapping[str, Node], down: Collection[str]) -> Outlook:
+    """Return the outlook of a slot. `staying` are its tasks that are not marked for removal, oldest first."""
     current = [task for task in staying if matches_spec(task, service, nodes.get(task.node_id))]
     alive = [task for task in current if not has_ended(task) and task.node_id not in down]
     if any(is_runnable(task) or _is_stopping(task) for task in alive):
@@ -146,7 +148,7 @@ def _is_replaced(last: Task, staying: Sequence[Task], service: Service, node: No
     cause = restart_cause(last, node) if has_ended(last) else ReplacementCause.LOST
     assert cause is not None
     if cause is ReplacementCause.ENDED and last.spec.restart_policy.max_attempts and not is_runnable(last):
-        return False  # The leader has given up. Its word counts, because Docker's counts the attempts in another way.
+        return False  # The leader has given up. Trust that, because a Docker swarm counts the attempts differently.
     return may_restart(last, cause, staying, service)
 
 

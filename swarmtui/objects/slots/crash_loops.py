@@ -51,7 +51,7 @@ def _format_span(span_s: float) -> str:
 
 
 def find_crash_loop(slots: Iterable[SlotAccount], now: float) -> CrashLoop | None:
-    """Return the crash loops of these slots as one, or None if they have none or have recovered."""
+    """Return the crash loops of these slots combined, or None if they have none or have recovered."""
     loops = []
     for slot in slots:
         loop = recent_crash_loop(slot, now)
@@ -69,7 +69,10 @@ def recent_crash_loop(slot: SlotAccount, now: float) -> CrashLoop | None:
     if streak is None or streak.count < EXITS_MIN or slot.final is not None or not slot.is_wanted:
         return None
     crashes = _latest_crashes(slot)
-    if not crashes or sum(crash.healthy_s for crash in crashes[1 - EXITS_MIN :]) > WINDOW_S:
+    if not crashes:
+        return None
+    healthy_between_crashes_s = sum(crash.healthy_s for crash in crashes[1 - EXITS_MIN :])
+    if healthy_between_crashes_s > WINDOW_S:
         return None
     age_s = now - crashes[-1].at  # negative if the clock was set back
     if not -WINDOW_S <= age_s <= QUIET_S:
@@ -108,5 +111,6 @@ def list_exits(slots: Iterable[SlotAccount]) -> list[TaskExit]:
 def failure_hint(service: Service, slots: Sequence[SlotAccount]) -> str:
     """Return a hint with the command that shows the last failure. A program that never ran has no logs."""
     exits = list_exits(slots)
-    command = "service ps --no-trunc" if exits and not exits[-1].ran else "logs"
-    return f"see: swarmtui {command} {service.name}"
+    if exits and not exits[-1].ran:
+        return f"see: swarmtui service ps --no-trunc {service.name}"
+    return f"see: swarmtui logs {service.name}"

@@ -26,7 +26,7 @@ class TaskExit(Struct, frozen=True):
     task_id: str
     at: float
     why: str
-    failed: bool = True  # False for an exit with code 0 that only its restart condition objects to
+    failed: bool = True  # False for an exit with code 0, after which the restart condition wants a new task
     healthy_s: float = 0.0
     ran: bool = True  # whether its program was started at all
     by_user: bool = False  # the user killed or stopped the task, so it does not count towards a loop
@@ -68,7 +68,10 @@ def failure_streak(attempts: Sequence[Task], now: float = 0.0) -> FailureStreak 
 
 
 def first_failure_after(last: Task, now: float) -> str:
-    """Return the ID of the task that began the failures that have led to the slot's `last` task and its end, or ""."""
+    """Return the `Task.first_failure` of the task that replaces `last`.
+
+    That is the ID of the task that began the slot's current series of failures, or "" if there is no such series.
+    """
     if has_completed(last):
         return ""
     if last.first_failure and _healthy_time_s(last, now) <= STREAK_ENDS_AFTER_S:

@@ -63,6 +63,7 @@ def _cause_of_external_stop(task: Task, node: Node | None) -> ReplacementCause:
 
 
 def may_restart(task: Task, cause: ReplacementCause, slot_tasks: Iterable[Task], service: Service) -> bool:
+    """Whether the restart policy allows the task to be replaced. `slot_tasks` are all tasks of its slot."""
     policy = service.spec.task_template.restart_policy
     if cause is ReplacementCause.STOPPED and is_runnable(task):
         return True
@@ -105,7 +106,7 @@ def is_attempt(task: Task, service: Service, node: Node | None = None) -> bool:
 
 
 def is_retried_by_update(task: Task, service: Service) -> bool:
-    """Whether an update tries this ended task's slot again, because it was resumed or applied again after that."""
+    """Whether an update retries this ended task's slot, because it was resumed or reapplied after the task ended."""
     if is_runnable(task) or not task.monitor_s or task_outcome(task) is AttemptOutcome.PASSED:
         return False
     if is_under_way(service):
