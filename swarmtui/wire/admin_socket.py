@@ -64,11 +64,11 @@ async def admit(transport: trio.SocketStream, local: Identity, admin_pem: Path) 
 
 async def connect(address: str, credentials: Credentials, node_id: str) -> tuple[SocketStream, Identity] | None:
     """Connect to a node's admin socket. Return its stream and identity, or None to fall back to TLS. Has no timeout."""
-    own = credentials.identity
-    if not IS_LINUX or own.role is not PeerRole.ADMIN or own.until <= time.time():
+    local = credentials.identity
+    if not IS_LINUX or local.role is not PeerRole.ADMIN or local.until <= time.time():
         return None
     with contextlib.suppress(OSError), socket.socket(socket.AF_UNIX, socket.SOCK_STREAM) as sock:
-        path = admin_socket_path(own.cluster, node_id, address)
+        path = admin_socket_path(local.cluster, node_id, address)
         if not is_private(os.path.dirname(path)):
             return None
         sock.setblocking(False)
@@ -79,6 +79,6 @@ async def connect(address: str, credentials: Credentials, node_id: str) -> tuple
         await trio.lowlevel.wait_readable(sock)
         role, _, name = sock.recv(GREETING_BYTES).decode(errors="replace").rstrip().partition(" ")
         if role:
-            identity = Identity(own.cluster, PeerRole(role), node_id, name)
+            identity = Identity(local.cluster, PeerRole(role), node_id, name)
             return SocketStream(socket.socket(fileno=sock.detach())), identity
     return None

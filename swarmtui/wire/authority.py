@@ -94,8 +94,8 @@ def needs_renewal(file: Path, now: float) -> bool:
         certificate = x509.load_pem_x509_certificate(file.read_bytes())
     except (ValueError, OSError):
         return True
-    begin, end = certificate.not_valid_before_utc.timestamp(), certificate.not_valid_after_utc.timestamp()
-    return not begin <= now < begin + (end - begin) / 2
+    valid_from, valid_until = certificate.not_valid_before_utc.timestamp(), certificate.not_valid_after_utc.timestamp()
+    return not valid_from <= now < valid_from + (valid_until - valid_from) / 2
 
 
 def _subject(cluster_id: str, role: str, common_name: str, name: str) -> x509.Name:

@@ -100,14 +100,14 @@ class Credentials:
         if self._files is None or (stamp := _file_stamp(self._files[0])) in (self._stamp, None):
             return
         try:
-            found = load_credentials(*self._files)
+            renewed = load_credentials(*self._files)
         except OSError:
             return  # for example, no free descriptor; the next connection retries
         except NotCertified:
             self._stamp = stamp
             return
-        if found.identity == self.identity:
-            self.replace_with(found)
+        if renewed.identity == self.identity:
+            self.replace_with(renewed)
         else:
             self._stamp = stamp
 
@@ -117,14 +117,14 @@ def load_credentials(certificate: Path, authority: Path) -> Credentials:
     for _ in range(READ_ATTEMPTS_MAX):
         stamp = _file_stamp(certificate)
         try:
-            found = _load(certificate, authority)
+            credentials = _load(certificate, authority)
         except NotCertified:
             if _file_stamp(certificate) == stamp:
                 raise
         else:
             if _file_stamp(certificate) == stamp:  # otherwise the key may belong to another certificate
-                found._files, found._stamp = (certificate, authority), stamp
-                return found
+                credentials._files, credentials._stamp = (certificate, authority), stamp
+                return credentials
     raise NotCertified(f"{certificate} keeps changing while it is being read")
 
 
@@ -143,8 +143,8 @@ def preload_credentials(certificate: Path, authority: Path) -> None:
 def _load(certificate: Path, authority: Path) -> Credentials:
     trusted = authority.read_bytes()  # read here because OpenSSL's errors do not name the file
     pem = certificate.read_bytes()
-    if (found := _preloaded.get((pem, trusted))) is not None:
-        return Credentials(found.identity, found.client, found.server, found.digest)
+    if (preloaded := _preloaded.get((pem, trusted))) is not None:
+        return Credentials(preloaded.identity, preloaded.client, preloaded.server, preloaded.digest)
     try:
         client = client_context(certificate, authority)
         identity = read_identity(certificate)
@@ -161,10 +161,10 @@ def credentials_digest(pem: bytes) -> bytes:
 
 def _file_stamp(file: Path) -> Stamp | None:
     try:
-        found = os.stat(file)
+        stat = os.stat(file)
     except OSError:
         return None
-    return found.st_dev, found.st_ino, found.st_mtime_ns
+    return stat.st_dev, stat.st_ino, stat.st_mtime_ns
 
 
 def server_context(certificate: Path, authority: Path) -> ssl.SSLContext:
@@ -231,8 +231,8 @@ def parse_identity(peer_certificate: Mapping[str, Any] | None) -> Identity:
             raise NotCertified(f"the certificate's subject has {len(fields.get(key, ()))} {key}, expected one")
         values.append(fields[key][0])
     cluster, role, node_id = values
-    ends = peer_certificate.get("notAfter")
-    until = math.inf if ends is None else ssl.cert_time_to_seconds(ends)
+    not_after = peer_certificate.get("notAfter")
+    until = math.inf if not_after is None else ssl.cert_time_to_seconds(not_after)
     return _identity(cluster, role, node_id, fields.get("pseudonym", [""])[0], until)
 
 

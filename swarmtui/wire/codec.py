@@ -162,9 +162,9 @@ def _write_proposed(answer: Proposed) -> list[Any]:
     """
     encoded: list[Any] = []
     for _, run in groupby(answer.outcomes, id):  # the transactions of one entry share one Outcome object
-        same = list(run)
-        index = _index_if_plain_success(same[0])
-        encoded += [(index, len(same))] if index is not None else map(objects_codec.plain, same)
+        outcomes = list(run)
+        index = _index_if_plain_success(outcomes[0])
+        encoded += [(index, len(outcomes))] if index is not None else map(objects_codec.plain, outcomes)
     return encoded
 
 
@@ -172,11 +172,11 @@ def _read_proposed(encoded: Any) -> Proposed:
     if type(encoded) is not list:
         raise MalformedMessage("Proposed must be a list of outcomes")
     outcomes: list[Outcome] = []
-    for one in encoded:
-        if type(one) is not list:
-            outcomes.append(converter.structure(one, Outcome))
+    for item in encoded:
+        if type(item) is not list:
+            outcomes.append(converter.structure(item, Outcome))
             continue
-        index, count = _check_int(one[0]), _check_int(one[1])
+        index, count = _check_int(item[0]), _check_int(item[1])
         if not 0 < count <= OUTCOMES_MAX - len(outcomes):
             raise MalformedMessage(f"{count} outcomes, at most {OUTCOMES_MAX} in one answer")
         outcomes += [Outcome(Fate.DONE, Result(Verdict.DONE, index))] * count
@@ -294,11 +294,11 @@ def decode_message(body: bytes) -> Message:
 def _read_message(head: Any, blob: bytes) -> Message:
     name = head[0]
     if name == "Request":
-        _, id, called, fields = head
-        return Request(_check_int(id), _codec_for(CALLS[called]).read(fields, blob))
+        _, id, call_name, fields = head
+        return Request(_check_int(id), _codec_for(CALLS[call_name]).read(fields, blob))
     if name == "Reply":
-        _, (id, more), answered, fields = head
-        return Reply(_check_int(id), _codec_for(ANSWERS[answered]).read(fields, blob), bool(more))
+        _, (id, more), answer_name, fields = head
+        return Reply(_check_int(id), _codec_for(ANSWERS[answer_name]).read(fields, blob), bool(more))
     _, fields = head
     message: Message = _codec_for(_BARE_MESSAGES[name]).read(fields, blob)
     return message
@@ -314,7 +314,7 @@ def _describe_error(body: bytes, error: Exception) -> str:
     try:
         head = _unpack(body[4 : 4 + _HEAD_LENGTH.unpack_from(body)[0]])
         name = head[2] if head[0] in ("Request", "Reply") else head[0]
-        what = f"not a message {name!r}"[:60]
+        problem = f"not a message {name!r}"[:60]
     except Exception:
-        what = "not a message"
-    return f"{what}: {type(error).__name__} {error}"[:300]
+        problem = "not a message"
+    return f"{problem}: {type(error).__name__} {error}"[:300]

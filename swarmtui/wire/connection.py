@@ -329,12 +329,12 @@ class Connection:
         if not data:
             self._incoming.hung_up = True
             return []
-        cut = self._faults is not None and not self._faults.can_receive(self.identity.node_id)
-        if not cut:
+        is_cut = self._faults is not None and not self._faults.can_receive(self.identity.node_id)
+        if not is_cut:
             self.heard_at = trio.current_time()
             if self._outgoing.lost_frames:
                 self._close_after_lost_frames()
-        messages = self._incoming.read(data, cut=cut)
+        messages = self._incoming.read(data, cut=is_cut)
         if self._incoming.goodbye_reason is not None:
             self._end(self._incoming.goodbye_reason)
         return messages

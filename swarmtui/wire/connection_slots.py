@@ -26,7 +26,7 @@ from swarmtui.wire.rules import TOO_MANY
 SLOTS_MAX = 2048  # on a node; a connection takes about 50 kB
 HOST_SLOTS_MAX = 256  # the host needs its descriptors for published ports
 IDLE_S = 1.0  # a connection is idle after this long without input, if it has no call in progress
-LATE_COMERS = 32  # only this many of an identity's newest connections may be evicted while busy
+EVICTABLE_NEWEST_MAX = 32  # only this many of an identity's newest connections may be evicted while busy
 
 
 def slot_limit_for(role: PeerRole) -> int:
@@ -79,10 +79,12 @@ class ConnectionSlots:
                 del self._held[slot.owner]
 
     def _make_room(self, newcomer: Identity) -> None:
-        heaviest = max(self._held, key=lambda owner: (self._held[owner], owner == newcomer))
-        whose = f"tasks on {heaviest.name or heaviest.node_id}" if heaviest.role is PeerRole.TASK else str(heaviest)
-        text = f"too many connections: {len(self._taken)} open, {self._held[heaviest]} of them from {whose}"
-        victim = self._choose_slot_to_evict(heaviest, newcomer)
+        top_holder = max(self._held, key=lambda owner: (self._held[owner], owner == newcomer))
+        holder_name = (
+            f"tasks on {top_holder.name or top_holder.node_id}" if top_holder.role is PeerRole.TASK else str(top_holder)
+        )
+        text = f"too many connections: {len(self._taken)} open, {self._held[top_holder]} of them from {holder_name}"
+        victim = self._choose_slot_to_evict(top_holder, newcomer)
         if victim is None:
             raise NoSlot(text)
         self.release(victim)
@@ -92,13 +94,15 @@ class ConnectionSlots:
 
     def _choose_slot_to_evict(self, top_holder: Identity, newcomer: Identity) -> ConnectionSlot | None:
         slots = [slot for slot in self._taken if slot.owner == top_holder]
-        since = trio.current_time() - IDLE_S
-        idle = [slot for slot in slots if not slot.connection.calls_in_progress and slot.connection.heard_at < since]
+        idle_before = trio.current_time() - IDLE_S
+        idle = [
+            slot for slot in slots if not slot.connection.calls_in_progress and slot.connection.heard_at < idle_before
+        ]
         if idle:
             return min(idle, key=lambda slot: slot.connection.heard_at)
         if top_holder == newcomer and newcomer.role is not PeerRole.ADMIN:
             return None
-        return slots[-LATE_COMERS:][0]
+        return slots[-EVICTABLE_NEWEST_MAX:][0]
 
 
 def _is_always_admitted(owner: Identity) -> bool:

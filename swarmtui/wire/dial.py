@@ -93,11 +93,11 @@ async def dial(
             stream, identity = await DIALLER.get().open(address, credentials, expected_node_id)
             if identity.cluster != credentials.identity.cluster:
                 raise DialFailed(f"{address} belongs to cluster {identity.cluster}, not {credentials.identity.cluster}")
-            greeting = Connection(
+            new_connection = Connection(
                 stream, credentials.identity, identity, address=address, faults=faults, on_refused=on_refused
             )
-            await greeting.greet()
-            connection = greeting
+            await new_connection.greet()
+            connection = new_connection
     except HandshakeFailed as error:
         kind = HungUp if error.rule == HUNG_UP else DialFailed
         raise kind(f"{address}: {error.reason}") from None
@@ -133,8 +133,8 @@ async def probe(
 async def _connect(address: str) -> trio.SocketStream:
     host, port = parse_address(address)
     try:
-        found = await trio.socket.getaddrinfo(host, port, type=trio.socket.SOCK_STREAM)
-        family, kind, protocol, _, target = found[0]
+        addresses = await trio.socket.getaddrinfo(host, port, type=trio.socket.SOCK_STREAM)
+        family, kind, protocol, _, target = addresses[0]
         socket = trio.socket.socket(family, kind, protocol)
     except OSError as error:
         raise DialFailed(f"{address}: {error.strerror or error}") from None

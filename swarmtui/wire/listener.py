@@ -74,10 +74,10 @@ class _Acceptor:
     client_budget: Budget = attrs.field(factory=lambda: Budget(WAITING_BYTES_MAX))
 
     def __attrs_post_init__(self) -> None:
-        most = self.limits.connections_max or slot_limit_for(self.credentials.identity.role)
-        self.slots = ConnectionSlots(most, self._report_eviction)
-        left = min(HANDSHAKES_MAX, descriptors.connection_budget() - most)
-        self.handshakes_max = self.limits.handshakes_max or max(HANDSHAKES_MIN, left)
+        connections_max = self.limits.connections_max or slot_limit_for(self.credentials.identity.role)
+        self.slots = ConnectionSlots(connections_max, self._report_eviction)
+        spare_descriptors = min(HANDSHAKES_MAX, descriptors.connection_budget() - connections_max)
+        self.handshakes_max = self.limits.handshakes_max or max(HANDSHAKES_MIN, spare_descriptors)
 
     async def accept(self, listener: Listener, address: str, nursery: trio.Nursery) -> None:
         """Accept connections until cancelled. During a shortage of descriptors, clients wait in the backlog."""
@@ -147,8 +147,8 @@ class _Acceptor:
 
     def _drop_oldest_if_full(self) -> None:
         if len(self.handshakes) >= self.handshakes_max:
-            longest = next(iter(self.handshakes))
-            self.handshakes.pop(longest).cancel()
+            oldest = next(iter(self.handshakes))
+            self.handshakes.pop(oldest).cancel()
 
     async def _greet_or_refuse(self, connection: Connection) -> ConnectionSlot | None:
         """Allocate a slot and greet the peer, or refuse it with a reason and return None."""
@@ -172,13 +172,16 @@ class _Acceptor:
 
     def _check_certificate(self, peer: Identity) -> tuple[str, str]:
         """Return the code and reason for refusing an authenticated peer, or two empty strings."""
-        own = self.credentials.identity
-        if peer.cluster != own.cluster:
-            detail = f"this is cluster {own.cluster}, but the certificate belongs to cluster {peer.cluster}"
+        local = self.credentials.identity
+        if peer.cluster != local.cluster:
+            detail = f"this is cluster {local.cluster}, but the certificate belongs to cluster {peer.cluster}"
             return "wrong-cluster", detail
         if peer.until <= self.wall():
-            ended = time.strftime("%Y-%m-%d", time.gmtime(peer.until))
-            return "ended", f"the certificate of {peer} expired on {ended}; the cluster's own directory has a newer one"
+            expiry_date = time.strftime("%Y-%m-%d", time.gmtime(peer.until))
+            return (
+                "ended",
+                f"the certificate of {peer} expired on {expiry_date}; the cluster's own directory has a newer one",
+            )
         return "", ""
 
     async def _handle(self, slot: ConnectionSlot) -> None:

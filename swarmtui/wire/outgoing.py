@@ -86,13 +86,13 @@ class OutgoingFrames:
         if not self._ready:
             return frames
         size = 0
-        cut = self.is_cut
+        is_cut = self.is_cut
         for queue in self.queues:
             while queue.frames and (not frames or size + len(queue.frames[0]) <= SEND_BYTES_MAX):
                 frame = queue.frames.popleft()
                 self._ready -= 1
                 queue.count_removed(len(frame))
-                if cut:
+                if is_cut:
                     self.record_loss(queue.channel)
                     continue
                 frames.append(frame)

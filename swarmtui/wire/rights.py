@@ -81,7 +81,7 @@ def redact(role: PeerRole, answer: A) -> A:
         if role is PeerRole.OBSERVER:
             return attrs.evolve(answer, records=tuple(map(_redact_record, answer.records)))
         if Secret in map(type, answer.records):
-            records = (_redact_record(one) if isinstance(one, Secret) else one for one in answer.records)
+            records = (_redact_record(record) if isinstance(record, Secret) else record for record in answer.records)
             return attrs.evolve(answer, records=tuple(records))
     return answer
 

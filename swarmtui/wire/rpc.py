@@ -116,8 +116,8 @@ class Caller:
     def fail_pending(self, reason: str) -> None:
         """Fail all pending calls with Broken, because the connection has ended."""
         pending, self._pending = list(self._pending.values()), {}
-        for one in pending:
-            one.fail(Broken(reason))
+        for call in pending:
+            call.fail(Broken(reason))
 
     async def run(self) -> None:
         """Receive responses until the connection ends. Use this only if the connection carries nothing else."""
