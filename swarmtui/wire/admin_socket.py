@@ -54,9 +54,8 @@ async def admit(transport: trio.SocketStream, local: Identity, admin_pem: Path) 
         if is_peer_same_user(transport.socket):
             presented = await transport.socket.recv(DIGEST_BYTES)
             if hmac.compare_digest(presented, credentials_digest(admin_pem.read_bytes())):  # noqa: ASYNC240  (a kilobyte)
-                await transport.socket.send(
-                    f"{local.role} {local.name}".encode().ljust(GREETING_BYTES)[:GREETING_BYTES]
-                )
+                greeting = f"{local.role} {local.name}".encode()
+                await transport.socket.send(greeting.ljust(GREETING_BYTES)[:GREETING_BYTES])
                 admin = Identity(local.cluster, PeerRole.ADMIN, str(PeerRole.ADMIN))
                 return SocketStream(socket.socket(fileno=transport.socket.detach())), admin
     return None

@@ -24,11 +24,13 @@ SPLITTABLE = (Records, RecordsChanged)
 
 def split(answer: Records | RecordsChanged) -> Iterator[tuple[Records | RecordsChanged, bool]]:
     """Yield parts that, read in sequence, mean the same as the answer. With each, yield whether more follow."""
-    records, start = answer.records, 0
+    records = answer.records
+    start = 0
     while (end := _end_of_part(records, start)) < len(records):
         yield _part(answer, start, end), True
         start = end
-    yield (_part(answer, start, end) if start else answer), False
+    last_part = _part(answer, start, end) if start else answer
+    yield last_part, False
 
 
 def split_in_half(answer: Records | RecordsChanged) -> list[Records | RecordsChanged]:
@@ -46,13 +48,17 @@ def _part(answer: Records | RecordsChanged, start: int, end: int) -> Records | R
     if isinstance(answer, Records):
         return attrs.evolve(answer, records=records)
     part = attrs.evolve(answer, records=records, reset=answer.reset and not start)
-    return part if end == len(answer.records) else attrs.evolve(part, removed=(), removed_at=(), more=True)
+    if end == len(answer.records):
+        return part
+    return attrs.evolve(part, removed=(), removed_at=(), more=True)  # only the last part has the removals
 
 
 def _end_of_part(records: Sequence[AnyRecord], start: int) -> int:
-    end, size = start, 0
+    end = start
+    size = 0
     for record in records[start : start + RECORDS_PER_PART]:
-        end, size = end + 1, size + _estimate_bytes(record)
+        end += 1
+        size += _estimate_bytes(record)
         if size >= PART_BYTES:
             break
     return end

@@ -94,7 +94,8 @@ def needs_renewal(file: Path, now: float) -> bool:
         certificate = x509.load_pem_x509_certificate(file.read_bytes())
     except (ValueError, OSError):
         return True
-    valid_from, valid_until = certificate.not_valid_before_utc.timestamp(), certificate.not_valid_after_utc.timestamp()
+    valid_from = certificate.not_valid_before_utc.timestamp()
+    valid_until = certificate.not_valid_after_utc.timestamp()
     return not valid_from <= now < valid_from + (valid_until - valid_from) / 2
 
 
@@ -112,7 +113,8 @@ def _subject(cluster_id: str, role: str, common_name: str, name: str) -> x509.Na
 def _certificate_builder(
     subject: x509.Name, issuer: x509.Name, validity_days: int, at: float | None = None
 ) -> x509.CertificateBuilder:
-    now = datetime.datetime.fromtimestamp(time.time() if at is None else at, datetime.UTC)
+    timestamp = time.time() if at is None else at
+    now = datetime.datetime.fromtimestamp(timestamp, datetime.UTC)
     return (
         x509.CertificateBuilder()
         .subject_name(subject)

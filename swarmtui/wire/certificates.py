@@ -89,15 +89,22 @@ class Credentials:
 
     def replace_with(self, other: Credentials) -> None:
         """Use the other certificate for new connections. Open connections keep the old one."""
-        self.identity, self.client, self.server = other.identity, other.client, other.server
-        self.digest, self._files, self._stamp = other.digest, other._files, other._stamp
+        self.identity = other.identity
+        self.client = other.client
+        self.server = other.server
+        self.digest = other.digest
+        self._files = other._files
+        self._stamp = other._stamp
 
     def reload_if_renewed(self) -> None:
         """Reload the certificate if its file was renewed. Called before each connection; keeps the old one on error.
 
         A certificate with another identity is ignored: a node adopts a new role explicitly, through `replace_with`.
         """
-        if self._files is None or (stamp := _file_stamp(self._files[0])) in (self._stamp, None):
+        if self._files is None:
+            return
+        stamp = _file_stamp(self._files[0])
+        if stamp is None or stamp == self._stamp:
             return
         try:
             renewed = load_credentials(*self._files)
@@ -123,7 +130,8 @@ def load_credentials(certificate: Path, authority: Path) -> Credentials:
                 raise
         else:
             if _file_stamp(certificate) == stamp:  # otherwise the key may belong to another certificate
-                credentials._files, credentials._stamp = (certificate, authority), stamp
+                credentials._files = (certificate, authority)
+                credentials._stamp = stamp
                 return credentials
     raise NotCertified(f"{certificate} keeps changing while it is being read")
 
@@ -210,7 +218,8 @@ def read_identity(certificate: Path) -> Identity:
     client.load_verify_locations(certificate)
     client.set_ecdh_curve(KEY_EXCHANGE)
     to_client, to_server = ssl.MemoryBIO(), ssl.MemoryBIO()
-    reader, presenter = client.wrap_bio(to_client, to_server), server.wrap_bio(to_server, to_client, server_side=True)
+    reader = client.wrap_bio(to_client, to_server)
+    presenter = server.wrap_bio(to_server, to_client, server_side=True)
     for side in (reader, presenter, reader):  # the three flights of a TLS 1.3 handshake
         with suppress(ssl.SSLWantReadError):
             side.do_handshake()

@@ -12,7 +12,8 @@ from msgspec import Struct
 
 from swarmtui.wire.calls import PeerRole
 
-KIB, MIB = 1024, 1024 * 1024
+KIB = 1024
+MIB = 1024 * 1024
 
 
 class Channel(enum.IntEnum):

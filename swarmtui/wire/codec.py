@@ -164,7 +164,10 @@ def _write_proposed(answer: Proposed) -> list[Any]:
     for _, run in groupby(answer.outcomes, id):  # the transactions of one entry share one Outcome object
         outcomes = list(run)
         index = _index_if_plain_success(outcomes[0])
-        encoded += [(index, len(outcomes))] if index is not None else map(objects_codec.plain, outcomes)
+        if index is not None:
+            encoded.append((index, len(outcomes)))
+        else:
+            encoded.extend(map(objects_codec.plain, outcomes))
     return encoded
 
 
@@ -176,7 +179,8 @@ def _read_proposed(encoded: Any) -> Proposed:
         if type(item) is not list:
             outcomes.append(converter.structure(item, Outcome))
             continue
-        index, count = _check_int(item[0]), _check_int(item[1])
+        index = _check_int(item[0])
+        count = _check_int(item[1])
         if not 0 < count <= OUTCOMES_MAX - len(outcomes):
             raise MalformedMessage(f"{count} outcomes, at most {OUTCOMES_MAX} in one answer")
         outcomes += [Outcome(Fate.DONE, Result(Verdict.DONE, index))] * count

@@ -99,7 +99,9 @@ class Connection:
         self._nursery: trio.Nursery | None = None
 
     def __repr__(self) -> str:
-        return f"<connection to {self.identity}{'' if self.ended is None else ', ended: ' + self.ended}>"
+        if self.ended is None:
+            return f"<connection to {self.identity}>"
+        return f"<connection to {self.identity}, ended: {self.ended}>"
 
     # ---- opening and closing ----
 
@@ -113,7 +115,8 @@ class Connection:
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> bool:
         """Close the connection and wait for the writer. An exception from the block is not wrapped in a group."""
-        manager, nursery = self._nursery_manager, self._nursery
+        manager = self._nursery_manager
+        nursery = self._nursery
         assert manager is not None
         assert nursery is not None
         is_body_error = isinstance(error, Exception)
@@ -121,9 +124,10 @@ class Connection:
             await self.aclose()
         finally:
             nursery.cancel_scope.cancel()
-            handled = await (
-                manager.__aexit__(None, None, None) if is_body_error else manager.__aexit__(kind, error, trace)
-            )
+            if is_body_error:
+                handled = await manager.__aexit__(None, None, None)
+            else:
+                handled = await manager.__aexit__(kind, error, trace)
         return bool(handled) and not is_body_error
 
     async def aclose(self, reason: str = "closed") -> None:
@@ -208,7 +212,8 @@ class Connection:
         """Like `send_soon`, but do not wake the writer task. The caller must call `flush`."""
         if self.ended is not None or self._closing:
             return False
-        queue, frame = self._queues[channel], self._frame(channel, message)
+        queue = self._queues[channel]
+        frame = self._frame(channel, message)
         if not queue.has_room(len(frame)):
             return False
         self._enqueue(queue, frame)
@@ -258,7 +263,10 @@ class Connection:
         if self._nursery is None:
             return  # the writer task flushes when it starts
         try:
-            while not self._needs_drain and self._write_error is None and (frames := self._take_frames()):
+            while not self._needs_drain and self._write_error is None:
+                frames = self._take_frames()
+                if not frames:
+                    break
                 data = b"".join(frames)
                 self._needs_drain = not self._stream.write(data)
                 self._statistics.sends += 1

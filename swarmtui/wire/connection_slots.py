@@ -31,8 +31,9 @@ EVICTABLE_NEWEST_MAX = 32  # only this many of an identity's newest connections 
 
 def slot_limit_for(role: PeerRole) -> int:
     """Return the number of slots for a listener of this role, within the process's descriptor limit."""
-    limit = HOST_SLOTS_MAX if role is PeerRole.HOST else SLOTS_MAX
-    return min(limit, descriptors.connection_budget() // (3 if role is PeerRole.HOST else 1))
+    if role is PeerRole.HOST:
+        return min(HOST_SLOTS_MAX, descriptors.connection_budget() // 3)
+    return min(SLOTS_MAX, descriptors.connection_budget())
 
 
 class NoSlot(Exception):

@@ -61,8 +61,10 @@ class SocketDialler:
     """Dials with TLS over TCP, or through the `admin_socket`."""
 
     async def open(self, address: str, credentials: Credentials, node_id: str) -> tuple[Stream, Identity]:
-        if credentials.prefers_socket and (opened := await admin_socket.connect(address, credentials, node_id)):
-            return opened
+        if credentials.prefers_socket:
+            opened = await admin_socket.connect(address, credentials, node_id)
+            if opened is not None:
+                return opened
         return await handshake(await _connect(address), credentials.client, dialled=node_id)
 
     async def probe(self, address: str) -> None:

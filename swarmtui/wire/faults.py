@@ -55,7 +55,9 @@ class LinkFaults:
         self._changed = trio.Event()
 
     def current(self) -> tuple[LinkFault, ...]:
-        return tuple(fault for peer_id in list(self._faults) if (fault := self.fault(peer_id)) is not None)
+        """Return the faults that have not expired."""
+        faults = [self.fault(peer_id) for peer_id in list(self._faults)]
+        return tuple(fault for fault in faults if fault is not None)
 
     def fault(self, peer_id: str) -> LinkFault | None:
         """Return the fault on the link to a node, removing it if it has expired."""

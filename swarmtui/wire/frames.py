@@ -81,5 +81,6 @@ class FrameReader:
 
     def _fail(self, reason: str) -> BadFrame:
         self._error = BadFrame(reason)
-        self._buffer, self._position = b"", 0
+        self._buffer = b""
+        self._position = 0
         return self._error

@@ -100,25 +100,38 @@ class FaultReport:
     connections: int | None = None  # how many TCP connections it has affected so far; None if that is unknown
     idle: int = 0  # how many of those were open before a cut, and have had nothing to send since
     ended: float | None = None  # in seconds since the epoch
-    unidentified: int = 0  # further connections, whose callers may or may not have been across it
+    unidentified: int = 0  # further connections, whose callers are unknown and so may not have been affected
     overridden: int = 0  # further connections, on which a cut or a later delay took precedence
 
     @property
     def warnings(self) -> tuple[str, ...]:
         """Describe the traffic that escapes this fault, and how to include it."""
-        found = (*(bypass.text for bypass in self.bypasses), *self.gaps)
-        if found or self.ended is None or self.connections != self.idle or self.traffic is None or self.nodes:
-            return found
+        escapes = (*(bypass.text for bypass in self.bypasses), *self.gaps)
+        if escapes:
+            return escapes
+        is_between_services = self.traffic is not None and not self.nodes
+        had_no_effect = self.ended is not None and self.connections == self.idle
+        if is_between_services and had_no_effect:
+            return (self._why_no_effect(),)
+        return ()
+
+    def _why_no_effect(self) -> str:
+        """Explain why a fault between services has ended without affecting an active connection."""
+        assert self.traffic is not None
         if self.unidentified:
-            problem = "this fault met only idle connections and" if self.idle else "this fault met only"
-            return (
-                f"{problem} callers that could not be identified; have the caller wait for a reply before it closes",
-            )
+            advice = "have the caller wait for a reply before it closes"
+            if self.idle:
+                return f"this fault met only idle connections and callers that could not be identified; {advice}"
+            return f"this fault met only callers that could not be identified; {advice}"
         if self.overridden:
-            return ("another fault took precedence: a cut hides a refusal, and a later delay replaces an earlier one",)
-        remedy = "" if self.traffic.names_outside else f"; if the caller is your test or shell, name it as {OUTSIDE}"
-        problem = "held only connections that had nothing to send" if self.idle else "affected no connection"
-        return (f"this fault {problem}{remedy}",)
+            return "another fault took precedence: a cut hides a refusal, and a later delay replaces an earlier one"
+        if self.idle:
+            problem = "this fault held only connections that had nothing to send"
+        else:
+            problem = "this fault affected no connection"
+        if self.traffic.names_outside:
+            return problem
+        return f"{problem}; if the caller is your test or shell, name it as {OUTSIDE}"
 
 
 @attrs.frozen
@@ -141,7 +154,9 @@ class PublishedPort:
         """Whether another program holds the port."""
         if self.listening:
             return False
-        return self.bind_errno == errno.EADDRINUSE if self.bind_errno else older_wording.is_port_taken(self.trouble)
+        if self.bind_errno:
+            return self.bind_errno == errno.EADDRINUSE
+        return older_wording.is_port_taken(self.trouble)
 
 
 @attrs.frozen

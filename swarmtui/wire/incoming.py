@@ -46,7 +46,10 @@ class IncomingFrames:
         messages: Received = []
         self._reader.feed(data)
         try:
-            while self.goodbye_reason is None and (frame := self._reader.next_frame()) is not None:
+            while self.goodbye_reason is None:
+                frame = self._reader.next_frame()
+                if frame is None:
+                    break
                 if cut:
                     self._on_dropped(frame[0])
                 else:

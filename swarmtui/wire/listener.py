@@ -81,7 +81,8 @@ class _Acceptor:
 
     async def accept(self, listener: Listener, address: str, nursery: trio.Nursery) -> None:
         """Accept connections until cancelled. During a shortage of descriptors, clients wait in the backlog."""
-        refused_at, pause_s = float("-inf"), 0.0
+        refused_at = float("-inf")
+        pause_s = 0.0
         async with aclosing(listener):
             while True:
                 try:
@@ -93,7 +94,8 @@ class _Acceptor:
                         pause_s = ACCEPT_PAUSE_S
                         self._report_refusal(_out_of_resources_refusal(address, error))
                     await trio.sleep(pause_s)
-                    refused_at, pause_s = trio.current_time(), min(ACCEPT_PAUSE_MAX_S, 2 * pause_s)
+                    refused_at = trio.current_time()
+                    pause_s = min(ACCEPT_PAUSE_MAX_S, 2 * pause_s)
 
     async def serve_connection(self, accepted: AcceptedConnection) -> None:
         """Admit and serve one connection until it ends. A misbehaving peer never causes an exception here."""
@@ -158,7 +160,8 @@ class _Acceptor:
             try:
                 slot = self.slots.allocate(connection)
             except NoSlot as error:
-                rule, reason = TOO_MANY, str(error)
+                rule = TOO_MANY
+                reason = str(error)
         if slot is None:
             self._report_refusal(RefusedInput(connection.identity, connection.address, rule, reason))
             await connection.refuse(reason, rule)

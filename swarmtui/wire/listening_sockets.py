@@ -55,7 +55,8 @@ async def bind_sockets(address: str, credentials: Credentials, admin_pem: Path |
     check_before_bind(host, port)
     listeners = await trio.open_tcp_listeners(port, host=host, backlog=BACKLOG)
     bound = f"{host}:{listeners[0].socket.getsockname()[1]}"
-    with admin_socket.listening(credentials.identity, bound) if admin_pem else nullcontext() as admin_listener:
+    admin_listening = admin_socket.listening(credentials.identity, bound) if admin_pem else nullcontext()
+    with admin_listening as admin_listener:
         if admin_listener is not None:
             listeners.append(admin_listener)
         yield bound, [_SocketListener(listener, credentials, admin_pem) for listener in listeners]

@@ -34,11 +34,10 @@ class OutgoingFrames:
     @property
     def is_cut(self) -> bool:
         """Whether outgoing frames are being dropped."""
-        return (
-            self._faults is not None
-            and (fault := self._faults.fault_for_peer(self._peer)) is not None
-            and fault.cut_out
-        )
+        if self._faults is None:
+            return False
+        fault = self._faults.fault_for_peer(self._peer)
+        return fault is not None and fault.cut_out
 
     @property
     def next_frame_due_at(self) -> float | None:
@@ -48,18 +47,21 @@ class OutgoingFrames:
     def put(self, queue: Queue, frame: bytes) -> bool:
         """Queue a frame. Return True if a fault or slow motion delays or drops it."""
         total_delay_s = NODE_CLOCK.transit_s if queue.channel is Channel.RAFT else 0.0
-        if self._faults is not None and (fault := self._faults.fault_for_peer(self._peer)) is not None:
-            delay_s = self._faults.delay_s(fault)
-            if delay_s is None and not fault.cut_out and queue.channel is not Channel.RAFT:
-                delay_s = RETRANSMIT_S
-            if delay_s is None:
-                self.record_loss(queue.channel)
-                return True
-            total_delay_s += delay_s * NODE_CLOCK.beat_share
+        if self._faults is not None:
+            fault = self._faults.fault_for_peer(self._peer)
+            if fault is not None:
+                delay_s = self._faults.delay_s(fault)
+                if delay_s is None and not fault.cut_out and queue.channel is not Channel.RAFT:
+                    delay_s = RETRANSMIT_S
+                if delay_s is None:
+                    self.record_loss(queue.channel)
+                    return True
+                total_delay_s += delay_s * NODE_CLOCK.beat_share
         due = NODE_CLOCK.links.now() + total_delay_s if total_delay_s else 0.0
         queue.count_added(len(frame))
-        if due or self._delayed:  # a frame never overtakes a delayed one
-            due = max(due, self._delayed[-1][0] if self._delayed else due)
+        if due or self._delayed:
+            if self._delayed:  # a frame never overtakes a delayed one
+                due = max(due, self._delayed[-1][0])
             self._delayed.append((due, queue, frame))
             return True
         self._ready += 1

@@ -46,7 +46,8 @@ class Queue(Struct, eq=False):
         """Whether a frame of this size fits. An empty queue accepts any frame, so that a large one cannot starve."""
         if not self.frames_waiting:
             return True
-        budget, bytes_waiting = self.budget, self.bytes_waiting + size
+        budget = self.budget
+        bytes_waiting = self.bytes_waiting + size
         fits_budget = bytes_waiting <= budget.bytes_max - budget.bytes_waiting
         return self.frames_waiting < self.frames_max and bytes_waiting <= self.bytes_max and fits_budget
 
@@ -72,13 +73,10 @@ class Queue(Struct, eq=False):
 
 def make_queues(clients: Budget | None = None) -> list[Queue]:
     """Return one queue per channel, indexed by its number. CLIENT and OUTPUT use the shared budget `clients`."""
-    own = Budget()
-    return [
-        Queue(
-            channel,
-            QUEUES[channel].frames_max,
-            QUEUES[channel].bytes_max,
-            clients if clients is not None and channel >= Channel.CLIENT else own,
-        )
-        for channel in Channel
-    ]
+    private_budget = Budget()
+    queues = []
+    for channel in Channel:
+        limits = QUEUES[channel]
+        budget = clients if clients is not None and channel >= Channel.CLIENT else private_budget
+        queues.append(Queue(channel, limits.frames_max, limits.bytes_max, budget))
+    return queues

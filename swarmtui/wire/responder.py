@@ -100,7 +100,8 @@ class Responder:
 
     def _start(self, request: Request, channel: Channel) -> None:
         """Start a task for the request, or refuse it."""
-        peer, call = self._connection.identity, request.call
+        peer = self._connection.identity
+        call = request.call
         if type(call) in self._allowed:
             reason = refusal_reason(peer.role, call)
         else:
@@ -157,6 +158,7 @@ class Responder:
     async def _send_part(
         self, id: int, answer: Answer, channel: Channel, stream: _RunningCall | None, *, more: bool
     ) -> None:
+        """Send one part of a response, halving it until each piece fits in a frame."""
         unsent = [answer]
         while unsent:
             part = unsent.pop()

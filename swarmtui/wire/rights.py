@@ -91,7 +91,8 @@ def _redact_record(record: AnyRecord) -> AnyRecord:
         case Task():
             return attrs.evolve(record, spec=_redact_task_spec(record.spec))
         case Service():
-            previous, file = record.previous_spec, record.file_spec
+            previous = record.previous_spec
+            file = record.file_spec
             return attrs.evolve(
                 record,
                 spec=_redact_service_spec(record.spec),

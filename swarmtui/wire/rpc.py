@@ -92,7 +92,8 @@ class Caller:
             return pending.answer
         if pending.failure is not None:
             raise pending.failure
-        raise (Broken if pending.sent else NotSent)(f"the request timed out after {timeout_s:g} s")
+        error_class = Broken if pending.sent else NotSent
+        raise error_class(f"the request timed out after {timeout_s:g} s")
 
     def stream(self, call: Call) -> AnswerStream:
         """Start a streaming call: `async with caller.stream(call) as answers: async for answer in answers`."""
@@ -115,7 +116,8 @@ class Caller:
 
     def fail_pending(self, reason: str) -> None:
         """Fail all pending calls with Broken, because the connection has ended."""
-        pending, self._pending = list(self._pending.values()), {}
+        pending = list(self._pending.values())
+        self._pending = {}
         for call in pending:
             call.fail(Broken(reason))
 
@@ -182,6 +184,7 @@ class _PendingCall(Struct, eq=False):
                 self.done.set()
 
     def fail(self, failure: CallFailed | None) -> None:
+        """End the call with an error. None means that the peer ended a stream instead of responding."""
         self.failure = failure or CallRefused("protocol", "expected a response, got the end of a stream")
         self.done.set()
 
@@ -244,6 +247,7 @@ class AnswerStream:
             self._failure = Broken("the peer exceeded the stream's buffer")
 
     def fail(self, failure: CallFailed | None) -> None:
+        """End the stream after its buffered items: with this error, or normally if it is None."""
         self._ended = True
         self._failure = failure
         self._arrived.unpark_all()
