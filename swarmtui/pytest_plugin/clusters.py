@@ -81,8 +81,13 @@ class Clusters:
         if problem := old_ports.judge(connection.port_uses.take(), cluster.directory):
             self.remove()
             raise StartFailed(problem)
-        others_wait = self._settings.is_worker and bool(connection.fixed_ports)
+        blocks_other_workers = self._settings.is_worker and bool(connection.fixed_ports)
         self._running = Running(
-            cluster, Resetter(cluster), is_shared and not others_wait, connection.port_uses, old_ports, connection.notes
+            cluster,
+            Resetter(cluster),
+            is_shared and not blocks_other_workers,
+            connection.port_uses,
+            old_ports,
+            connection.notes,
         )
         return self._running

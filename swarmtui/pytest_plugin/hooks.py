@@ -30,9 +30,9 @@ class _Test:
 
     def take_port_uses(self) -> str:
         """Keep the new uses for the report, and return why they fail the test, or ""."""
-        new = self.running.port_uses.take()
-        self.port_uses += new
-        return self.running.old_ports.judge(new, self.running.cluster.directory)
+        new_uses = self.running.port_uses.take()
+        self.port_uses += new_uses
+        return self.running.old_ports.judge(new_uses, self.running.cluster.directory)
 
 
 class FixtureHooks:
@@ -151,8 +151,8 @@ def _read_strict(config: pytest.Config) -> bool:
 
 def _read_settings(config: pytest.Config) -> Settings:
     ports = [str(port) for port in _read_accepted_ports(config)]
-    if wrong := [port for port in ports if not port.isdecimal()]:
-        pytest.fail(f"swarmtui_accept_ports must list port numbers, not {wrong[0]!r}", pytrace=False)
+    if invalid := [port for port in ports if not port.isdecimal()]:
+        pytest.fail(f"swarmtui_accept_ports must list port numbers, not {invalid[0]!r}", pytrace=False)
     return Settings(
         directory=config.rootpath,
         files=config.getini("swarmtui_files"),

@@ -62,5 +62,5 @@ def _connected_ports(directory: Path) -> set[int]:
     if host := running_host(directory):
         with suppress(*UNREADABLE):
             pids = [process.pid for process in psutil.Process(host.pid).children(recursive=True)]
-    sockets = [ends for own in sockets_by_process(pids).values() for ends in own or ()]
+    sockets = [ends for process_sockets in sockets_by_process(pids).values() for ends in process_sockets or ()]
     return {ends.remote[1] for ends in sockets if ends.remote and ip_address(ends.remote[0]).is_loopback}

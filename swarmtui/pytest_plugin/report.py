@@ -37,13 +37,13 @@ def report_sections(cluster: BlockingCluster, began: float, earlier_faults: int)
         ("swarmtui faults", _fault_lines(cluster, began, earlier_faults)),
         ("swarmtui output", _output_lines(cluster, began)),
     ):
-        found: list[str] = []
+        section_lines: list[str] = []
         try:
-            found.extend(lines)
+            section_lines.extend(lines)
         except ClientError as error:  # must not hide the test's own failure
-            found.append(f"cannot be read: {error.problem}")
-        if found:
-            yield title, "\n".join(found)
+            section_lines.append(f"cannot be read: {error.problem}")
+        if section_lines:
+            yield title, "\n".join(section_lines)
 
 
 def _fault_lines(cluster: BlockingCluster, began: float, earlier_faults: int) -> Iterator[str]:
@@ -64,13 +64,15 @@ def _output_lines(cluster: BlockingCluster, began: float) -> Iterator[str]:
         if not task.node_id:
             continue
         try:
-            own = [one.line for one in cluster.tasks.output(task.id, tail=OUTPUT_LINES_MAX + 1, since=began)]
+            output = [
+                task_line.line for task_line in cluster.tasks.output(task.id, tail=OUTPUT_LINES_MAX + 1, since=began)
+            ]
         except ClientError as error:
             lines.append((began, task.name, f"(its output cannot be read: {error.problem})"))
             continue
-        if len(own) > OUTPUT_LINES_MAX:
-            lines.append((own.pop(0).time, task.name, "(earlier lines are left out)"))
-        lines += [(line.time, task.name, plain_line(line.text)) for line in own]
+        if len(output) > OUTPUT_LINES_MAX:
+            lines.append((output.pop(0).time, task.name, "(earlier lines are left out)"))
+        lines += [(line.time, task.name, plain_line(line.text)) for line in output]
     width = max((len(name) for _, name, _ in lines), default=0)
     for at, name, text in sorted(lines, key=lambda line: line[0]):
         yield f"{at - began:7.3f} s  {name:{width}} | {text}"

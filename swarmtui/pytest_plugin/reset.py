@@ -52,8 +52,13 @@ class ClusterBaseline:
     @property
     def condition(self) -> object:
         """If this is the same as in a healthy state, the cluster is still healthy."""
-        tasks = {one.id: (one.status.state, one.desired_state, is_paused(one), is_unhealthy(one)) for one in self.tasks}
-        services = {one.id: (one.spec_version, one.run_state, one.revived, one.revived_slots) for one in self.services}
+        tasks = {
+            task.id: (task.status.state, task.desired_state, is_paused(task), is_unhealthy(task)) for task in self.tasks
+        }
+        services = {
+            service.id: (service.spec_version, service.run_state, service.revived, service.revived_slots)
+            for service in self.services
+        }
         return tasks, services, {node.id: node.status.state for node in self.nodes}, self.node_pids, self.open_ports
 
 
@@ -61,35 +66,41 @@ def _without_restarts(spec: ServiceSpec) -> ServiceSpec:
     return attrs.evolve(spec, task_template=attrs.evolve(spec.task_template, force_update=0))
 
 
-def services_to_start(initial: ClusterBaseline, now: ClusterBaseline) -> list[str]:
+def services_to_start(initial: ClusterBaseline, current: ClusterBaseline) -> list[str]:
     """Return the services that were meant to run at first, and that will not run again by themselves."""
-    wanted = {service.id for service in initial.services if not service.stopped}
+    started_ids = {service.id for service in initial.services if not service.stopped}
     return [
-        service.name for service in now.services if service.id in wanted and _is_down(now.verdict(service), initial)
+        service.name
+        for service in current.services
+        if service.id in started_ids and _is_down(current.verdict(service), initial)
     ]
 
 
-def services_to_restart(now: ClusterBaseline) -> list[str]:
+def services_to_restart(current: ClusterBaseline) -> list[str]:
     """Return the services whose crashes would lengthen a later restart delay, or use up its attempts."""
 
     def has_crashed(service: Service) -> bool:
         policy = service.spec.task_template.restart_policy
         if policy.condition is RestartCondition.NONE:
             return False
-        exits = list_exits(now.verdict(service).slots)
+        exits = list_exits(current.verdict(service).slots)
         return any(policy.max_attempts or not task_exit.by_user for task_exit in exits)
 
     restartable = (
-        one for one in now.services if not (one.stopped or one.is_job or _has_completed_script(now.verdict(one)))
+        one
+        for one in current.services
+        if not (one.stopped or one.is_job or _has_completed_script(current.verdict(one)))
     )
-    return [one.name for one in restartable if has_crashed(one)]
+    return [service.name for service in restartable if has_crashed(service)]
 
 
-def newly_completed(before: ClusterBaseline, now: ClusterBaseline) -> set[str]:
+def newly_completed(before: ClusterBaseline, current: ClusterBaseline) -> set[str]:
     """Return the IDs of the tasks that ran before, and have since exited with code 0 without being replaced."""
     ran = {task.id for task in before.tasks if task.status.state is TaskState.RUNNING}
-    kept = {one.id for one in now.services if not (one.is_job or one.schedule)}
-    return {one.id for one in newest_tasks(now.tasks) if one.id in ran and one.service_id in kept and _is_complete(one)}
+    kept = {one.id for one in current.services if not (one.is_job or one.schedule)}
+    return {
+        one.id for one in newest_tasks(current.tasks) if one.id in ran and one.service_id in kept and _is_complete(one)
+    }
 
 
 def _is_complete(task: Task) -> bool:
@@ -102,8 +113,10 @@ def _is_down(verdict: ServiceVerdict, initial: ClusterBaseline) -> bool:
         return service.stopped
     if verdict.convergence.failures or service.is_job:
         return bool(verdict.convergence.failures)
-    scripts = {task.id for task in initial.tasks if _is_complete(task)}
-    return any(task.id not in scripts for task in verdict.completed_tasks) and not _has_completed_script(verdict)
+    initially_complete = {task.id for task in initial.tasks if _is_complete(task)}
+    return any(task.id not in initially_complete for task in verdict.completed_tasks) and not _has_completed_script(
+        verdict
+    )
 
 
 def _has_completed_script(verdict: ServiceVerdict) -> bool:
@@ -162,7 +175,9 @@ class Resetter:
         slots = {task.name: task.id for task in newest_tasks(self._initial.tasks)}
         scheduled = {service.id for service in self._latest.services if service.schedule}
         has_restarts = any(
-            slots.get(one.name) != one.id for one in newest_tasks(self._latest.tasks) if one.service_id not in scheduled
+            slots.get(task.name) != task.id
+            for task in newest_tasks(self._latest.tasks)
+            if task.service_id not in scheduled
         )
         return has_restarts or any(event.kind == "fault" for event in self._cluster.events(follow=False))
 
@@ -202,9 +217,9 @@ class Resetter:
         host = self._cluster.host.report(HOST_TIMEOUT_S)
         read = self._cluster.records(Service.TABLE, Task.TABLE, Node.TABLE, consistency=Consistency.LINEARIZABLE)
         return ClusterBaseline(
-            [one for one in read.records if isinstance(one, Service)],
-            [one for one in read.records if isinstance(one, Task)],
-            [one for one in read.records if isinstance(one, Node)],
+            [record for record in read.records if isinstance(record, Service)],
+            [record for record in read.records if isinstance(record, Task)],
+            [record for record in read.records if isinstance(record, Node)],
             frozenset(node.pid for node in host.nodes),
             frozenset(port.port for port in host.published if port.listening),
         )
