@@ -19,6 +19,8 @@ from swarmtui.pytest_plugin.reset import Resetter
 
 @attrs.frozen(kw_only=True)
 class Settings:
+    """The plugin's settings, from pytest's configuration."""
+
     directory: Path  # pytest's root directory, because a test may change the current one
     files: Sequence[str] = ()
     accepted_ports: frozenset[int] = frozenset()
@@ -28,12 +30,14 @@ class Settings:
 
 @attrs.frozen
 class Running:
+    """A running cluster, with what the plugin needs to check and reset it."""
+
     cluster: BlockingCluster
     resetter: Resetter
     is_shared: bool  # whether later tests may use it
     port_uses: OldPortReader
     old_ports: OldPorts
-    notes: Sequence[str]  # of its start
+    notes: Sequence[str]  # what `up` would have printed to standard error
 
 
 class Clusters:
@@ -72,7 +76,8 @@ class Clusters:
         assert isinstance(connection, TemporaryConnection)
         accepted_ports = (*self._settings.accepted_ports, *connection.request.accept_ports)
         connection.request = attrs.evolve(connection.request, accept_ports=accepted_ports, is_for_fixture=True)
-        connection.directory, connection.inherited = self._settings.directory, self._variables
+        connection.directory = self._settings.directory
+        connection.inherited = self._variables
         old_ports = OldPorts(accepted_ports)
         connection.warn = old_ports.warn
         self.remove()

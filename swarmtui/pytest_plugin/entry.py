@@ -1,4 +1,4 @@
-"""What pytest loads wherever swarmtui is installed. So it imports only pytest, and needs no recent version of it."""
+"""The module that pytest loads wherever swarmtui is installed. It imports only pytest, and works with old versions."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ def pytest_configure(config: pytest.Config) -> None:
 
 @pytest.fixture(scope="session")
 def _swarmtui_hooks(pytestconfig: pytest.Config) -> Iterator[FixtureHooks]:
-    """This runs before any test's own fixtures, so the variables that those set do not reach the shared cluster."""
+    """Register the hooks before any test's own fixtures run, so that their variables do not reach the cluster."""
     from swarmtui.pytest_plugin.hooks import FixtureHooks
 
     hooks = FixtureHooks(pytestconfig)

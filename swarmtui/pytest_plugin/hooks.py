@@ -20,6 +20,8 @@ ACCEPT_MISSES = "ignore::swarmtui.client.FaultMissedWarning"
 
 @attrs.define
 class _Test:
+    """The state of the current test. `earlier_faults` counts the network faults that earlier tests injected."""
+
     running: Running
     began: float
     earlier_faults: int
@@ -66,7 +68,9 @@ class FixtureHooks:
     @pytest.hookimpl(wrapper=True)
     def pytest_runtest_call(self, item: pytest.Item) -> Generator[None, object, object]:
         result = yield from self._call_and_check_ports()
-        if self._test is not None and not _accepts_misses(item) and (misses := _find_misses(self._test)):
+        if self._test is None or _accepts_misses(item):
+            return result
+        if misses := _find_misses(self._test):
             self._test.has_missed = True
             advice = f'if that is intended, add @pytest.mark.filterwarnings("{ACCEPT_MISSES}")'
             lines = ["a fault missed, so the test may have passed without it:", *misses, advice]
@@ -87,10 +91,13 @@ class FixtureHooks:
     @pytest.hookimpl(wrapper=True, tryfirst=True)
     def pytest_runtest_makereport(self) -> Generator[None, pytest.TestReport, pytest.TestReport]:
         report = yield
-        if report.when == "call" and self._test is not None and self._test.has_missed and hasattr(report, "wasxfail"):
+        test = self._test
+        if test is None:
+            return report
+        if report.when == "call" and test.has_missed and hasattr(report, "wasxfail"):
             report.outcome = "failed"  # the test's body passed, so this is not the failure that xfail expects
             del report.wasxfail
-        if report.failed and (test := self._test) is not None:
+        if report.failed:
             if test.running.notes:
                 report.sections.append(("swarmtui start", "\n".join(test.running.notes)))
             if port_uses := [*test.port_uses, *test.running.port_uses.take()]:
@@ -110,13 +117,15 @@ class FixtureHooks:
 
 
 def _accepts_misses(item: pytest.Item) -> bool:
-    """Only a marker that names the class counts, so that a general filter cannot hide a miss."""
+    """Whether the test has a marker that ignores FaultMissedWarning by name. A general filter cannot hide a miss."""
     return any(ACCEPT_MISSES in marker.args for marker in item.iter_markers("filterwarnings"))
 
 
 def _find_misses(test: _Test) -> list[str]:
+    """End the active faults, and return a line for each kind of traffic that one of the test's faults has missed."""
     host = test.running.cluster.host
-    if any(fault.ended is None for fault in host.faults()):  # only one that has ended is known to have affected nothing
+    # A fault is known to have affected nothing only once it has ended.
+    if any(fault.ended is None for fault in host.faults()):
         heal_quietly(test.running.cluster)
     return describe_misses(host.faults()[test.earlier_faults :])
 

@@ -25,7 +25,7 @@ class OldPorts:
 
     def __init__(self, accepted: Collection[int]) -> None:
         self._accepted = accepted
-        self._unguarded: set[int] = set()
+        self._unguarded: set[int] = set()  # ports at which another program may serve the test's tasks
 
     def warn(self, warning: StartWarning) -> None:
         self._unguarded.update(warning.served_ports)

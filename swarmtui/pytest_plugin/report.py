@@ -12,7 +12,7 @@ from swarmtui.client import BlockingCluster, ClientError
 from swarmtui.commands.framework.docker_text import counted
 from swarmtui.pytest_plugin.reset import HOST_TIMEOUT_S
 from swarmtui.util.screen_text import plain_line
-from swarmtui.wire.host_calls import FaultReport, Power
+from swarmtui.wire.host_calls import FaultReport, Power, PowerAction
 
 OUTPUT_LINES_MAX = 200  # per task
 FILE_TIME_ERROR_S = 2.0  # some file systems round times by this much
@@ -50,10 +50,12 @@ def _fault_lines(cluster: BlockingCluster, began: float, earlier_faults: int) ->
     events = [event for event in cluster.events(since=began, follow=False) if event.kind == "fault"]
     yield from (f"{event.time - began:7.3f} s  {event.text}" for event in events)
     faults = cluster.host.faults()[earlier_faults:]
-    yield from (f"{one.text}: affected {counted(one.connections, 'connection')}" for one in faults if one.connections)
-    yield from (
-        f"{one.text}: met {counted(one.unidentified, 'unidentified caller')}" for one in faults if one.unidentified
-    )
+    for fault in faults:
+        if fault.connections:
+            yield f"{fault.text}: affected {counted(fault.connections, 'connection')}"
+    for fault in faults:
+        if fault.unidentified:
+            yield f"{fault.text}: met {counted(fault.unidentified, 'unidentified caller')}"
     yield from describe_misses(faults)
 
 
@@ -79,8 +81,9 @@ def _output_lines(cluster: BlockingCluster, began: float) -> Iterator[str]:
 
 
 def _wake_nodes(cluster: BlockingCluster) -> None:
-    """A task's output is read through its node. Other faults stay in force, for `--pdb`."""
+    """Start or resume the nodes, because a task's output is read through its node. Other faults stay, for `--pdb`."""
     for node in cluster.host.report(HOST_TIMEOUT_S).nodes:
         if node.power is not Power.RUNNING:
+            action: PowerAction = "resume" if node.power is Power.PAUSED else "start"
             with suppress(ClientError):
-                cluster.host.power(node.name, "resume" if node.power is Power.PAUSED else "start")
+                cluster.host.power(node.name, action)

@@ -23,13 +23,15 @@ from swarmtui.objects.states import RestartCondition, TaskState
 from swarmtui.wire.host_calls import Heal, Power
 
 RESET_TIMEOUT_S = 60.0
-ROUND_S = 1.0  # between looks for what else needs a start; a node reports its lost tasks only when it is back
+ROUND_S = 1.0  # between checks for more services to start; a node reports its lost tasks only when it is back
 STARTS_MAX = 3  # of one service in one reset
 HOST_TIMEOUT_S = 10.0
 
 
 @attrs.frozen
 class ClusterBaseline:
+    """The state of a cluster at one moment, to compare with an earlier or a later one."""
+
     services: Sequence[Service] = ()
     tasks: Sequence[Task] = ()
     nodes: Sequence[Node] = ()
@@ -38,20 +40,28 @@ class ClusterBaseline:
 
     @property
     def specs(self) -> object:
-        """What a reset does not restore."""
-        return {one.id: _without_restarts(one.spec) for one in self.services}, {one.id: one.spec for one in self.nodes}
+        """The specs of the services and the nodes, which a reset does not restore. Use this only to compare states."""
+        service_specs = {service.id: _without_restarts(service.spec) for service in self.services}
+        node_specs = {node.id: node.spec for node in self.nodes}
+        return service_specs, node_specs
+
+    @property
+    def stopped_ids(self) -> set[str]:
+        return {service.id for service in self.services if service.stopped}
 
     def verdict(self, service: Service) -> ServiceVerdict:
         return judge_service(service, self.tasks, self.nodes)
 
     def can_replace(self, initial: ClusterBaseline) -> bool:
-        """Whether another test may begin in this healthy state. After a node's restart, the records may be outdated."""
-        stopped, stopped_at_first = ({one.id for one in state.services if one.stopped} for state in (self, initial))
-        return (self.specs, stopped, self.node_pids) == (initial.specs, stopped_at_first, initial.node_pids)
+        """Whether another test may begin in this healthy state instead of the `initial` one.
+
+        It may not if a node was restarted, because the records may then be outdated.
+        """
+        return (self.specs, self.stopped_ids, self.node_pids) == (initial.specs, initial.stopped_ids, initial.node_pids)
 
     @property
     def condition(self) -> object:
-        """If this is the same as in a healthy state, the cluster is still healthy."""
+        """A summary for comparing states. If it equals that of a healthy state, the cluster is still healthy."""
         tasks = {
             task.id: (task.status.state, task.desired_state, is_paused(task), is_unhealthy(task)) for task in self.tasks
         }
@@ -86,21 +96,18 @@ def services_to_restart(current: ClusterBaseline) -> list[str]:
         exits = list_exits(current.verdict(service).slots)
         return any(policy.max_attempts or not task_exit.by_user for task_exit in exits)
 
-    restartable = (
-        one
-        for one in current.services
-        if not (one.stopped or one.is_job or _has_completed_script(current.verdict(one)))
-    )
-    return [service.name for service in restartable if has_crashed(service)]
+    def is_restartable(service: Service) -> bool:
+        return not (service.stopped or service.is_job or _has_completed_script(current.verdict(service)))
+
+    return [service.name for service in current.services if is_restartable(service) and has_crashed(service)]
 
 
 def newly_completed(before: ClusterBaseline, current: ClusterBaseline) -> set[str]:
     """Return the IDs of the tasks that ran before, and have since exited with code 0 without being replaced."""
-    ran = {task.id for task in before.tasks if task.status.state is TaskState.RUNNING}
-    kept = {one.id for one in current.services if not (one.is_job or one.schedule)}
-    return {
-        one.id for one in newest_tasks(current.tasks) if one.id in ran and one.service_id in kept and _is_complete(one)
-    }
+    running_before = {task.id for task in before.tasks if task.status.state is TaskState.RUNNING}
+    non_job_ids = {service.id for service in current.services if not (service.is_job or service.schedule)}
+    completed = filter(_is_complete, newest_tasks(current.tasks))
+    return {task.id for task in completed if task.id in running_before and task.service_id in non_job_ids}
 
 
 def _is_complete(task: Task) -> bool:
@@ -108,6 +115,7 @@ def _is_complete(task: Task) -> bool:
 
 
 def _is_down(verdict: ServiceVerdict, initial: ClusterBaseline) -> bool:
+    """Whether the service is stopped, or has tasks that ended during the test and will not be replaced."""
     service = verdict.service
     if service.stopped or service.schedule:
         return service.stopped
@@ -122,17 +130,14 @@ def _is_down(verdict: ServiceVerdict, initial: ClusterBaseline) -> bool:
 def _has_completed_script(verdict: ServiceVerdict) -> bool:
     """Whether a script, such as a migration, has exited with code 0 and was not interrupted. It must not run again."""
     spec = verdict.service.spec
-    if (
-        not verdict.completed_tasks
-        or spec.endpoint_spec.ports
-        or enabled_health_check(spec.task_template.container_spec)
-    ):
+    is_server = spec.endpoint_spec.ports or enabled_health_check(spec.task_template.container_spec)
+    if is_server or not verdict.completed_tasks:
         return False
     return not any(task.status.ended_by_user for task in newest_tasks(verdict.tasks))
 
 
 def heal_quietly(cluster: BlockingCluster) -> None:
-    """End the host's faults. Drop what they hold, because TCP would deliver it seconds later, during another test.
+    """End the host's faults. Drop the data that they hold, or TCP would deliver it seconds later, in another test.
 
     The plugin reports misses itself, whatever the filters for warnings are.
     """
@@ -149,7 +154,8 @@ class Resetter:
 
     def reset(self) -> bool:
         """Return whether another test may use the cluster. Raises ClientError if it does not become healthy."""
-        deadline, starts = time.monotonic() + RESET_TIMEOUT_S, Counter[str]()
+        deadline = time.monotonic() + RESET_TIMEOUT_S
+        starts = Counter[str]()
         before = self._healthy
         while True:
             try:
@@ -187,7 +193,10 @@ class Resetter:
         return False
 
     def _repair(self, starts: Counter[str]) -> None:
-        """Count in `starts` the services that are started. Raises ClientError unless all are healthy within ROUND_S."""
+        """Undo the faults and start what is down, counting the starts of each service in `starts`.
+
+        Raises ClientError unless all services are healthy within ROUND_S.
+        """
         host = self._cluster.host.report(HOST_TIMEOUT_S)
         if host.is_shutting_down:
             raise NoHost("the cluster is shutting down")
