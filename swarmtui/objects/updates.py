@@ -141,11 +141,11 @@ def is_rolling_back(service: Service) -> bool:
 
 def is_automatic_rollback(status: UpdateStatus) -> bool:
     """Whether a failure caused the rollback, or has paused it."""
+    if not status.state.is_rollback:
+        return False
     if status.failure is None:
-        is_manual = older_wording.is_manual_rollback(status.message)
-    else:
-        is_manual = not status.failure
-    return status.state.is_rollback and not is_manual
+        return not older_wording.is_manual_rollback(status.message)
+    return bool(status.failure)
 
 
 def failure_message(state: UpdateState, failure: str) -> str:

@@ -72,7 +72,7 @@ async def test_a_task_whose_connections_are_all_busy_is_refused_another(small_se
 
 async def test_an_admin_is_admitted_even_if_all_its_connections_are_busy(small_server, certified, monkeypatch):
     """`status`, `heal` and `down` evict a recent connection, so that long-lived ones survive."""
-    monkeypatch.setattr(connection_slots, "LATE_COMERS", 2)
+    monkeypatch.setattr(connection_slots, "EVICTABLE_NEWEST_MAX", 2)
     admin = certified.credentials(PeerRole.ADMIN)
     async with AsyncExitStack() as stack:
         watches = await leak(small_server, admin, 4, stack)
