@@ -20,6 +20,12 @@ async def test_python_signatures_are_current() -> None:
     assert text == await python_page.page(), "run: python -m tests.docs.python_page"
 
 
+def test_every_python_signature_is_followed_by_a_description() -> None:
+    text = python_page.PAGE.read_text()
+    described = re.findall(r"^- `(?:await )?([\w.]+)\([^`]*`\\\n  \S", text, re.MULTILINE)
+    assert [name for name in python_page.SIGNATURE.findall(text) if name not in described] == []
+
+
 def test_every_exception_is_listed_with_its_exit_code() -> None:
     public = [getattr(swarmtui.client, name) for name in swarmtui.client.__all__]
     listed = re.findall(r"^\| `(\w+)` \| (\d) \|", python_page.PAGE.read_text(), re.MULTILINE)
