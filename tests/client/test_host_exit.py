@@ -30,7 +30,9 @@ def run_host_until(monkeypatch: pytest.MonkeyPatch, exits_at: float, limit_s: fl
         (math.inf, 0, (False, EXIT_MARGIN_S)),
     ],
 )
-async def test_the_wait_follows_the_announced_limit(autojump_clock, monkeypatch, exits_at, limit_s, outcome) -> None:
+async def test_waiting_for_the_host_to_exit_lasts_as_long_as_its_announced_limit(
+    autojump_clock, monkeypatch, exits_at, limit_s, outcome
+) -> None:
     run_host_until(monkeypatch, exits_at, limit_s)
     assert (await wait_for_host_exit(Path()), trio.current_time()) == outcome
 

@@ -168,7 +168,7 @@ def all_keys(index: int, **versions: int) -> RecordsChanged:
         ),
     ],
 )
-def test_a_gap_ends_with_a_marker_unless_its_differences_are_complete(after, earlier, reset, reported):
+def test_a_gap_ends_with_a_marker_unless_all_its_changes_can_be_named(after, earlier, reset, reported):
     reader = ChangeReader("", after)
     for part in earlier:
         reader.receive(part)

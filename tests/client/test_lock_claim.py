@@ -22,7 +22,7 @@ from swarmtui.objects.records import KeyValue, Lease
         ("own", ("other",), ClaimState.HOLDING),
     ],
 )
-def test_the_standing_follows_from_the_keys_alone(holder: str, queue: tuple[str, ...], standing: ClaimState):
+def test_a_claims_state_is_derived_from_the_locks_keys_alone(holder: str, queue: tuple[str, ...], standing: ClaimState):
     def key(id: str, version: int, lease: str) -> KeyValue:
         return KeyValue(id, version, 0.0, 0.0, b"the same name", lease)
 

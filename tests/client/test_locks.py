@@ -296,7 +296,7 @@ async def test_a_release_wakes_only_the_next_waiter(world, cluster, monkeypatch)
     assert reads.call_count <= 1 + 4 * count  # at the start, once queued, once first in the queue, and for its turn
 
 
-async def test_a_holder_whose_name_is_not_text_is_named(cluster):
+async def test_lock_held_names_a_holder_whose_name_is_invalid_utf_8(cluster):
     await cluster.kv.put("locks/deploy", b"\xff")
     with pytest.raises(LockHeld, match="is held by \N{REPLACEMENT CHARACTER}"):
         async with cluster.kv.lock("deploy", timeout_s=0):

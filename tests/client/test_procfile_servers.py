@@ -18,7 +18,7 @@ from tests.project.test_procfile import procfile
         ("worker: DB_PORT=5432 PORTAL=x work", 0),
     ],
 )
-def test_a_line_is_a_server_if_it_is_web_or_has_the_word_port(line: str, port: int) -> None:
+def test_a_procfile_line_is_a_server_if_it_is_named_web_or_mentions_port(line: str, port: int) -> None:
     (spec,) = procfile(line).services.values()
     status = TaskStatus(TaskState.RUNNING)
     task = Task(id="t", service_id="s", service_name=spec.name, slot=1, spec=spec.task_template, status=status)

@@ -120,7 +120,7 @@ async def test_without_a_leader_the_best_connected_manager_sets_the_reachable_co
     assert (states(status)["n1"], states(status)["n3"]) == ("candidate", "down")
 
 
-async def test_a_leader_without_a_quorum_is_no_leader(world):
+async def test_a_leader_without_a_quorum_is_not_shown_as_the_leader(world):
     await world.start()
     world.nodes["n1"].heard = ("n1", "n2")
     async with connected(world) as cluster:

@@ -43,7 +43,7 @@ def test_an_election_is_due_if_followers_have_not_noticed_that_their_leader_is_c
     assert found.may_have_quorum
 
 
-def test_a_leader_with_its_only_follower_has_no_quorum_to_wait_for():
+def test_a_leader_in_a_minority_means_no_quorum_and_no_election():
     found = survey(report("a", "leader", "a", "ab"), *followers("b", "a"))
     assert not found.is_election_due
     assert not found.may_have_quorum

@@ -18,7 +18,7 @@ from swarmtui.objects.specs import EndpointSpec, PortConfig, ServiceSpec
         ((PortConfig(5353, 53, "udp"),), "127.0.0.1:5353"),
     ],
 )
-def test_tasks_get_the_address_that_port_prints(ports: tuple[PortConfig, ...], address: str) -> None:
+def test_tasks_get_the_same_address_as_the_port_command_prints(ports: tuple[PortConfig, ...], address: str) -> None:
     spec = ServiceSpec("db", endpoint_spec=EndpointSpec(ports))
     assert published_addresses([spec, ServiceSpec("worker")]) == {"db": address}
     assert address == (published_address(spec, None) or published_address(spec, None, "udp"))

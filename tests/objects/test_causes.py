@@ -61,7 +61,7 @@ def test_rewording_a_tasks_status_changes_no_decision(older, cause, detail):
         assert brief_error(reworded) == brief_error(older)
 
 
-def test_a_cause_of_a_later_release_is_decoded_and_means_nothing():
+def test_an_unknown_cause_of_a_later_release_is_decoded_and_ignored():
     status = decode(encode(TaskStatus(RUNNING, error="evicted", cause="evicted")), TaskStatus)
     assert (verdicts(status), brief_error(status)) == ((False, False, None), "evicted")
 
@@ -115,6 +115,6 @@ def test_a_port_is_taken_by_its_error_number_or_by_an_older_hosts_text(trouble, 
     assert not PublishedPort(80, "web", listening=True, trouble=trouble).is_taken
 
 
-def test_an_older_agent_says_in_words_that_its_node_stops():
+def test_a_stopping_node_is_recognized_from_an_older_agents_message():
     assert older_wording.is_node_stopping("stopping: n2 was stopped gracefully")
     assert not older_wording.is_node_stopping("connection closed")

@@ -200,9 +200,7 @@ def test_a_container_has_started_only_once_it_exists(container_id: str, expected
 
 @pytest.mark.parametrize(("condition", "state"), [(STARTED, TaskState.FAILED), (COMPLETED, TaskState.COMPLETE)])
 @pytest.mark.parametrize(("ended_at", "expected"), [(10, math.inf), (30, 0)], ids=["replaced", "ended last"])
-def test_a_task_that_another_spec_has_replaced_does_not_count_when_its_spec_returns(
-    condition, state, ended_at, expected
-):
+def test_a_replaced_task_does_not_count_after_the_service_returns_to_its_spec(condition, state, ended_at, expected):
     first = task(state, spec_version=1, version=ended_at)
     other = task(TaskState.SHUTDOWN, id="other", spec=CHECKED, spec_version=2, version=20)
     service = attrs.evolve(db(), spec_version=3)

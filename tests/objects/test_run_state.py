@@ -67,7 +67,7 @@ def test_an_older_cluster_is_sent_only_the_flags_that_it_knows(state, version, m
 
 
 @pytest.mark.parametrize("state", RunState)
-def test_a_hold_neither_starts_nor_forgets_a_stopped_service(state):
+def test_a_hold_and_its_release_leave_a_stopped_service_stopped(state):
     service = service_in(state)
     assert with_hold(service).run_state is (state if service.stopped else RunState.HELD)
     assert without_hold(service).run_state is (state if service.stopped else RunState.RUNNING)

@@ -57,7 +57,7 @@ def test_a_named_slot_takes_precedence_over_its_service() -> None:
     assert not rule.separates(WEB2, DB)
 
 
-def test_a_fault_between_nodes_goes_by_where_the_tasks_run() -> None:
+def test_a_fault_between_nodes_affects_the_tasks_on_those_nodes() -> None:
     rule = TrafficRule(((End(EndKind.NODE, "n1"),), (End(EndKind.NODE, "n2"),)))
     assert rule.separates(WEB2, DB)
     assert not rule.separates(WEB1, DB)

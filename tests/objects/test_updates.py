@@ -134,7 +134,7 @@ def test_undoing_a_scale_from_0_leaves_no_rollback_open() -> None:
     assert phase_of(apply(V2, scale(0), scale(3), roll_back)) is Phase.SETTLED
 
 
-def test_a_start_that_0_6_0_stored_is_no_pending_update() -> None:
+def test_a_start_stored_by_version_0_6_0_is_not_a_pending_update() -> None:
     started = apply(V2, lambda one: attrs.evolve(one, spec=with_forced_update(one.spec), update_status=None))
     assert phase_of(started) is Phase.SETTLED
 

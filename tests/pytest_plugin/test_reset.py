@@ -39,7 +39,7 @@ def ended(state: TaskState, *, by_user: bool = False) -> Task:
         ),
     ],
 )
-def test_only_what_should_run_and_will_not_is_started(
+def test_a_service_is_started_only_if_it_should_run_and_will_not_recover_by_itself(
     first: Service, now: Service, tasks: list[Task], is_started: bool
 ) -> None:
     assert (
@@ -99,5 +99,7 @@ FIRST = ClusterBaseline([WEB], [RUNNING], NODES, node_pids=frozenset({10, 11}))
         ({"node_pids": frozenset({10, 12})}, False),
     ],
 )
-def test_only_restarts_of_tasks_leave_the_cluster_usable(change: dict[str, object], is_usable: bool) -> None:
+def test_a_cluster_is_reused_only_if_nothing_but_its_tasks_has_changed(
+    change: dict[str, object], is_usable: bool
+) -> None:
     assert attrs.evolve(FIRST, **change).can_replace(FIRST) is is_usable

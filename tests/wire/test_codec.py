@@ -196,7 +196,7 @@ def test_plain_successes_are_run_length_encoded():
     assert len(encode_message(many)) < 50
 
 
-def test_a_short_answer_cannot_claim_to_be_a_huge_one():
+def test_an_answer_that_claims_too_many_outcomes_is_refused():
     for runs in ([[1, 2**40]], [[1, 60_000], [2, 60_000]], [[1, -1]], [[1]], [["1", 1]]):
         head = msgspec.msgpack.encode(["Reply", [1, False], "Proposed", runs])
         with pytest.raises(MalformedMessage):

@@ -180,7 +180,7 @@ async def test_a_message_with_a_forged_sender_is_dropped_and_reported():
     assert "n3" in refusals[0].reason
 
 
-async def test_a_worker_registers_itself_only_and_relays_nothing():
+async def test_a_worker_cannot_register_another_node_or_relay_messages():
     refusals = []
     left, right = memory_pair(identity(PeerRole.WORKER, W1), MANAGER_2, on_refused=refusals.append)
     async with left, right:
@@ -193,7 +193,7 @@ async def test_a_worker_registers_itself_only_and_relays_nothing():
     assert [refusal.rule for refusal in refusals] == ["forged-sender", "forged-sender", "channel"]
 
 
-def test_only_managers_may_send_raft_and_admins_or_observers_never_output():
+def test_only_managers_use_the_raft_channel_and_clients_never_send_output():
     for sender in PeerRole:
         for receiver in PeerRole:
             channels = allowed_channels(sender, receiver)

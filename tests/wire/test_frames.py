@@ -20,7 +20,7 @@ def read_all(reader: FrameReader) -> list[tuple[int, bytes]]:
 
 
 @given(frames, st.data())
-def test_frames_arrive_whole_however_they_are_cut(sent, data):
+def test_frames_arrive_whole_however_the_stream_is_split(sent, data):
     stream = b"".join(encode_frame(channel, body) for channel, body in sent)
     reader, received = FrameReader(), []
     while stream:
@@ -66,7 +66,7 @@ def test_after_a_bad_frame_nothing_is_kept_or_read():
         assert reader.waiting_bytes == 0
 
 
-def test_frames_before_a_bad_one_are_still_given():
+def test_frames_before_a_bad_one_are_still_returned():
     reader = FrameReader()
     reader.feed(encode_frame(1, b"good") + b"\xff" * 10)
     assert reader.next_frame() == (1, b"good")

@@ -211,7 +211,7 @@ async def test_a_handshake_has_a_time_limit(certified, nursery):
     assert (await server.first_refusal()).rule == "handshake-timeout"
 
 
-async def test_a_cut_link_is_not_dialled_and_not_answered(certified, nursery):
+async def test_a_dial_times_out_if_either_end_has_cut_the_link(certified, nursery):
     """A fault on either end is enough: the dialler does not dial, or the listener accepts but never greets."""
     cut_here = LinkFaults([LinkFault(N2, cut_out=True)])
     faults = LinkFaults()

@@ -54,7 +54,7 @@ def write(*operations: object) -> Propose:
         write(Remove("lease", "l"), Remove("kv", "a"), Require("kv", "b")),
     ],
 )
-def test_what_a_task_may(call: object) -> None:
+def test_a_task_may_read_and_write_keys_and_leases(call: object) -> None:
     assert type(call) in ALLOWED[PeerRole.TASK]
     assert refusal_reason(PeerRole.TASK, call) == ""  # type: ignore[arg-type]
 
@@ -74,7 +74,7 @@ def test_what_a_task_may(call: object) -> None:
         (Propose(Bundle.of([b"\xc1"])), "cannot split the transaction array"),
     ],
 )
-def test_what_a_task_may_not(call: object, reason: str) -> None:
+def test_a_task_is_refused_any_other_table_with_a_reason(call: object, reason: str) -> None:
     assert reason in refusal_reason(PeerRole.TASK, call)  # type: ignore[arg-type]
     assert refusal_reason(PeerRole.ADMIN, call) == ""  # type: ignore[arg-type]
 
@@ -91,7 +91,9 @@ def test_every_role_that_may_read_keys_may_request_attestations() -> None:
 
 
 @pytest.mark.parametrize("call", [StopNode(), ListRecords(("secret",)), write(Remove("node", "n1"))])
-async def test_a_forbidden_call_of_a_task_is_refused_unhandled_and_reported(call: Call, nursery: trio.Nursery) -> None:
+async def test_a_tasks_forbidden_call_is_reported_and_never_reaches_the_handler(
+    call: Call, nursery: trio.Nursery
+) -> None:
     task = Identity(CLUSTER, PeerRole.TASK, N1, "n1")
     left, right = memory_pair(task, identity(PeerRole.MANAGER, N2))
     asked: list[Call] = []
@@ -114,7 +116,7 @@ async def test_a_forbidden_call_of_a_task_is_refused_unhandled_and_reported(call
     assert [str(refusal).startswith("a task on n1 at ") for refusal in refusals] == [True]
 
 
-def test_a_tasks_links_break_with_those_of_its_node() -> None:
+def test_a_nodes_link_faults_also_apply_to_its_tasks() -> None:
     faults = LinkFaults()
     faults.set((LinkFault(N1, cut_in=True),))
     assert faults.fault_for_peer(Identity(CLUSTER, PeerRole.TASK, N1)) is not None
@@ -136,7 +138,7 @@ def test_an_observer_may_make_no_call_that_changes_anything() -> None:
 
 
 @pytest.mark.parametrize("role", [PeerRole.OBSERVER, PeerRole.ADMIN])
-async def test_an_observer_sees_of_environments_and_secrets_only_the_names(role: PeerRole) -> None:
+async def test_an_observer_sees_only_the_names_of_variables_and_secrets(role: PeerRole) -> None:
     template = TaskSpec(ContainerSpec(args=("run",), env=(f"DB_PASSWORD={PASSWORD}", "EMPTY=")))
     spec = ServiceSpec("web", task_template=template)
     records = (

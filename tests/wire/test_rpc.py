@@ -201,7 +201,7 @@ async def test_a_reader_that_leaves_ends_the_stream_at_its_source():
         assert node.cancelled == [Observe()]
 
 
-async def test_a_stream_breaks_with_its_connection_after_what_had_arrived():
+async def test_a_stream_yields_its_received_items_before_reporting_a_broken_connection():
     async with calling() as (caller, _), caller.stream(Observe()) as events:
         await anext(events)
         await trio.testing.wait_all_tasks_blocked()

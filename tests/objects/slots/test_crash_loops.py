@@ -74,7 +74,7 @@ def test_the_loops_of_several_slots_are_added_up() -> None:
     assert (loop.restarts, loop.since, loop.last.at) == (7, 1, 5)
 
 
-def test_the_count_and_the_duration_outlast_the_history() -> None:
+def test_a_loops_count_and_duration_survive_the_pruning_of_old_tasks() -> None:
     tasks = [
         failed(WEB, 0.0),
         failed(WEB, 16_000.0, streak=FailureStreak(0.0, 552)),
