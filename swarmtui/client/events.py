@@ -31,17 +31,17 @@ SOURCES_POLL_INTERVAL_S = 0.5  # between checks for nodes that joined or left
 
 
 async def merged_events(
-    cluster: NodeConnections, since: float | None, until: float | None, follow: bool
+    connections: NodeConnections, since: float | None, until: float | None, follow: bool
 ) -> AsyncIterator[Event]:
     """Yield the past and then the live events of all sources. See `Cluster.events`."""
     began = time.time()
     end = math.inf if until is None else until
     if since is None and follow:
         since = began
-    buffered = await _buffered_events(cluster)
+    buffered = await _buffered_events(connections)
     journalled: list[Event] = []
     if since is None or since < began:
-        journalled = await _journalled_events(cluster, buffered)
+        journalled = await _journalled_events(connections, buffered)
     past = [event for event in (*buffered, *journalled) if since is None or event.time >= since]
     for event in sorted(past, key=lambda event: (event.time, event.node, event.seq)):
         if event.time <= end:
@@ -49,19 +49,19 @@ async def merged_events(
     if not follow or end <= began:
         return
     # Events are in order, so this keeps each source's highest sequence number.
-    last_seqs = {_event_source(cluster, event): event.seq for event in buffered}
+    last_seqs = {_event_source(connections, event): event.seq for event in buffered}
     # Remember the journalled events, because a node that answers late may send them again.
     seen = {(event.node, event.seq, event.time) for event in journalled}
     send, receive = trio.open_memory_channel[Event](BUFFER_EVENTS)
     scope = trio.CancelScope()
-    cluster.nursery.start_soon(_follow_all_sources, cluster, last_seqs, since or began, send, scope)
+    connections.nursery.start_soon(_follow_all_sources, connections, last_seqs, since or began, send, scope)
     deadline = max(end, time.time()) + LATE_S  # fetching the past events may have lasted beyond `end`
     try:
         while (live := await _next_event_before(receive, deadline)) is not None:
             if live.time <= end and (live.node, live.seq, live.time) not in seen:
                 yield live
     except trio.EndOfChannel:
-        raise cluster.unreachable_error(0) from None
+        raise connections.unreachable_error(0) from None
     finally:
         scope.cancel()
 
@@ -74,7 +74,7 @@ async def _next_event_before(receive: trio.MemoryReceiveChannel[Event], end: flo
 
 
 async def _follow_all_sources(
-    cluster: NodeConnections,
+    connections: NodeConnections,
     last_seqs: dict[str, int],
     since: float,
     send: trio.MemorySendChannel[Event],
@@ -84,35 +84,41 @@ async def _follow_all_sources(
     followed: dict[str, trio.CancelScope] = {}
     with scope, send:
         async with open_unwrapping_nursery() as nursery:
-            while not cluster.is_deleted:
-                sources = _event_source_names(cluster)
+            while not connections.is_deleted:
+                sources = _event_source_names(connections)
                 for source in [source for source in followed if source not in sources]:
                     followed.pop(source).cancel()
                 for source in sources:
                     if source not in followed:
                         followed[source] = trio.CancelScope()
                         nursery.start_soon(
-                            _follow_source, cluster, source, last_seqs.pop(source, None), since, send, followed[source]
+                            _follow_source,
+                            connections,
+                            source,
+                            last_seqs.pop(source, None),
+                            since,
+                            send,
+                            followed[source],
                         )
                 await trio.sleep(SOURCES_POLL_INTERVAL_S)
             nursery.cancel_scope.cancel()
 
 
-def _event_source_names(cluster: NodeConnections) -> list[str]:
-    return [HOST, *(node.name for node in cluster.manifest.nodes)]
+def _event_source_names(connections: NodeConnections) -> list[str]:
+    return [HOST, *(node.name for node in connections.manifest.nodes)]
 
 
-def _event_source(cluster: NodeConnections, event: Event) -> str:
-    return event.node if cluster.manifest.node(event.node) is not None else HOST
+def _event_source(connections: NodeConnections, event: Event) -> str:
+    return event.node if connections.manifest.node(event.node) is not None else HOST
 
 
-async def _buffered_events(cluster: NodeConnections) -> list[Event]:
+async def _buffered_events(connections: NodeConnections) -> list[Event]:
     """Return the events in every source's buffer, skipping the sources that do not respond."""
     buffered: list[Event] = []
 
     async def collect(source: str) -> None:
         try:
-            async for answer in _observe_source(cluster, source, -1, follow=False):
+            async for answer in _observe_source(connections, source, -1, follow=False):
                 if isinstance(answer, Event):
                     buffered.append(answer)  # noqa: PERF401 - keep the events of a source that then stops responding
         except (ClientError, CallFailed):
@@ -125,7 +131,7 @@ async def _buffered_events(cluster: NodeConnections) -> list[Event]:
                 if source == HOST:
                     await trio.sleep(HOST_TIMEOUT_S)
                 else:
-                    await wait_until_unresponsive(cluster, source)
+                    await wait_until_unresponsive(connections, source)
                 nursery.cancel_scope.cancel()
 
             nursery.start_soon(give_up)
@@ -133,32 +139,32 @@ async def _buffered_events(cluster: NodeConnections) -> list[Event]:
             nursery.cancel_scope.cancel()
 
     async with open_unwrapping_nursery() as nursery:
-        for source in _event_source_names(cluster):
+        for source in _event_source_names(connections):
             nursery.start_soon(collect_until_silent, source)
     return buffered
 
 
-async def _journalled_events(cluster: NodeConnections, buffered: list[Event]) -> list[Event]:
+async def _journalled_events(connections: NodeConnections, buffered: list[Event]) -> list[Event]:
     """Return the journalled events that are older than each source's buffered events."""
-    oldest = {_event_source(cluster, event): event for event in reversed(buffered)}
+    oldest = {_event_source(connections, event): event for event in reversed(buffered)}
     if HOST not in oldest:
         return []  # the host did not answer just now, so do not wait for its journals
     journalled: list[Event] = []
-    for source, journal in (await fetch_journals(cluster.host, cluster.manifest, events_only=True)).items():
+    for source, journal in (await fetch_journals(connections.host, connections.manifest, events_only=True)).items():
         oldest_buffered = oldest.get(source)
         journalled += [event for _, event in journal if oldest_buffered is None or event.time < oldest_buffered.time]
     return journalled
 
 
 def _observe_source(
-    cluster: NodeConnections, source: str, after_seq: int, *, follow: bool = True
+    connections: NodeConnections, source: str, after_seq: int, *, follow: bool = True
 ) -> AsyncIterator[object]:
     call = Observe(after_seq, marks=False, follow=follow)
-    return cluster.host.observe(call) if source == HOST else cluster.stream(source, call)
+    return connections.host.observe(call) if source == HOST else connections.stream(source, call)
 
 
 async def _follow_source(
-    cluster: NodeConnections,
+    connections: NodeConnections,
     source: str,
     seq: int | None,
     since: float,
@@ -174,17 +180,17 @@ async def _follow_source(
     with scope:
         while True:
             try:
-                current_process = await _process_identity(cluster, source)
+                current_process = await _process_identity(connections, source)
                 if process not in (None, current_process):
                     seq = 0
                 process = current_process
                 if seq is None:
-                    async for answer in _observe_source(cluster, source, -1, follow=False):
+                    async for answer in _observe_source(connections, source, -1, follow=False):
                         if isinstance(answer, Event):
                             seq = answer.seq
                             if answer.time >= since:
                                 await send.send(answer)
-                async for answer in _observe_source(cluster, source, seq or -1):
+                async for answer in _observe_source(connections, source, seq or -1):
                     if isinstance(answer, Event):
                         seq = answer.seq
                         await send.send(answer)
@@ -193,10 +199,10 @@ async def _follow_source(
             await trio.sleep(RETRY_S)
 
 
-async def _process_identity(cluster: NodeConnections, source: str) -> float:
+async def _process_identity(connections: NodeConnections, source: str) -> float:
     """Return a value that identifies the source's current process. Raises ClientError."""
     if source == HOST:
-        return (await cluster.host.report()).pid
-    report = await cluster.ask(source, GetStatus())
+        return (await connections.host.report()).pid
+    report = await connections.ask(source, GetStatus())
     assert isinstance(report, NodeReport)
     return report.started_at

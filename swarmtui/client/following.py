@@ -42,19 +42,19 @@ async def follow_records(search: LeaderSearch, call: WatchRecords) -> AsyncItera
 
     Raises NoHost or NoCluster if the cluster is stopped or deleted.
     """
-    cluster = search.connections
+    connections = search.connections
     source = (await search.find()).best
     if not source:
-        cluster.check_runs()
+        connections.check_runs()
         return
 
     async def switch_if_cut_off() -> None:
         if await _has_better_source(search, source):
-            cluster.suspect(source)
+            connections.suspect(source)
             raise NotReached(source, "another manager has better contact with the leader")
 
     try:
-        async for change in cluster.stream(source, call, when_quiet=switch_if_cut_off):
+        async for change in connections.stream(source, call, when_quiet=switch_if_cut_off):
             if isinstance(change, RecordsChanged):
                 yield change
     except NotReached:

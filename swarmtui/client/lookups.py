@@ -40,7 +40,7 @@ class _Read(Struct, eq=False):
 class Lookups:
     def __init__(self, state: ReplicatedState) -> None:
         self._state = state
-        self._cluster = state.connections
+        self._connections = state.connections
         self._coalescers: dict[str, Coalescer[_Read]] = {}  # keyed by the preferred manager, "" for none
         self._quorum_reads = QuorumReads(state.connections)
 
@@ -53,7 +53,7 @@ class Lookups:
             raise wrong_type("key", "str", key)
         if consistency is Consistency.LINEARIZABLE:
             read = _Read(key)
-            self._coalescer("" if manager in self._cluster.suspects else manager).add(read)
+            self._coalescer("" if manager in self._connections.suspects else manager).add(read)
             await read.finished.wait()
             if read.has_row:
                 return read.row
@@ -63,8 +63,10 @@ class Lookups:
     def _coalescer(self, manager: str) -> Coalescer[_Read]:
         if manager not in self._coalescers:
             if manager:
-                self._cluster.link(manager)  # raises Refused for an unknown name
-            self._coalescers[manager] = Coalescer(self._cluster.nursery, partial(self._read_batch, manager), BATCH_MAX)
+                self._connections.link(manager)  # raises Refused for an unknown name
+            self._coalescers[manager] = Coalescer(
+                self._connections.nursery, partial(self._read_batch, manager), BATCH_MAX
+            )
         return self._coalescers[manager]
 
     async def _read_batch(self, manager: str, batch: list[_Read]) -> None:
@@ -89,13 +91,13 @@ class Lookups:
 
         async def request(name: str) -> KeyRows | None:
             try:
-                answer = await self._cluster.ask(name, GetKeys(keys), TIMEOUT_S)
+                answer = await self._connections.ask(name, GetKeys(keys), TIMEOUT_S)
             except ClientError:
                 return None
             return answer if isinstance(answer, KeyRows) else None
 
-        first = "" if manager in self._cluster.suspects else manager
-        responses = await HedgedRequest(self._cluster, request, _is_usable, first=first).get_responses()
+        first = "" if manager in self._connections.suspects else manager
+        responses = await HedgedRequest(self._connections, request, _is_usable, first=first).get_responses()
         return next(filter(_is_usable, responses), None)
 
 

@@ -199,17 +199,18 @@ def _to_bytes(data: Data) -> bytes | bytearray:
     return data.encode(errors="surrogateescape") if isinstance(data, str) else data
 
 
-def read_secrets_key(cluster: NodeConnections) -> SecretsKey:
+def read_secrets_key(connections: NodeConnections) -> SecretsKey:
     """Return the cluster's key for secrets. Raises Refused."""
     from swarmtui.datadir.secrets_keys import find_key
 
     try:
-        key = find_key(Layout(cluster.directory), cluster.manifest)
+        key = find_key(Layout(connections.directory), connections.manifest)
     except OSError as error:
         raise Refused("key", f"cannot read {error.filename}: {error.strerror}") from None
     if key is None:
         raise Refused(
-            "key", f"{cluster.directory} has no key for secrets; a restart creates one: swarmtui down && swarmtui up"
+            "key",
+            f"{connections.directory} has no key for secrets; a restart creates one: swarmtui down && swarmtui up",
         )
     return key
 

@@ -29,12 +29,12 @@ class SilentTask(Struct, frozen=True):
 
     task: Task
     port: int
-    is_given: bool  # the port was assigned through `$PORT` rather than configured
+    is_assigned: bool  # the port was assigned through `$PORT` rather than configured
 
     def __str__(self) -> str:
         name = self.task.name
         advice = f"see: swarmtui logs {self.task.service_name}"
-        if self.is_given:
+        if self.is_assigned:
             return f"nothing is listening on $PORT ({self.port}) of {name}: the program must listen there; {advice}"
         return f"nothing is listening on port {self.port} of {name}; {advice}"
 
@@ -99,6 +99,6 @@ def _ports_to_probe(service: Service, task: Task) -> tuple[SilentTask, set[int]]
     bound_ports = {config.published_port for config in published if is_bound_directly(config)}
     if task.status.ports:  # a container, whose internal port differs from the published one
         ports = {config.published_port for config in task.status.ports}
-        return SilentTask(task, task.status.ports[0].target_port, is_given=False), ports
+        return SilentTask(task, task.status.ports[0].target_port, is_assigned=False), ports
     is_assigned = any(not config.target_port for config in published)
-    return SilentTask(task, port, is_given=is_assigned), {*process_ports(task), *bound_ports}
+    return SilentTask(task, port, is_assigned=is_assigned), {*process_ports(task), *bound_ports}

@@ -49,11 +49,11 @@ _POWERED_OFF = {
 _OFF = ("down", "stopped")
 
 
-async def gather_status(cluster: NodeConnections) -> tuple[ClusterStatus, Records | None, HostReport | None]:
+async def gather_status(connections: NodeConnections) -> tuple[ClusterStatus, Records | None, HostReport | None]:
     """Return the status, with the records and host report that it is based on. Raises NoHost if nothing is running."""
-    responses = await _ask_all_nodes(cluster)
+    responses = await _ask_all_nodes(connections)
     if not responses.reports and responses.host is None:
-        error = cluster.unreachable_error(len(cluster.manifest.managers))
+        error = connections.unreachable_error(len(connections.manifest.managers))
         if not isinstance(error, NoQuorum):
             raise error
     assessment = responses.assessment
@@ -63,7 +63,7 @@ async def gather_status(cluster: NodeConnections) -> tuple[ClusterStatus, Record
     )
     objects = None
     if best is not None:
-        objects = await _read_records(cluster, best, assessment)
+        objects = await _read_records(connections, best, assessment)
     return _build_status(responses, objects, assessment), objects, responses.host
 
 
@@ -97,9 +97,9 @@ class _Responses(Struct):
         return cut_pairs(self.host.links, {}, managers, now=0.0)  # the host reports only the faults that are in force
 
 
-async def _ask_all_nodes(cluster: NodeConnections) -> _Responses:
+async def _ask_all_nodes(connections: NodeConnections) -> _Responses:
     """Query the host and all nodes concurrently, waiting only as long as needed to determine the leader."""
-    responses = _Responses(cluster.manifest)
+    responses = _Responses(connections.manifest)
     begun = trio.current_time()
     async with open_unwrapping_nursery() as nursery:
         nursery.cancel_scope.deadline = begun + NO_ANSWER_TIMEOUT_S
@@ -116,8 +116,8 @@ async def _ask_all_nodes(cluster: NodeConnections) -> _Responses:
         async def ask_node(node: NodeEntry) -> None:
             try:
                 # Connect separately, to allow more time than the request's own connection timeout.
-                await cluster.link(node.name).caller(NO_ANSWER_TIMEOUT_S)
-                answer = await cluster.ask(node.name, GetStatus(), NO_ANSWER_TIMEOUT_S)
+                await connections.link(node.name).caller(NO_ANSWER_TIMEOUT_S)
+                answer = await connections.ask(node.name, GetStatus(), NO_ANSWER_TIMEOUT_S)
             except ClientError as error:
                 if isinstance(error, NotReached) and error.refused:
                     responses.refused.add(node.id)
@@ -129,7 +129,7 @@ async def _ask_all_nodes(cluster: NodeConnections) -> _Responses:
 
         async def ask_host() -> None:
             try:
-                responses.host = await cluster.host.report(NO_ANSWER_TIMEOUT_S)
+                responses.host = await connections.host.report(NO_ANSWER_TIMEOUT_S)
             except ClientError:
                 return  # the nodes' reports are enough
             update_deadline()
@@ -140,7 +140,9 @@ async def _ask_all_nodes(cluster: NodeConnections) -> _Responses:
     return responses
 
 
-async def _read_records(cluster: NodeConnections, manager: NodeReport, assessment: QuorumAssessment) -> Records | None:
+async def _read_records(
+    connections: NodeConnections, manager: NodeReport, assessment: QuorumAssessment
+) -> Records | None:
     """Read the nodes, services and tasks from a manager.
 
     Only a follower must confirm the read with a quorum. A leader has just reported that it has one, and without a
@@ -150,7 +152,7 @@ async def _read_records(cluster: NodeConnections, manager: NodeReport, assessmen
     is_follower = assessment.quorum.held and not is_leader
     call = ListRecords((Node.TABLE, Service.TABLE, Task.TABLE), Consistency.VIEW if is_follower else Consistency.STALE)
     try:
-        records = await cluster.ask(manager.name, call, OBJECTS_TIMEOUT_S)
+        records = await connections.ask(manager.name, call, OBJECTS_TIMEOUT_S)
     except ClientError:
         return None
     if not isinstance(records, Records):

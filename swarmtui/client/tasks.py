@@ -88,8 +88,8 @@ class Tasks:
         those with a paused child process, and those that have just ended."""
         from swarmtui.client.frozen_tasks import find_frozen_tasks  # loads psutil
 
-        cluster = self._state.connections
-        return await find_frozen_tasks(cluster.directory, cluster.manifest.id, tasks, strict=strict)
+        connections = self._state.connections
+        return await find_frozen_tasks(connections.directory, connections.manifest.id, tasks, strict=strict)
 
     async def signal(self, task: str, action: SignalAction) -> None:
         """Kill, stop, pause or resume all processes of a task, or of every task of a service. The restart policy

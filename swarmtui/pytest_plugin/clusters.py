@@ -29,7 +29,7 @@ class Settings:
 
 
 @attrs.frozen
-class Running:
+class RunningCluster:
     """A running cluster, with what the plugin needs to check and reset it."""
 
     cluster: BlockingCluster
@@ -47,10 +47,10 @@ class Clusters:
         self._settings = settings
         self._variables = dict(os.environ)
         self._stack = ExitStack()
-        self._running: Running | None = None
+        self._running: RunningCluster | None = None
         self._start_error = ""
 
-    def shared(self) -> Running:
+    def shared(self) -> RunningCluster:
         """Return the shared cluster, and start it if necessary. Raises StartFailed."""
         if self._start_error:  # each further attempt could take as long as the start's timeout
             raise StartFailed(self._start_error)
@@ -62,7 +62,7 @@ class Clusters:
             self._start_error = str(error)
             raise
 
-    def fresh(self, files: Sequence[Path | str], options: Mapping[str, Any]) -> Running:
+    def fresh(self, files: Sequence[Path | str], options: Mapping[str, Any]) -> RunningCluster:
         """Start a cluster for one test. Raises StartFailed, or TypeError for an option that `start` lacks."""
         return self._start(files, options, is_shared=False)
 
@@ -70,7 +70,7 @@ class Clusters:
         self._running = None
         self._stack.close()
 
-    def _start(self, files: Sequence[Path | str], options: Mapping[str, Any], *, is_shared: bool) -> Running:
+    def _start(self, files: Sequence[Path | str], options: Mapping[str, Any], *, is_shared: bool) -> RunningCluster:
         defaults = {"build": True, "strict": self._settings.is_strict}
         connection = start(*(files or self._settings.files), **{**defaults, **options})
         assert isinstance(connection, TemporaryConnection)
@@ -87,7 +87,7 @@ class Clusters:
             self.remove()
             raise StartFailed(problem)
         blocks_other_workers = self._settings.is_worker and bool(connection.fixed_ports)
-        self._running = Running(
+        self._running = RunningCluster(
             cluster,
             Resetter(cluster),
             is_shared and not blocks_other_workers,

@@ -11,7 +11,7 @@ import pytest
 
 from swarmtui.client import BlockingCluster, ClientError, StartFailed
 from swarmtui.datadir.old_port_uses import OldPortUse
-from swarmtui.pytest_plugin.clusters import Clusters, Running, Settings
+from swarmtui.pytest_plugin.clusters import Clusters, RunningCluster, Settings
 from swarmtui.pytest_plugin.report import describe_misses, real_time, report_sections
 from swarmtui.pytest_plugin.reset import heal_quietly
 
@@ -22,7 +22,7 @@ ACCEPT_MISSES = "ignore::swarmtui.client.FaultMissedWarning"
 class _Test:
     """The state of the current test. `earlier_faults` counts the network faults that earlier tests injected."""
 
-    running: Running
+    running: RunningCluster
     began: float
     earlier_faults: int
     has_missed: bool = False

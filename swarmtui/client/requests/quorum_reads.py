@@ -62,8 +62,8 @@ class _AttestationRequest(Struct, eq=False):
 
 
 class QuorumReads:
-    def __init__(self, cluster: NodeConnections) -> None:
-        self._cluster = cluster
+    def __init__(self, connections: NodeConnections) -> None:
+        self._connections = connections
         self._manifest: Manifest | None = None  # the manifest that `_by_name` was built from
         self._by_name: dict[str, _Manager] = {}
 
@@ -78,7 +78,7 @@ class QuorumReads:
         ids = (source.id, *[attester.id for attester in attesters])
         requests = [_AttestationRequest(attester) for attester in attesters]
         for request in requests:
-            self._cluster.nursery.start_soon(request.run, Attest(ids))
+            self._connections.nursery.start_soon(request.run, Attest(ids))
         rows = await self._request_rows(source, GetKeys(keys, asked=ids))
         if rows is None or rows.attestation is None or rows.refused:
             return rows  # without an attestation, the source has confirmed or refused the read itself
@@ -97,7 +97,7 @@ class QuorumReads:
             return answer
         await trio.lowlevel.checkpoint()  # read pending data first, in case this process was the one that stalled
         if source.link.heard_at < sent_at:
-            self._cluster.suspect(source.link.name)
+            self._connections.suspect(source.link.name)
             source.skip()
         return None
 
@@ -110,8 +110,8 @@ class QuorumReads:
             return
         newest = max(attestations, key=lambda attestation: attestation.term)
         leader = next((name for name, manager in self._by_name.items() if manager.id == node_of(newest.leader)), "")
-        if leader and leader != self._cluster.leader and leader not in self._cluster.suspects:
-            self._cluster.leader = leader
+        if leader and leader != self._connections.leader and leader not in self._connections.suspects:
+            self._connections.leader = leader
             return
         for attester in attesters:
             attester.skip()
@@ -120,10 +120,10 @@ class QuorumReads:
 
     def _managers(self) -> dict[str, _Manager]:
         """Return the managers of the current manifest by name, keeping what is known about each."""
-        manifest = self._cluster.manifest
+        manifest = self._connections.manifest
         if manifest is not self._manifest:
             self._manifest = manifest
-            links = [(node.id, self._cluster.find_link(node.id)) for node in manifest.managers]
+            links = [(node.id, self._connections.find_link(node.id)) for node in manifest.managers]
             by_link = {manager.link: manager for manager in self._by_name.values()}
             self._by_name = {link.name: by_link.get(link) or _Manager(id, link) for id, link in links if link}
         return self._by_name
@@ -132,15 +132,15 @@ class QuorumReads:
         """Choose `manager`, or else the leader, or else the most promising one. Return None if it is not usable now."""
         managers = self._managers()
         if manager:
-            link = self._cluster.find_link(manager)
+            link = self._connections.find_link(manager)
             source = None if link is None else managers.get(link.name)
         else:
-            source = managers.get(self._cluster.leader)
+            source = managers.get(self._connections.leader)
             if source is None:
-                source = next((managers.get(node.name) for node in self._cluster.managers()), None)
+                source = next((managers.get(node.name) for node in self._connections.managers()), None)
         if source is None or not source.link.connected or trio.current_time() < source.lags_until:
             return None
-        if source.link.name in self._cluster.suspects:
+        if source.link.name in self._connections.suspects:
             return None
         return source
 
@@ -153,7 +153,7 @@ class QuorumReads:
         candidates = [
             candidate for candidate in self._by_name.values() if candidate is not source and candidate.can_attest
         ]
-        leader = self._by_name.get(self._cluster.leader)
+        leader = self._by_name.get(self._connections.leader)
         if leader is not None and leader is not source:
             if leader not in candidates:
                 return []
@@ -166,7 +166,7 @@ class QuorumReads:
         for candidate in unconnected[:missing]:
             if not candidate.is_connecting:
                 candidate.is_connecting = True
-                self._cluster.nursery.start_soon(_connect, candidate)
+                self._connections.nursery.start_soon(_connect, candidate)
         return []
 
 

@@ -23,21 +23,21 @@ SILENT_S = 0.3  # a manager that does not answer a status request in this time i
 T = TypeVar("T")
 
 
-async def wait_until_unresponsive(cluster: NodeConnections, node: str) -> None:
+async def wait_until_unresponsive(connections: NodeConnections, node: str) -> None:
     """Wait until the node has sent nothing for a moment and then also fails to answer a status request."""
     while True:
-        await _wait_until_quiet(cluster, node)
-        if await cluster.report(node, SILENT_S) is None:
+        await _wait_until_quiet(connections, node)
+        if await connections.report(node, SILENT_S) is None:
             return
 
 
-async def _wait_until_quiet(cluster: NodeConnections, node: str) -> None:
+async def _wait_until_quiet(connections: NodeConnections, node: str) -> None:
     """Wait until the node has sent nothing for QUIET_S. Queued data is read first, in case this process stalled."""
     quiet_at = trio.current_time() + QUIET_S
     while trio.current_time() < quiet_at:
         await trio.sleep_until(quiet_at)
         await trio.lowlevel.checkpoint()
-        quiet_at = max(quiet_at, cluster.heard_at(node) + QUIET_S)
+        quiet_at = max(quiet_at, connections.heard_at(node) + QUIET_S)
 
 
 @attrs.define(eq=False)
@@ -48,7 +48,7 @@ class HedgedRequest(Generic[T]):
     acceptable. `first` overrides the choice of the first manager.
     """
 
-    cluster: NodeConnections
+    connections: NodeConnections
     ask: Callable[[str], Awaitable[T | None]]
     is_enough: Callable[[T], bool]
     first: str = ""
@@ -62,7 +62,7 @@ class HedgedRequest(Generic[T]):
 
     async def get_responses(self) -> list[T]:
         """Send the request and return all responses received up to the first acceptable one. Raises Refused."""
-        names = [manager.name for manager in self.cluster.managers()]
+        names = [manager.name for manager in self.connections.managers()]
         self._names = sorted(names, key=lambda name: name != self.first) if self.first else names
         async with open_unwrapping_nursery() as nursery:
             self._scope = nursery.cancel_scope
@@ -107,14 +107,14 @@ class HedgedRequest(Generic[T]):
             self._scope.cancel()
 
     async def _hedge_when_quiet(self, name: str, nursery: trio.Nursery) -> None:
-        if name not in self.cluster.suspects:
-            await _wait_until_quiet(self.cluster, name)
+        if name not in self.connections.suspects:
+            await _wait_until_quiet(self.connections, name)
             self._late = name
         self._ask_all_others(nursery)
 
     async def _watch_for_silence(self, name: str) -> None:
         """Mark the manager as silent if it stops responding before it has answered."""
-        await wait_until_unresponsive(self.cluster, name)
+        await wait_until_unresponsive(self.connections, name)
         if name not in self._answers:
             self._silent.add(name)
             self._finish_if_done()
@@ -123,7 +123,7 @@ class HedgedRequest(Generic[T]):
         """Prefer a manager that gave an acceptable answer, because the next in order may have failed as well."""
         for name, answer in self._answers.items():
             if answer is not None and self.is_enough(answer):
-                self.cluster.relay = name
+                self.connections.relay = name
                 return
 
     def _mark_suspects(self, was_enough: bool) -> None:
@@ -133,4 +133,4 @@ class HedgedRequest(Generic[T]):
             lags = answer is not None and not self.is_enough(answer)
             was_overtaken = name == self._late and answer is None
             if name in self._silent or (was_enough and (lags or was_overtaken)):
-                self.cluster.suspect(name)
+                self.connections.suspect(name)

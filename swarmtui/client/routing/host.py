@@ -107,12 +107,12 @@ class HostClient:
         the last group, or form a second group if only one is given. The partition heals after `for_s` seconds, if
         given. `@outside` names the callers outside the cluster. Warns with FaultMissedWarning."""
         for_s = _as_time_limit(for_s)
-        sides, doubts = await self._resolve_sides([as_names("each group", group) for group in groups])
+        sides, argument_warnings = await self._resolve_sides([as_names("each group", group) for group in groups])
         if any(end.kind is EndKind.SERVICE for side in sides for end in side):
             rule = TrafficRule(sides if len(sides) > 1 else (*sides, ()), has_rest=True)
             return await self._inject(host_calls.SetTraffic(rule, for_s))
         nodes = tuple(tuple(end.name for end in side) for side in sides)
-        return await self._inject(host_calls.CutLinks(nodes, for_s), doubts)
+        return await self._inject(host_calls.CutLinks(nodes, for_s), argument_warnings)
 
     async def link(
         self,
@@ -136,7 +136,7 @@ class HostClient:
         loss = as_number("loss", loss)
         for_s = _as_time_limit(for_s)
         breaks_connections = bool(reset or refuse)
-        sides, doubts = await self._resolve_sides([[source], [target]])
+        sides, argument_warnings = await self._resolve_sides([[source], [target]])
         (source_end,), (target_end,) = sides
         if breaks_connections and cut:
             raise Refused("host", "reset and refuse cannot be combined with a cut")
@@ -150,7 +150,7 @@ class HostClient:
             call = host_calls.SetLink(
                 source_end.name, target_end.name, one_way, cut, delay.delay_ms, delay.jitter_ms, loss, for_s
             )
-            return await self._inject(call, doubts)
+            return await self._inject(call, argument_warnings)
         has_delay = not cut and (delay != Delay() or not breaks_connections)  # the host refuses an empty delay
         rule = TrafficRule(sides, delay if has_delay else None, one_way, resets=bool(reset), refuses=bool(refuse))
         return await self._inject(host_calls.SetTraffic(rule, for_s))
@@ -161,10 +161,10 @@ class HostClient:
         await self._injected.refresh(scan=True)
         return self._injected.reports
 
-    async def _inject(self, call: Call, doubts: tuple[str, ...] = ()) -> str:
+    async def _inject(self, call: Call, argument_warnings: tuple[str, ...] = ()) -> str:
         done = await self._ask_for_done(call)
         if done.fault_id:  # an older cluster sends no ID
-            await self._injected.add(done.fault_id, doubts)
+            await self._injected.add(done.fault_id, argument_warnings)
         return done.text
 
     async def _find_faults(self, call: host_calls.GetFaults) -> Sequence[FaultReport]:

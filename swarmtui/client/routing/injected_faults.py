@@ -22,19 +22,19 @@ class InjectedFaults:
     def __init__(self, find: Callable[[GetFaults], Awaitable[Sequence[FaultReport]]]) -> None:
         self._find = find
         self._reports: dict[int, FaultReport | None] = {}  # by ID; None until the host has been asked
-        self._doubts: dict[int, tuple[str, ...]] = {}  # warnings about the caller's arguments, by ID
+        self._argument_warnings: dict[int, tuple[str, ...]] = {}  # by ID
         self._warned: set[tuple[int, str]] = set()
         self.warns = False
 
     @property
     def reports(self) -> list[FaultReport]:
         reports = (report for report in self._reports.values() if report is not None)
-        return [attrs.evolve(report, gaps=(*report.gaps, *self._doubts[report.id])) for report in reports]
+        return [attrs.evolve(report, gaps=(*report.gaps, *self._argument_warnings[report.id])) for report in reports]
 
-    async def add(self, id: int, doubts: tuple[str, ...]) -> None:
-        """Track a new fault. `doubts` are warnings about the arguments that it was injected with."""
+    async def add(self, id: int, argument_warnings: tuple[str, ...]) -> None:
+        """Track a new fault, with any warnings about the arguments that it was injected with."""
         self._reports[id] = None
-        self._doubts[id] = doubts
+        self._argument_warnings[id] = argument_warnings
         await self.warn_of_misses()
 
     async def refresh(self, *, scan: bool = False) -> None:
