@@ -60,7 +60,10 @@ async def wait_healthy(state: ReplicatedState, names: Collection[str], timeout_s
 
 
 async def wait_for_procfile_servers(tasks: Tasks, names: Collection[str] = ()) -> None:
-    """Give new tasks of these services, or of all, time to listen on a Procfile's `PORT`. It is no error if none do."""
+    """Wait for the new tasks of these services, or of all services, to listen on a Procfile's `PORT`.
+
+    A task that does not listen in time is no error, because its program may not be a server.
+    """
     with suppress(TryAgain):
         for task in await tasks.list():
             is_awaited = not names or task.service_name in names or task.service_id in names

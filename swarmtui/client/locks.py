@@ -49,7 +49,8 @@ RENEWALS = 5  # at least how often the lease is renewed within one TTL
 RENEWAL_INTERVAL_MAX_S = 2.0
 ELECTIONS = 2  # a lease must outlast this many elections, of up to two election timeouts each
 RETRY_S = 0.1  # the delay between retries while there is no leader or no quorum
-POLL_INTERVAL_S = 2.0  # a waiter also polls, this often times the keys ahead of it, in case its manager is cut off
+# A waiter also polls, because the manager that it watches may be cut off. It waits this long for each key ahead of it.
+POLL_INTERVAL_S = 2.0
 RELEASE_TIMEOUT_S = 3.0  # for releasing the lock; after that the lease is left to expire
 
 LOCK_NAME = re.compile(r"[A-Za-z0-9_.:-]{1,128}")

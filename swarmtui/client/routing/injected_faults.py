@@ -52,7 +52,10 @@ class InjectedFaults:
 
     @asynccontextmanager
     async def ending_all(self) -> AsyncIterator[None]:
-        """Wrap the host's shutdown: fetch the final reports before it, and mark all faults as ended after it."""
+        """Wrap the host's shutdown, and mark all faults as ended after it.
+
+        The final reports are fetched first, because a stopped host cannot tell what the faults have affected.
+        """
         with suppress(ClientError):
             await self.refresh(scan=True)
         yield
