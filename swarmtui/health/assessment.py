@@ -61,12 +61,14 @@ def assess_quorum(
     `cuts` are known to be cut, even if the managers have not noticed.
     """
     by_id = {report.node_id: report for report in reports if report.raft_role}
-    leading = _find_leader_report(by_id, {*off, *refusing})
-    known = leading or max((one for one in by_id.values() if one.voters), key=lambda one: one.last, default=None)
-    voters = {id for id, _ in known.voters} if known is not None else set(managers)
+    leader_report = _find_leader_report(by_id, {*off, *refusing})
+    latest_report = leader_report or max(
+        (report for report in by_id.values() if report.voters), key=lambda report: report.last, default=None
+    )
+    voters = {id for id, _ in latest_report.voters} if latest_report is not None else set(managers)
     needed = majority(len(voters))
-    if leading is not None and not leading.holds_quorum and len(voters - set(off)) < needed:
-        leading = None  # the follower's leader has just lost its majority
+    if leader_report is not None and not leader_report.holds_quorum and len(voters - set(off)) < needed:
+        leader_report = None  # the follower's leader has just lost its majority
 
     def not_cut_from(node: str) -> set[str]:
         return {voter for voter in voters if frozenset((voter, node)) not in cuts}
@@ -75,25 +77,27 @@ def assess_quorum(
         return frozenset((set(report.heard) & not_cut_from(report.node_id)) - (set(off) - {report.node_id}))
 
     if (
-        leading is not None
-        and len(not_cut_from(leading.node_id if leading.holds_quorum else leading.leader_id)) < needed
+        leader_report is not None
+        and len(not_cut_from(leader_report.node_id if leader_report.holds_quorum else leader_report.leader_id)) < needed
     ):
-        connected = largest_side_size(voters - {*off, *refusing}, cuts)
-        return QuorumAssessment(Quorum(len(voters), needed, connected, False), "", leading.term, frozenset())
+        connected_count = largest_side_size(voters - {*off, *refusing}, cuts)
+        return QuorumAssessment(
+            Quorum(len(voters), needed, connected_count, False), "", leader_report.term, frozenset()
+        )
 
-    term = leading.term if leading else max((one.term for one in by_id.values()), default=0)
-    if leading is None:
-        reachable = max((len(reachable_from(one)) for one in by_id.values()), default=0)
+    term = leader_report.term if leader_report else max((report.term for report in by_id.values()), default=0)
+    if leader_report is None:
+        reachable = max((len(reachable_from(report)) for report in by_id.values()), default=0)
         silent = voters - set(by_id) - set(off) - set(refusing)
         # Without a report the voters are a guess. After a recovery, a silent manager may be the only one.
-        is_certain = len(silent) < (needed if known is not None else 1)
+        is_certain = len(silent) < (needed if latest_report is not None else 1)
         return QuorumAssessment(Quorum(len(voters), needed, reachable, False, is_certain), "", term, frozenset())
-    if leading.holds_quorum:
-        heard = reachable_from(leading)
-        return QuorumAssessment(Quorum(len(voters), needed, len(heard), True), leading.node_id, term, heard)
-    leader = leading.leader_id
-    following = {id for id, one in by_id.items() if one.leader_id == leader and one.term == term}
-    heard = frozenset(({leader} | following) & voters)
+    if leader_report.holds_quorum:
+        heard = reachable_from(leader_report)
+        return QuorumAssessment(Quorum(len(voters), needed, len(heard), True), leader_report.node_id, term, heard)
+    leader = leader_report.leader_id
+    followers = {id for id, report in by_id.items() if report.leader_id == leader and report.term == term}
+    heard = frozenset(({leader} | followers) & voters)
     reachable = max(needed, len(heard))  # a leader implies a majority, even if not all of it answered
     return QuorumAssessment(Quorum(len(voters), needed, reachable, True), leader, term, heard)
 
@@ -101,7 +105,11 @@ def assess_quorum(
 def _find_leader_report(by_id: Mapping[str, NodeReport], off: Collection[str]) -> NodeReport | None:
     """Return the report that identifies the leader: its own, or a follower's if the leader did not answer."""
 
-    def reports_a_leader(one: NodeReport) -> bool:
-        return one.holds_quorum or bool(one.leader_id and one.leader_id not in by_id and one.leader_id not in off)
+    def reports_a_leader(report: NodeReport) -> bool:
+        return report.holds_quorum or bool(
+            report.leader_id and report.leader_id not in by_id and report.leader_id not in off
+        )
 
-    return max(filter(reports_a_leader, by_id.values()), key=lambda one: (one.term, one.holds_quorum), default=None)
+    return max(
+        filter(reports_a_leader, by_id.values()), key=lambda report: (report.term, report.holds_quorum), default=None
+    )

@@ -47,7 +47,9 @@ class Connectivity(Struct, frozen=True):
 
     def reached_by(self, name: str) -> frozenset[str]:
         """Return the live voters that this one reaches, including itself, or none if it is not live."""
-        return frozenset(one for one in self.live if name in self.live and frozenset((name, one)) not in self.cuts)
+        return frozenset(
+            voter for voter in self.live if name in self.live and frozenset((name, voter)) not in self.cuts
+        )
 
     @property
     def has_cuts(self) -> bool:
@@ -84,8 +86,8 @@ class Connectivity(Struct, frozen=True):
     def _has_group(self, size: int) -> bool:
         """Whether there is a group of voters in which each reaches `size` members, including itself."""
         group = self
-        while outside := [name for name in group.live if len(group.reached_by(name)) < size]:
-            group = group.without(outside)
+        while dropouts := [name for name in group.live if len(group.reached_by(name)) < size]:
+            group = group.without(dropouts)
         return bool(group.live)
 
     def survives(self, failures: int) -> bool:

@@ -62,8 +62,8 @@ class Convergence(Struct, frozen=True):
     @property
     def is_over(self) -> bool:
         """Whether some tasks have ended for good and no other slot can make progress."""
-        held = self.outdated if self.is_restart and self.failures else 0
-        return self.ended > 0 and not self.surplus and self.running + self.ended + held >= self.wanted
+        held_back_count = self.outdated if self.is_restart and self.failures else 0
+        return self.ended > 0 and not self.surplus and self.running + self.ended + held_back_count >= self.wanted
 
     @property
     def is_settled(self) -> bool:
@@ -71,8 +71,8 @@ class Convergence(Struct, frozen=True):
 
         In the second case, each missing slot is unplaceable, has ended for good, or waits behind an unplaceable slot.
         """
-        accounted = self.running + self.unplaceable + self.ended + (self.outdated if self.unplaceable else 0)
-        return self.is_converged or (not self.surplus and accounted + self.queued >= self.wanted)
+        accounted_count = self.running + self.unplaceable + self.ended + (self.outdated if self.unplaceable else 0)
+        return self.is_converged or (not self.surplus and accounted_count + self.queued >= self.wanted)
 
     @property
     def no_node_note(self) -> str:
@@ -102,48 +102,52 @@ def compute_convergence(
         return _job_convergence(service, tasks, nodes, accounts)
     surplus = sum(len(slot.stopping) for slot in accounts)
     if service.stopped:
-        running = sum(slot.serving is not None for slot in accounts)
-        return Convergence(service.name, (), 0, 0, running + surplus, accounts=accounts)
+        running_count = sum(slot.serving is not None for slot in accounts)
+        return Convergence(service.name, (), 0, 0, running_count + surplus, accounts=accounts)
 
-    counted = sorted(
+    counted_slots = sorted(
         (slot for slot in accounts if _is_counted(slot, off)), key=lambda slot: natural_sort_key(slot.name)
     )
-    progress = [describe_slot(slot) for slot in counted]
-    ended = [slot for slot in counted if slot.has_ended and (slot.failure or not slot.runnable)]
-    failed = [slot for slot in ended if slot.failure]
-    running = sum(slot.is_updated for slot in counted)
-    outdated = [slot for slot in counted if _serves_old_version(slot) and not slot.failure and not why_unplaced(slot)]
-    stuck = [why for slot in counted if (why := why_unplaced(slot))]
-    skipped = [slot for slot in outdated if _is_on_paused_node(slot)]
-    if running + len(ended) + len(stuck) + len(skipped) == len(counted):  # the update has nothing else left to do
-        stuck += [paused_node_text(slot.name) for slot in skipped]
-        outdated = [slot for slot in outdated if not _is_on_paused_node(slot)]
+    progress = [describe_slot(slot) for slot in counted_slots]
+    ended_slots = [slot for slot in counted_slots if slot.has_ended and (slot.failure or not slot.runnable)]
+    failed_slots = [slot for slot in ended_slots if slot.failure]
+    running_count = sum(slot.is_updated for slot in counted_slots)
+    outdated_slots = [
+        slot for slot in counted_slots if _serves_old_version(slot) and not slot.failure and not why_unplaced(slot)
+    ]
+    stuck_reasons = [why for slot in counted_slots if (why := why_unplaced(slot))]
+    skipped_slots = [slot for slot in outdated_slots if _is_on_paused_node(slot)]
+    if running_count + len(ended_slots) + len(stuck_reasons) + len(skipped_slots) == len(
+        counted_slots
+    ):  # the update has nothing else left to do
+        stuck_reasons += [paused_node_text(slot.name) for slot in skipped_slots]
+        outdated_slots = [slot for slot in outdated_slots if not _is_on_paused_node(slot)]
 
     why_no_node = ""
     if isinstance(service.mode, ReplicatedMode):
-        wanted = service.mode.replicas
+        wanted_count = service.mode.replicas
         # Right after a scale-down, the leader may not have told the extra tasks to stop yet.
-        surplus += max(0, sum(bool(slot.runnable) for slot in accounts) - wanted)
-    elif counted:
-        wanted = len(counted)
+        surplus += max(0, sum(bool(slot.runnable) for slot in accounts) - wanted_count)
+    elif counted_slots:
+        wanted_count = len(counted_slots)
     else:
         why_no_node = explain_no_node(service, nodes)
-        wanted = 0 if why_no_node else 1  # the leader has not created its first task yet
+        wanted_count = 0 if why_no_node else 1  # the leader has not created its first task yet
     return Convergence(
         service.name,
         tuple(progress),
-        running,
-        wanted,
+        running_count,
+        wanted_count,
         surplus,
-        unplaceable=len(stuck),
-        stuck=tuple(dict.fromkeys(stuck)),
-        ended=len(ended),
-        failures=tuple(slot.failure for slot in failed),
-        outdated=len(outdated),
-        updating=bool(outdated) or is_under_way(service),
-        kept=sum(map(_serves_old_version, counted)) - len(outdated),
+        unplaceable=len(stuck_reasons),
+        stuck=tuple(dict.fromkeys(stuck_reasons)),
+        ended=len(ended_slots),
+        failures=tuple(slot.failure for slot in failed_slots),
+        outdated=len(outdated_slots),
+        updating=bool(outdated_slots) or is_under_way(service),
+        kept=sum(map(_serves_old_version, counted_slots)) - len(outdated_slots),
         is_restart=is_plain_restart(service),
-        lost_in_restart=any(slot.final is not None and died_with_its_node(slot.final) for slot in failed),
+        lost_in_restart=any(slot.final is not None and died_with_its_node(slot.final) for slot in failed_slots),
         why_no_node=why_no_node,
         accounts=accounts,
     )
@@ -192,21 +196,26 @@ def _job_convergence(
 ) -> Convergence:
     """Compute the convergence of a job, which counts as settled as soon as it has started."""
     run = run_progress(service, tasks)
-    wanted = run.total if run.is_over else max(1, run.total)  # a global job has no slots at first
-    running, ended = sum(map(is_running, run.active)), wanted if run.is_over else run.completed + run.failed
-    accounted = running + ended + len(run.scheduling_errors)
+    wanted_count = run.total if run.is_over else max(1, run.total)  # a global job has no slots at first
+    running_count, ended_count = (
+        sum(map(is_running, run.active)),
+        wanted_count if run.is_over else run.completed + run.failed,
+    )
+    accounted_count = running_count + ended_count + len(run.scheduling_errors)
     return Convergence(
         service.name,
         slots=(),
-        running=running,
-        wanted=wanted,
+        running=running_count,
+        wanted=wanted_count,
         surplus=0,
         unplaceable=len(run.scheduling_errors),
         stuck=tuple(dict.fromkeys(run.scheduling_errors)),
-        ended=ended,
+        ended=ended_count,
         failures=(run.error,) * run.failed,
         lost_in_restart=bool(run.failed) and any(_is_lost_attempt(task, service) for task in tasks),
-        queued=wanted - accounted if accounted else 0,
-        why_no_node=explain_no_node(service, nodes) if isinstance(service.mode, GlobalJobMode) and not wanted else "",
+        queued=wanted_count - accounted_count if accounted_count else 0,
+        why_no_node=explain_no_node(service, nodes)
+        if isinstance(service.mode, GlobalJobMode) and not wanted_count
+        else "",
         accounts=accounts,
     )

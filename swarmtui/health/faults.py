@@ -57,34 +57,34 @@ def list_faults(
     reports: Iterable[FaultReport], tasks: Iterable[Task], node_names: Mapping[str, str], dead: Collection[str]
 ) -> tuple[ActiveFault, ...]:
     """Return the host's faults, oldest first, and then the paused tasks. `dead` has the IDs of the dead nodes."""
-    of_host = (
+    host_faults = (
         ActiveFault(
-            one.id,
-            one.kind,
-            one.text,
-            one.since,
-            one.until,
-            one.nodes,
-            one.stops_timers,
-            one.held,
-            one.warnings,
-            traffic=one.traffic,
+            report.id,
+            report.kind,
+            report.text,
+            report.since,
+            report.until,
+            report.nodes,
+            report.stops_timers,
+            report.held,
+            report.warnings,
+            traffic=report.traffic,
         )
-        for one in reports
+        for report in reports
     )
-    paused = {
+    paused_at = {
         task.name_on(node_names.get(task.node_id, "")): task.status.paused_at
         for task in tasks
         if is_paused(task) and task.node_id not in dead
     }
-    names = sorted(paused, key=natural_sort_key)
-    return (*of_host, *(ActiveFault(0, PAUSE, f"{PAUSE} {name}", paused[name], task=name) for name in names))
+    names = sorted(paused_at, key=natural_sort_key)
+    return (*host_faults, *(ActiveFault(0, PAUSE, f"{PAUSE} {name}", paused_at[name], task=name) for name in names))
 
 
 def faults_of_poll(host: HostReport | None, tasks: Iterable[Task], nodes: Iterable[Node]) -> tuple[ActiveFault, ...]:
     """Like `list_faults`, from one report of the host, if it answered, and one read of the records."""
-    powers = host.nodes if host is not None else ()
-    dead = {node.node_id for node in powers if node.power not in (Power.RUNNING, Power.PAUSED)}
+    host_nodes = host.nodes if host is not None else ()
+    dead = {node.node_id for node in host_nodes if node.power not in (Power.RUNNING, Power.PAUSED)}
     return list_faults(host.faults if host is not None else (), tasks, {node.id: node.name for node in nodes}, dead)
 
 

@@ -37,18 +37,20 @@ class Obstacle(Struct, frozen=True):
 def find_obstacle(service: Service, view: ObstacleRecords, now: float) -> Obstacle | None:
     """Return the dependency that keeps new tasks of the service from starting, unless it only needs more time."""
     lookup = make_lookup(view.services, view.tasks, view.nodes, now)
-    for needed in unmet_services(service, lookup):
-        if trouble := diagnose_unmet(needed, lookup, view.nodes):
+    for awaited_service in unmet_services(service, lookup):
+        if trouble := diagnose_unmet(awaited_service, lookup, view.nodes):
             return Obstacle(unmet_dependencies(service.awaited, lookup), trouble)
     return None
 
 
 def is_coming_up(service: Service, view: ObstacleRecords, now: float) -> bool:
     """Whether some of the service's tasks are not ready yet, and only need more time."""
-    own = [task for task in view.tasks if task.service_id == service.id]
-    if not any(task.desired_state <= TaskState.RUNNING and task.status.state < TaskState.RUNNING for task in own):
+    service_tasks = [task for task in view.tasks if task.service_id == service.id]
+    if not any(
+        task.desired_state <= TaskState.RUNNING and task.status.state < TaskState.RUNNING for task in service_tasks
+    ):
         return False
-    return not (judge_service(service, own, view.nodes).trouble(now) or find_obstacle(service, view, now))
+    return not (judge_service(service, service_tasks, view.nodes).trouble(now) or find_obstacle(service, view, now))
 
 
 def diagnose_unmet(service: Service, lookup: RecordLookup, nodes: Sequence[Node]) -> Trouble | None:
@@ -63,9 +65,9 @@ def diagnose_unmet(service: Service, lookup: RecordLookup, nodes: Sequence[Node]
 
 def unmet_services(service: Service, lookup: RecordLookup) -> list[Service]:
     """Return the services that a new task would wait for, directly or indirectly."""
-    found = [service]
-    for dependent in found:  # the list grows during the loop
+    services = [service]
+    for dependent in services:  # the list grows during the loop
         for dependency in unmet_dependencies(dependent.awaited, lookup):
-            if (other := lookup.service(dependency.service)) is not None and other not in found:
-                found.append(other)
-    return found[1:]
+            if (other := lookup.service(dependency.service)) is not None and other not in services:
+                services.append(other)
+    return services[1:]

@@ -22,11 +22,11 @@ def cut_pairs(
     A link that loses every message counts as cut between two of the named `managers`. Only Raft's messages are lost
     for good, so a worker stays in touch.
     """
-    in_raft, cuts = set(managers), set()
+    manager_names, cuts = set(managers), set()
     for id, faults in links.items():
         for fault in faults:
             pair = frozenset(names.get(end, end) for end in (id, fault.peer_id))
-            is_cut = fault.cut_out or fault.cut_in or (fault.loss == 1 and pair <= in_raft)
+            is_cut = fault.cut_out or fault.cut_in or (fault.loss == 1 and pair <= manager_names)
             if is_cut and (fault.until is None or fault.until > now):
                 cuts.add(pair)
     return frozenset(cuts)
@@ -37,16 +37,16 @@ def complete_sides(groups: Iterable[Iterable[str]], nodes: Iterable[str]) -> tup
 
     Nodes that are not named join the last group, or form the second group if only one is given.
     """
-    named = [tuple(group) for group in groups if group]
-    if not named:
+    named_groups = [tuple(group) for group in groups if group]
+    if not named_groups:
         return ()
-    mentioned = {name for group in named for name in group}
-    rest = tuple(name for name in nodes if name not in mentioned)
-    if not rest:
-        return tuple(named)
-    if len(named) == 1:
-        return (*named, rest)
-    return (*named[:-1], named[-1] + rest)
+    mentioned = {name for group in named_groups for name in group}
+    other_nodes = tuple(name for name in nodes if name not in mentioned)
+    if not other_nodes:
+        return tuple(named_groups)
+    if len(named_groups) == 1:
+        return (*named_groups, other_nodes)
+    return (*named_groups[:-1], named_groups[-1] + other_nodes)
 
 
 def main_side_first(sides: Iterable[frozenset[str]], voters: Collection[str]) -> list[frozenset[str]]:
@@ -56,8 +56,8 @@ def main_side_first(sides: Iterable[frozenset[str]], voters: Collection[str]) ->
 
 def largest_side_size(alive: Iterable[str], cuts: Cuts) -> int:
     """Return the largest number of live voters that any one of them can reach, including itself."""
-    living = list(alive)
-    return max((sum(1 for other in living if frozenset((one, other)) not in cuts) for one in living), default=0)
+    voters = list(alive)
+    return max((sum(1 for other in voters if frozenset((one, other)) not in cuts) for one in voters), default=0)
 
 
 def cuts_between(sides: Iterable[Iterable[str]]) -> frozenset[frozenset[str]]:

@@ -71,8 +71,8 @@ class QuorumState(Struct, frozen=True):
         """What the next failure does to writes, or "" if they are sure to continue."""
         if self.may_fail:
             return ""
-        cut = self.connectivity
-        is_sure = cut is None or not cut.has_cuts or cut.needs_every_voter
+        connectivity = self.connectivity
+        is_sure = connectivity is None or not connectivity.has_cuts or connectivity.needs_every_voter
         return f"one more failure {'stops' if is_sure else 'may stop'} writes"
 
     @property
@@ -102,7 +102,7 @@ class QuorumState(Struct, frozen=True):
             return (
                 f"{self.up} of {self.voters} answer, {self.needed} needed: not known" if self.up else "no node answers"
             )
-        start = f"{self.up} of {self.voters} up, {self.needed} needed: "
+        counts = f"{self.up} of {self.voters} up, {self.needed} needed: "
         if self.health.stops_writes:
-            return start + "no writes"
-        return start + self.tolerance
+            return counts + "no writes"
+        return counts + self.tolerance

@@ -41,13 +41,13 @@ def why_not_ready(verdict: ServiceVerdict, policy: Policy, now: float, *, must_c
     """Return why the wait must go on, or "". With `must_complete`, other services wait for this one to exit."""
     if policy.needs_health:
         return _why_unhealthy(verdict, now, must_complete)
-    slots = verdict.convergence
+    convergence = verdict.convergence
     if policy.needs_convergence:
-        is_ready = slots.is_converged or slots.is_over
-    elif must_complete and (slots.running or not slots.is_over):
-        is_ready = bool(slots.stuck)
+        is_ready = convergence.is_converged or convergence.is_over
+    elif must_complete and (convergence.running or not convergence.is_over):
+        is_ready = bool(convergence.stuck)
     else:
-        is_ready = slots.is_settled or slots.running >= slots.wanted
+        is_ready = convergence.is_settled or convergence.running >= convergence.wanted
     return "" if is_ready else describe_progress(verdict, must_complete=must_complete)
 
 
@@ -58,8 +58,8 @@ def is_fatal(trouble: Trouble, verdict: ServiceVerdict, policy: Policy, *, has_n
     if trouble.kind in (TroubleKind.CRASHING, TroubleKind.NOT_STARTING, TroubleKind.FAILED):
         return has_new_exit
     if trouble.kind is TroubleKind.UNHEALTHY:  # an unhealthy old task may be the very reason for the command
-        is_sick = fails_health_check if policy.trusts_updates else is_unhealthy
-        return any(is_runnable(task) and is_sick(task) for slot in verdict.slots for task in slot.attempts)
+        counts_as_unhealthy = fails_health_check if policy.trusts_updates else is_unhealthy
+        return any(is_runnable(task) and counts_as_unhealthy(task) for slot in verdict.slots for task in slot.attempts)
     return trouble.kind is TroubleKind.PAUSED
 
 
@@ -71,8 +71,8 @@ def _is_left_to_update(verdict: ServiceVerdict) -> bool:
     update = current_update(verdict.service)
     if update is None:
         return False
-    lacking = [slot for slot in verdict.slots if slot.is_wanted and not slot.is_updated]
-    if not update.slots or not lacking or not all(map(_has_failed_attempt, lacking)):
+    unfinished_slots = [slot for slot in verdict.slots if slot.is_wanted and not slot.is_updated]
+    if not update.slots or not unfinished_slots or not all(map(_has_failed_attempt, unfinished_slots)):
         return True
     config = active_update_config(verdict.service)
     if config.failure_action is FailureAction.CONTINUE:
@@ -85,13 +85,13 @@ def _has_failed_attempt(slot: SlotAccount) -> bool:
 
 
 def describe_progress(verdict: ServiceVerdict, waits_for: str = "", *, must_complete: bool = False) -> str:
-    slots = verdict.convergence
-    if must_complete and slots.running:
-        return f"{slots.service} has not completed yet"
-    text = f"{slots.service} has {slots.running} of {slots.wanted} tasks running"
-    if slots.updating:
-        text = f"{slots.service}: {slots.running} of {slots.wanted} tasks updated, {slots.serving_count} serving"
-    return _with_reason(text, waits_for or explain_delay(verdict.service, slots))
+    convergence = verdict.convergence
+    if must_complete and convergence.running:
+        return f"{convergence.service} has not completed yet"
+    text = f"{convergence.service} has {convergence.running} of {convergence.wanted} tasks running"
+    if convergence.updating:
+        text = f"{convergence.service}: {convergence.running} of {convergence.wanted} tasks updated, {convergence.serving_count} serving"
+    return _with_reason(text, waits_for or explain_delay(verdict.service, convergence))
 
 
 def _why_unhealthy(verdict: ServiceVerdict, now: float, must_complete: bool) -> str:
@@ -103,20 +103,20 @@ def _why_unhealthy(verdict: ServiceVerdict, now: float, must_complete: bool) -> 
     if service.is_job:
         run = run_progress(service, verdict.tasks)
         return "" if run.is_complete else _with_reason(f"{name}: {run}", run.error)
-    wanted = verdict.convergence.wanted
+    wanted_count = verdict.convergence.wanted
     if replicas_of(service.mode) is None:
-        wanted = max(1, wanted)  # a global service has no tasks at first
-    if (healthy := _count_healthy(verdict, now)) < wanted:
+        wanted_count = max(1, wanted_count)  # a global service has no tasks at first
+    if (healthy_count := _count_healthy(verdict, now)) < wanted_count:
         reason = trouble.reason if trouble else _last_error(verdict)
-        return _with_reason(f"{name} has {healthy} of {wanted} healthy tasks", reason)
+        return _with_reason(f"{name} has {healthy_count} of {wanted_count} healthy tasks", reason)
     if trouble is not None:
         return trouble.text
     if not must_complete and (exited := why_server_exited(verdict)):
         return exited
-    if wanted and (loop := find_crash_loop(verdict.slots, now)):  # the tasks keep exiting with code 0
+    if wanted_count and (loop := find_crash_loop(verdict.slots, now)):  # the tasks keep exiting with code 0
         return f"{name} is {loop.text(now)}"
-    running = sum(task.status.state is TaskState.RUNNING for task in verdict.tasks)
-    return f"{name} has tasks that are still stopping" if running > wanted else ""
+    running_count = sum(task.status.state is TaskState.RUNNING for task in verdict.tasks)
+    return f"{name} has tasks that are still stopping" if running_count > wanted_count else ""
 
 
 def why_server_exited(verdict: ServiceVerdict) -> str:
@@ -144,8 +144,8 @@ def describe_replaced_script(verdict: ServiceVerdict, since: float) -> str:
     """Say so if tasks were running until the epoch time `since`, and the ones that replaced them have all ended."""
     if verdict.service.is_job or not verdict.has_completed:
         return ""
-    stopped = (task.status for task in verdict.tasks if task.status.state is TaskState.SHUTDOWN)
-    if not any(status.healthy_s and status.timestamp >= since for status in stopped):
+    stopped_statuses = (task.status for task in verdict.tasks if task.status.state is TaskState.SHUTDOWN)
+    if not any(status.healthy_s and status.timestamp >= since for status in stopped_statuses):
         return ""
     return f"the new tasks of {verdict.service.name} exited with code 0; they replaced running tasks, and none runs now"
 
@@ -155,9 +155,11 @@ def is_younger(task: Task, age_s: float, now: float) -> bool:
 
 
 def _count_healthy(verdict: ServiceVerdict, now: float) -> int:
-    running = [slot.serving for slot in verdict.slots if slot.serving is not None and slot.is_updated]
-    healthy = [task for task in running if _is_steady(task, now) and not is_paused(task) and not is_unhealthy(task)]
-    return len(healthy) + verdict.convergence.ended - len(verdict.convergence.failures)
+    running_tasks = [slot.serving for slot in verdict.slots if slot.serving is not None and slot.is_updated]
+    healthy_tasks = [
+        task for task in running_tasks if _is_steady(task, now) and not is_paused(task) and not is_unhealthy(task)
+    ]
+    return len(healthy_tasks) + verdict.convergence.ended - len(verdict.convergence.failures)
 
 
 def _last_error(verdict: ServiceVerdict) -> str:

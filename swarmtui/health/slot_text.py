@@ -14,8 +14,8 @@ def describe_slot(slot: SlotAccount) -> SlotProgress:
         return SlotProgress(slot.name, SlotMark.RUNNING, "running")
     if slot.final is not None and slot.has_ended:
         return _describe_ended_slot(slot, slot.final)
-    if why := why_unplaced(slot):
-        return SlotProgress(slot.name, SlotMark.FAILED, why, trouble=True)
+    if reason := why_unplaced(slot):
+        return SlotProgress(slot.name, SlotMark.FAILED, reason, trouble=True)
     task = _leading_task(slot)
     if task is None:
         return SlotProgress(slot.name, SlotMark.WAITING, "new")
@@ -41,9 +41,9 @@ def why_unplaced(slot: SlotAccount) -> str:
 
 def _leading_task(slot: SlotAccount) -> Task | None:
     """Return the runnable task that shows the slot's progress: one of the current version, if there is any."""
-    current = [task for task in slot.runnable if task in slot.attempts]
+    current_tasks = [task for task in slot.runnable if task in slot.attempts]
     return max(
-        current or slot.runnable,
+        current_tasks or slot.runnable,
         key=lambda task: (task.desired_state, not has_ended(task), task.spec_version),
         default=None,
     )

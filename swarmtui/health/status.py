@@ -79,32 +79,33 @@ def service_status(
     service: Service, tasks: Collection[Task], down: Collection[str], halted: Collection[str] = ()
 ) -> ServiceStatus:
     """Count a service's tasks. See `count_replicas` for `down` and `halted`."""
-    own = [task for task in tasks if task.service_id == service.id]
-    counts = count_replicas(service, own, down, halted)
+    service_tasks = [task for task in tasks if task.service_id == service.id]
+    counts = count_replicas(service, service_tasks, down, halted)
     if service.is_job:
-        run = run_progress(service, own)
+        run = run_progress(service, service_tasks)
         return ServiceStatus(service.name, *counts, service.stopped, run.completed, describe_job(service, run))
-    return ServiceStatus(service.name, *counts, service.stopped, completed_slot_count(service, own))
+    return ServiceStatus(service.name, *counts, service.stopped, completed_slot_count(service, service_tasks))
 
 
 def quorum_from_status(status: ClusterStatus) -> quorum.QuorumState:
     counted = status.quorum
     has_candidate = any(node.state == "candidate" for node in status.nodes)
-    refuses = any(node.refuses_writes for node in status.nodes if node.name == status.leader)
+    refuses_writes = any(node.refuses_writes for node in status.nodes if node.name == status.leader)
     connectivity = connectivity_from_status(status)
     return quorum.QuorumState(
-        counted.voters, counted.reachable, counted.held, counted.known, has_candidate, refuses, connectivity
+        counted.voters, counted.reachable, counted.held, counted.known, has_candidate, refuses_writes, connectivity
     )
 
 
 def connectivity_from_status(status: ClusterStatus) -> Connectivity:
     """Return the voters to count on. One that the leader misses without a cut, as on a lossy link, is left out."""
-    live = [node for node in status.nodes if node.role == "manager" and node.state in LIVE_MANAGER_STATES]
-    names, cuts = frozenset(node.name for node in live), frozenset(map(frozenset, status.cuts))
-    found = Connectivity(names, status.quorum.needed, cuts, status.leader or "")
-    uncut = found.reached_by(found.leader)
+    live_managers = [node for node in status.nodes if node.role == "manager" and node.state in LIVE_MANAGER_STATES]
+    names, cuts = frozenset(node.name for node in live_managers), frozenset(map(frozenset, status.cuts))
+    connectivity = Connectivity(names, status.quorum.needed, cuts, status.leader or "")
+    uncut_voters = connectivity.reached_by(connectivity.leader)
     # The status says only how many the leader misses. Those that ask for votes have not heard from it.
     suspects = sorted(
-        (node for node in live if node.name in uncut - {found.leader}), key=lambda node: node.state != "candidate"
+        (node for node in live_managers if node.name in uncut_voters - {connectivity.leader}),
+        key=lambda node: node.state != "candidate",
     )
-    return found.without([node.name for node in suspects[: max(0, len(uncut) - status.quorum.reachable)]])
+    return connectivity.without([node.name for node in suspects[: max(0, len(uncut_voters) - status.quorum.reachable)]])

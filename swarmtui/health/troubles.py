@@ -75,8 +75,10 @@ def diagnose_service(service: Service, tasks: Sequence[Task], convergence: Conve
     if loop is not None and loop.last.failed:
         kind = TroubleKind.CRASHING if loop.last.ran else TroubleKind.NOT_STARTING
         return Trouble(name, kind, f"{name} is {loop.text(now)}", failure_hint(service, convergence.accounts))
-    if sick := _find_unhealthy_task(convergence.accounts):
-        return Trouble(name, TroubleKind.UNHEALTHY, f"{name} is {sick.status.error}", f"see: swarmtui logs {name}")
+    if unhealthy_task := _find_unhealthy_task(convergence.accounts):
+        return Trouble(
+            name, TroubleKind.UNHEALTHY, f"{name} is {unhealthy_task.status.error}", f"see: swarmtui logs {name}"
+        )
     if convergence.stuck:
         return Trouble(
             name, TroubleKind.STUCK, f"{name}: {'; '.join(convergence.stuck)}", stuck_advice(service, convergence)
@@ -86,11 +88,11 @@ def diagnose_service(service: Service, tasks: Sequence[Task], convergence: Conve
         if list_exits(convergence.accounts):
             advice = failure_hint(service, convergence.accounts)
         return Trouble(name, TroubleKind.FAILED, f"{name}: {convergence.failure_summary}", advice)
-    if paused := [task for task in tasks if is_paused(task)]:
+    if paused_tasks := [task for task in tasks if is_paused(task)]:
         text = (
             f"{name} is paused"
-            if len(paused) >= convergence.wanted
-            else f"{name}: {len(paused)} of {convergence.wanted} paused"
+            if len(paused_tasks) >= convergence.wanted
+            else f"{name}: {len(paused_tasks)} of {convergence.wanted} paused"
         )
         return Trouble(name, TroubleKind.TASK_PAUSED, text, f"resume it with: swarmtui resume {name}")
     return None
@@ -123,12 +125,12 @@ def paused_update_trouble(service: Service, message: str, convergence: Convergen
 def paused_update_advice(service: Service, convergence: Convergence) -> str:
     name = service.name
     has_new_version = service.previous_spec is not None and not service.restarted
-    back = f"roll back with: swarmtui service rollback {name}, or " if has_new_version else ""
+    rollback_advice = f"roll back with: swarmtui service rollback {name}, or " if has_new_version else ""
     if convergence.failures or service.spec.task_template.restart_policy.condition is RestartCondition.NONE:
         # On Docker, resuming replaces only outdated tasks, so it would not retry the failed ones.
         hint = failure_hint(service, convergence.accounts)
-        return f"{hint}; {back}try again with: swarmtui service update --force {name}"
-    return f"{back}resume with: swarmtui service update {name}"
+        return f"{hint}; {rollback_advice}try again with: swarmtui service update --force {name}"
+    return f"{rollback_advice}resume with: swarmtui service update {name}"
 
 
 def find_rollback_since(service: Service, since: float) -> Trouble | None:
@@ -144,8 +146,8 @@ def explain_delay(service: Service, convergence: Convergence) -> str:
     """Explain why some of a service's tasks are not running yet. Return "" if nothing has gone wrong."""
     update = current_update(service)
     since = update.started_at if update is not None else 0.0  # ignore failures from before this update
-    lacking = [slot for slot in convergence.accounts if not slot.is_updated or slot.streak is not None]
-    exits = [task_exit for task_exit in list_exits(lacking) if task_exit.at >= since]
+    unfinished_slots = [slot for slot in convergence.accounts if not slot.is_updated or slot.streak is not None]
+    exits = [task_exit for task_exit in list_exits(unfinished_slots) if task_exit.at >= since]
     reasons = list(convergence.stuck)
     if exits:
         reasons.append(exits[-1].why or "exited with code 0")
@@ -162,9 +164,9 @@ def port_troubles(report: HostReport, services: Iterable[Service]) -> list[Troub
     published = ((service.name, port) for service in services for port in service.spec.endpoint_spec.ports)
     forwarded = {(name, port.published_port) for name, port in published if port.protocol == "tcp"}
     return [
-        Trouble(one.service, TroubleKind.UNREACHABLE, port_trouble_text(one), "free it, or publish another one")
-        for one in report.published
-        if one.trouble and not one.listening and (one.service, one.port) in forwarded
+        Trouble(port.service, TroubleKind.UNREACHABLE, port_trouble_text(port), "free it, or publish another one")
+        for port in report.published
+        if port.trouble and not port.listening and (port.service, port.port) in forwarded
     ]
 
 

@@ -41,10 +41,12 @@ class ServiceVerdict(Struct, frozen=True):
     @property
     def has_ended(self) -> bool:
         """Whether all its tasks have ended for good, or some have failed for good and the rest just go on."""
-        slots = self.convergence
-        if self.service.schedule or not slots.ended:
+        convergence = self.convergence
+        if self.service.schedule or not convergence.ended:
             return False
-        return slots.ended >= slots.wanted or (slots.is_over and bool(slots.failures) and not self.service.is_job)
+        return convergence.ended >= convergence.wanted or (
+            convergence.is_over and bool(convergence.failures) and not self.service.is_job
+        )
 
     @property
     def has_completed(self) -> bool:
@@ -77,10 +79,12 @@ def judge_service(
 
     `off` has the IDs of the nodes that do not run, and `frozen` those of the tasks that another program has paused.
     """
-    own = [task for task in tasks if task.service_id == service.id]
-    convergence = compute_convergence(service, own, nodes, off)
-    own = [task for task in own if task.node_id not in off or task.status.state.is_terminal]
-    return ServiceVerdict(service, own, nodes, convergence, [task for task in own if task.id in frozen])
+    service_tasks = [task for task in tasks if task.service_id == service.id]
+    convergence = compute_convergence(service, service_tasks, nodes, off)
+    service_tasks = [task for task in service_tasks if task.node_id not in off or task.status.state.is_terminal]
+    return ServiceVerdict(
+        service, service_tasks, nodes, convergence, [task for task in service_tasks if task.id in frozen]
+    )
 
 
 def judge_services(services: Iterable[Service], tasks: Iterable[Task], nodes: Sequence[Node]) -> list[ServiceVerdict]:
