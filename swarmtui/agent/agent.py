@@ -132,20 +132,20 @@ class Agent:
     async def signal_task(self, task_id: str, action: str) -> str:
         """Apply a `TaskAction` to a running task. Return an error message, or "" on success."""
         try:
-            wanted = TaskAction(action)
+            task_action = TaskAction(action)
         except ValueError:
             return f"unknown action {action!r}: expected one of {', '.join(TaskAction)}"
         runner = self._runners.get(task_id)
         if runner is None:
             return f"task {task_id} is not running on {self._node.name}"
         try:
-            await runner.apply_action(wanted)
+            await runner.apply_action(task_action)
         except TaskFailed as error:
             return str(error)
         name = self._display_name(runner.task)
         text = f"{action} {name} on {self._node.name}, as requested"
-        self._narrate("fault", text, object=task_id, data={"signal": wanted.value, "task": name})
-        if wanted in (TaskAction.PAUSE, TaskAction.RESUME) and self._leader_session.is_open:
+        self._narrate("fault", text, object=task_id, data={"signal": task_action.value, "task": name})
+        if task_action in (TaskAction.PAUSE, TaskAction.RESUME) and self._leader_session.is_open:
             with trio.move_on_after(LAST_REPORT_S):  # so that the caller's next read shows the change
                 await self._leader_session.wait_until_acknowledged()
         return ""
@@ -159,10 +159,12 @@ class Agent:
         if container:
             return TaskSurroundings(engine=engine, container=container)
         try:
-            found = await self._launcher.enter(task_id, attach)
+            process = await self._launcher.enter(task_id, attach)
         except (LauncherRefused, LauncherLost):
             return TaskSurroundings(refused=f"{self._display_name(runner.task)} is not running")
-        return TaskSurroundings(found.environment, found.directory, found.socket, found.is_terminal, found.reads)
+        return TaskSurroundings(
+            process.environment, process.directory, process.socket, process.is_terminal, process.reads
+        )
 
     @property
     def has_unreported_statuses(self) -> bool:
@@ -182,10 +184,12 @@ class Agent:
         if runner is not None and runner.status.state >= TaskState.STARTING and directory.is_output_deleted:
             return _yield_once(OutputLines(task_id, (), "its output was deleted; restart the task to get new output"))
 
-        def failure() -> str:
+        def output_failure() -> str:
             return "" if self._launcher is None else self._launcher.output_failure(task_id)
 
-        return read_output(task_id, directory.output, tail, follow, lambda: task_id in self._runners, since, failure)
+        return read_output(
+            task_id, directory.output, tail, follow, lambda: task_id in self._runners, since, output_failure
+        )
 
     # ---- running ----
 
@@ -249,10 +253,11 @@ class Agent:
                 self._reports.put(task_id, failed)
 
     async def _kill_leftovers(self) -> None:
-        killed = await kill_marked(self._cluster_id, self._node.id)
-        if killed:
+        killed_pids = await kill_marked(self._cluster_id, self._node.id)
+        if killed_pids:
             self._log_cleanup(
-                f"killed {len(killed)} process{'' if len(killed) == 1 else 'es'} left by earlier tasks", killed
+                f"killed {len(killed_pids)} process{'' if len(killed_pids) == 1 else 'es'} left by earlier tasks",
+                killed_pids,
             )
 
     def _log_cleanup(self, text: str, pids: Sequence[int] = ()) -> None:
@@ -310,11 +315,11 @@ class Agent:
     def _apply_task(self, task: Task) -> None:
         """Start a newly assigned task, or pass the desired state on to the task's runner."""
         runner = self._runners.get(task.id)
-        known = self._reports.statuses.get(task.id)
+        reported_status = self._reports.statuses.get(task.id)
         if runner is not None:
             runner.set_desired_state(task.desired_state)
-        elif known is not None:
-            if known.state > task.status.state:
+        elif reported_status is not None:
+            if reported_status.state > task.status.state:
                 self._reports.resend(task.id)
         elif task.status.state.is_terminal or self._stopping:
             return
@@ -373,11 +378,11 @@ class Agent:
     # ---- reports ----
 
     def _report(self, task: Task, status: TaskStatus) -> None:
-        before = self._reports.statuses.get(task.id, status)
+        previous = self._reports.statuses.get(task.id, status)
         self._reports.put(task.id, status)
         self._leader_session.wake()
-        is_amended = (status.passed_monitor, status.paused_at) != (before.passed_monitor, before.paused_at)
-        is_amended |= status.passed_trial != before.passed_trial
+        is_amended = (status.passed_monitor, status.paused_at) != (previous.passed_monitor, previous.paused_at)
+        is_amended |= status.passed_trial != previous.passed_trial
         is_amended |= status.cause == TaskCause.NODE_STOPPING
         if status.state is TaskState.READY and status.error:
             self._narrate("task", f"{self._display_name(task)} on {self._node.name} {status.error}", object=task.id)
@@ -416,10 +421,10 @@ def _new_status(state: TaskState, error: str) -> TaskStatus:
     return TaskStatus(state, time.time(), MESSAGES[state], error)
 
 
-def _mark_failed_by_restart(before: TaskStatus) -> TaskStatus:
-    now = max(time.time(), before.timestamp)
+def _mark_failed_by_restart(previous: TaskStatus) -> TaskStatus:
+    now = max(time.time(), previous.timestamp)
     return attrs.evolve(
-        before,
+        previous,
         state=TaskState.FAILED,
         timestamp=now,
         message=MESSAGES[TaskState.FAILED],

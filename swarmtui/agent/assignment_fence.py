@@ -52,10 +52,10 @@ class AssignmentFence:
         self.changed = trio.Event()
         await self._write_if_newer(lambda: (self.term, self.index))
 
-    async def _write_if_newer(self, highest: Callable[[], tuple[int, int]]) -> None:
+    async def _write_if_newer(self, get_position: Callable[[], tuple[int, int]]) -> None:
         """Save the term and index. The lock keeps an older write from finishing after a newer one."""
         async with self._lock:
-            position = highest()
+            position = get_position()
             if position <= self._written:
                 return
             with trio.CancelScope(shield=True):

@@ -50,9 +50,9 @@ class StatusReports:
         """Return the serial number and statuses of the next report, or None if nothing can be sent now."""
         if not self.can_send:
             return None
-        chosen = list(self._unsent)[:STATUSES_PER_REPORT_MAX]
-        batch = {task_id: self.statuses[task_id] for task_id in chosen}
-        for task_id in chosen:
+        task_ids = list(self._unsent)[:STATUSES_PER_REPORT_MAX]
+        batch = {task_id: self.statuses[task_id] for task_id in task_ids}
+        for task_id in task_ids:
             del self._unsent[task_id]
         self._serial += 1
         self._in_flight[self._serial] = _SentReport(now, batch)

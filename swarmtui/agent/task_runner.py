@@ -188,9 +188,9 @@ class TaskRunner:
         self.status = attrs.evolve(self.status, port=self._workload.port, ports=self._workload.ports)
         if self.task.spec.container_spec.post_start:
             self._set_state(TaskState.STARTING, "runs its post_start hook")
-        ended = await self._wait_for_exit(self._workload, pid)
+        outcome = await self._wait_for_exit(self._workload, pid)
         self.status = attrs.evolve(self.status, container_id=self.engine_and_container_id[1])
-        await self._finish_with_exit(ended)
+        await self._finish_with_exit(outcome)
 
     async def _report_start_and_check_health(self, workload: Workload, pid: int) -> None:
         await workload.wait_until_started()
@@ -229,10 +229,10 @@ class TaskRunner:
                 nursery.start_soon(self._report_after_monitor_period)
             if self.task.on_trial:
                 nursery.start_soon(self._report_after_trial)
-            ended = await workload.wait()
+            outcome = await workload.wait()
             self._nursery = None
             nursery.cancel_scope.cancel()
-        return ended
+        return outcome
 
     async def _stop_when_requested(self, workload: Workload) -> None:
         await self._wait_until(self._should_stop)
@@ -355,7 +355,7 @@ class TaskRunner:
         """Fetch the secrets and prepare the task. Return None if the task is shut down in the meantime."""
         addresses = self._addresses()
         workload: Workload | None = None
-        rejected: TaskRejected | None = None
+        rejection: TaskRejected | None = None
 
         async def cancel_on_shutdown(scope: trio.CancelScope) -> None:
             await self._wait_until(self._should_stop)
@@ -368,33 +368,33 @@ class TaskRunner:
                     await self._secrets.install(self.task)
                 workload = await self._executor.prepare(self.task, addresses, self._on_progress)
             except TaskRejected as error:
-                rejected = error
+                rejection = error
             nursery.cancel_scope.cancel()
-        if workload is None and rejected is not None:
-            raise rejected
+        if workload is None and rejection is not None:
+            raise rejection
         return workload
 
     # ---- states ----
 
-    async def _finish_with_exit(self, ended: Exit) -> None:
-        if ended.lost:
-            await self._finish(TaskState.FAILED, error=ended.error)
+    async def _finish_with_exit(self, outcome: Exit) -> None:
+        if outcome.lost:
+            await self._finish(TaskState.FAILED, error=outcome.error)
         elif self._unhealthy:  # even if a rollback has asked it to stop since
             error = f"{UNHEALTHY}{self._unhealthy}"
-            await self._finish(TaskState.FAILED, exit_code=ended.code, error=error, cause=TaskCause.CHECK_FAILED)
-        elif self._should_stop() and (ended.reason or ended.exceeded_limit):
-            await self._finish_as_reported(TaskState.SHUTDOWN, ended)
+            await self._finish(TaskState.FAILED, exit_code=outcome.code, error=error, cause=TaskCause.CHECK_FAILED)
+        elif self._should_stop() and (outcome.reason or outcome.exceeded_limit):
+            await self._finish_as_reported(TaskState.SHUTDOWN, outcome)
         elif self._should_stop() and self.status.cause == TaskCause.CHECK_FAILED:
             error = self.status.error
-            await self._finish(TaskState.SHUTDOWN, exit_code=ended.code, error=error, cause=TaskCause.CHECK_FAILED)
+            await self._finish(TaskState.SHUTDOWN, exit_code=outcome.code, error=error, cause=TaskCause.CHECK_FAILED)
         elif self._should_stop():
-            await self._finish(TaskState.SHUTDOWN, exit_code=ended.code)
+            await self._finish(TaskState.SHUTDOWN, exit_code=outcome.code)
         else:
-            await self._finish_as_reported(TaskState.COMPLETE if ended.code == 0 else TaskState.FAILED, ended)
+            await self._finish_as_reported(TaskState.COMPLETE if outcome.code == 0 else TaskState.FAILED, outcome)
 
-    async def _finish_as_reported(self, state: TaskState, ended: Exit) -> None:
-        cause, detail = (TaskCause.EXITED, ended.detail) if ended.is_non_zero else (TaskCause.NONE, "")
-        await self._finish(state, exit_code=ended.code, error=ended.error, cause=cause, detail=detail)
+    async def _finish_as_reported(self, state: TaskState, outcome: Exit) -> None:
+        cause, detail = (TaskCause.EXITED, outcome.detail) if outcome.is_non_zero else (TaskCause.NONE, "")
+        await self._finish(state, exit_code=outcome.code, error=outcome.error, cause=cause, detail=detail)
 
     async def _finish(
         self,
@@ -408,7 +408,7 @@ class TaskRunner:
     ) -> None:
         """Enter a terminal state. It is saved before it is reported, so that a restarted node cannot contradict it."""
         healthy_to = self._last_passed_at if self._unhealthy else trio.current_time()
-        ended = attrs.evolve(
+        final_status = attrs.evolve(
             self.status,
             state=state,
             timestamp=time.time(),
@@ -425,9 +425,9 @@ class TaskRunner:
         with trio.CancelScope(shield=True):
             if self._secrets is not None:
                 await self._secrets.remove(self.task)
-            await self._persist(self.task, ended)
-        self.status = ended
-        self._report(self.task, ended)
+            await self._persist(self.task, final_status)
+        self.status = final_status
+        self._report(self.task, final_status)
 
     def _mask_secrets(self, text: str) -> str:
         return self._secrets.mask(self.task, text) if self._secrets is not None else text

@@ -46,7 +46,7 @@ class TaskSecrets:
         lines |= {one_line(line).strip() for line in lines}  # as the launcher reports them
         try:
             directory = TaskDirectory(self._tasks, task.id)
-            self._lines[task.id] = [one for one in lines if len(one) >= MASKED_LENGTH_MIN]
+            self._lines[task.id] = [line for line in lines if len(line) >= MASKED_LENGTH_MIN]
             await run_in_thread(directory.make)
             await run_in_thread(write_files, directory.path / SECRETS_NAME, files)
         except (OSError, ValueError) as error:

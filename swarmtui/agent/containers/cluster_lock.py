@@ -39,14 +39,18 @@ async def address_lock(env: TaskEnvironment, use: AddressUse) -> AsyncIterator[N
     """
     parent = env.state_directory / ADDRESS_LOCKS_NAME
     parent.mkdir(exist_ok=True)
-    for one in AddressUse:
-        (parent / one).mkdir(exist_ok=True)
+    for any_use in AddressUse:
+        (parent / any_use).mkdir(exist_ok=True)
     (other_use,) = set(AddressUse) - {use}
-    with _opened(parent / use) as own:
-        with trio.move_on_after(ADDRESS_WAIT_S), _opened(parent) as turn, _opened(parent / other_use) as other:
-            await _lock(turn, fcntl.LOCK_EX)
-            await _lock(other, fcntl.LOCK_EX)
-            await _lock(own, fcntl.LOCK_SH)
+    with _opened(parent / use) as use_lock:
+        with (
+            trio.move_on_after(ADDRESS_WAIT_S),
+            _opened(parent) as turn_lock,
+            _opened(parent / other_use) as other_use_lock,
+        ):
+            await _lock(turn_lock, fcntl.LOCK_EX)
+            await _lock(other_use_lock, fcntl.LOCK_EX)
+            await _lock(use_lock, fcntl.LOCK_SH)
         yield
 
 

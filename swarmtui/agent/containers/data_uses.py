@@ -92,10 +92,10 @@ async def find_data_uses(
     others = [one for one in containers if _labels(one).get(CLUSTER) != env.manifest.id and _writable_mounts(one)]
     if not others:
         return []
-    wanted = [await _locate(engine, mount, image, env) for mount, image in mounts]
-    volumes = await engine.list_volumes({}) if any(one.place.path for one in wanted) else []
-    devices = {one["Name"]: volume_bind_source(one["Driver"], one.get("Options") or {}) for one in volumes}
-    overlaps = await run_in_thread(lambda: list(_find_overlaps(wanted, others, devices, env, shared)))
+    own_mounts = [await _locate(engine, mount, image, env) for mount, image in mounts]
+    volumes = await engine.list_volumes({}) if any(own_mount.place.path for own_mount in own_mounts) else []
+    devices = {volume["Name"]: volume_bind_source(volume["Driver"], volume.get("Options") or {}) for volume in volumes}
+    overlaps = await run_in_thread(lambda: list(_find_overlaps(own_mounts, others, devices, env, shared)))
     return [await _describe_use(engine, overlap) for overlap in overlaps]
 
 
@@ -127,7 +127,7 @@ async def _locate(engine: Engine, mount: Mount, image: str, env: TaskEnvironment
 
 
 def _find_overlaps(
-    wanted: Sequence[_Wanted],
+    own_mounts: Sequence[_Wanted],
     containers: Sequence[Json],
     devices: Mapping[str, str],
     env: TaskEnvironment,
@@ -136,44 +136,48 @@ def _find_overlaps(
     """Yield each overlap that is not known to be harmless. Git is asked only then, and once for each directory."""
     repository_of = cache(_repository)
     is_shared = cache(partial(is_shared_directory, env, shared))
-    ours = _read_run({**run_labels(env.manifest, env.state_directory), CLUSTER: env.manifest.id})
-    own_paths = [str(own.place.path) for own in wanted if own.place.path]
+    our_run = _read_run({**run_labels(env.manifest, env.state_directory), CLUSTER: env.manifest.id})
+    own_paths = [str(own_mount.place.path) for own_mount in own_mounts if own_mount.place.path]
     for container in containers:
-        theirs = _read_run(_labels(container))
+        other_run = _read_run(_labels(container))
         places = {
             mount["Destination"]: _place_of(container, mount, devices, own_paths)
             for mount in _writable_mounts(container)
         }
-        for own, (target, place) in product(wanted, places.items()):
-            if not own.place.overlaps(place) or {own.mount.source, own.place.volume} & {*shared.allowed}:
+        for own_mount, (target, place) in product(own_mounts, places.items()):
+            if not own_mount.place.overlaps(place) or {own_mount.mount.source, own_mount.place.volume} & {
+                *shared.allowed
+            }:
                 continue
             # A mount of a whole project contains its data directories, but is not how a database gets them.
-            paths = sorted(filter(None, (own.place.path, place.path)))
-            if own.place.path and any(is_shared(path, theirs.directory) for path in (own.place.path, paths[0])):
+            paths = sorted(filter(None, (own_mount.place.path, place.path)))
+            if own_mount.place.path and any(
+                is_shared(path, other_run.directory) for path in (own_mount.place.path, paths[0])
+            ):
                 continue
-            relation = relation_between(ours, theirs)
+            relation = relation_between(our_run, other_run)
             if relation is Relation.UNRELATED:
-                runs = [attrs.evolve(run, repository=repository_of(run.directory)) for run in (ours, theirs)]
+                runs = [attrs.evolve(run, repository=repository_of(run.directory)) for run in (our_run, other_run)]
                 relation = relation_between(*runs)
-            yield _Overlap(own, container, target, theirs, relation, max(paths, default=None))
+            yield _Overlap(own_mount, container, target, other_run, relation, max(paths, default=None))
 
 
 async def _describe_use(engine: Engine, overlap: _Overlap) -> DataUse:
-    own = overlap.own
+    own_mount = overlap.own
     container = overlap.container
-    ours = await read_mount_point(engine, own.image, own.mount.target)
-    theirs = await read_mount_point(engine, container["ImageID"], overlap.target)
-    files = overlap.directory or await find_volume_files(engine, own.place.volume)
+    our_point = await read_mount_point(engine, own_mount.image, own_mount.mount.target)
+    other_point = await read_mount_point(engine, container["ImageID"], overlap.target)
+    files = overlap.directory or await find_volume_files(engine, own_mount.place.volume)
     return DataUse(
-        data=f"volume {own.place.volume}" if own.place.volume else f"directory {own.place.path}",
-        key=own.mount.source,
+        data=f"volume {own_mount.place.volume}" if own_mount.place.volume else f"directory {own_mount.place.path}",
+        key=own_mount.mount.source,
         container=container["Names"][0].lstrip("/"),
         run=overlap.run,
         relation=overlap.relation,
         is_running=_may_write(container),
         is_one_off=_labels(container).get(COMPOSE_ONE_OFF) == "True",
-        database_sign=await run_in_thread(find_database_sign, (ours, theirs), files),
-        is_composes_volume=own.is_composes_volume,
+        database_sign=await run_in_thread(find_database_sign, (our_point, other_point), files),
+        is_composes_volume=own_mount.is_composes_volume,
     )
 
 

@@ -40,8 +40,8 @@ class NamedEndpoint(Struct, frozen=True):
 
     def without_names(self, container_name: str) -> Json:
         """Return the settings with links by which the container, and no other, finds itself under those names."""
-        own = [f"{container_name}:{name}" for name in self.names if not name.startswith(TASKS_PREFIX)]
-        return {**self.settings, "Links": [*self.settings.get("Links", ()), *own]}
+        own_links = [f"{container_name}:{name}" for name in self.names if not name.startswith(TASKS_PREFIX)]
+        return {**self.settings, "Links": [*self.settings.get("Links", ()), *own_links]}
 
     def has_names(self, inspected: Json) -> bool:
         # The last name starts with `tasks.`, so it is not the host name, which an engine adds to the aliases.
@@ -51,8 +51,8 @@ class NamedEndpoint(Struct, frozen=True):
 def with_same_addresses(settings: Json, inspected: Json) -> Json:
     """Return an endpoint's settings with the addresses that it has now. Peers have cached its MAC address too."""
     addresses = {"IPv4Address": inspected.get("IPAddress"), "IPv6Address": inspected.get("GlobalIPv6Address")}
-    wanted = {**settings.get("IPAMConfig", {}), **without_empty_values(addresses)}
-    return {**settings, **without_empty_values({"IPAMConfig": wanted, "MacAddress": inspected.get("MacAddress")})}
+    ipam_config = {**settings.get("IPAMConfig", {}), **without_empty_values(addresses)}
+    return {**settings, **without_empty_values({"IPAMConfig": ipam_config, "MacAddress": inspected.get("MacAddress")})}
 
 
 def starts_with_names(plan: ContainerPlan) -> bool:
@@ -76,8 +76,8 @@ class Discovery:
         """Start the container while no other is being reconnected. Raises EngineAway, EngineRefused and OSError."""
         async with self._lock:
             if self._was_reconnected:  # The engine has restarted, and others may have the addresses that it asked for.
-                now = await self._inspect_networks(container)
-                await self._reconnect(container, list(self._endpoints), now, keeps_addresses=False)
+                connected = await self._inspect_networks(container)
+                await self._reconnect(container, list(self._endpoints), connected, keeps_addresses=False)
                 self._was_reconnected, self._is_settled = False, True
         async with address_lock(self._env, AddressUse.TAKE):
             await self._engine.start(container)
@@ -105,33 +105,35 @@ class Discovery:
             if had_names and len(await self._engine.list_containers(labels, status=["running"])) > 1:
                 await trio.sleep(CALLERS_WAIT_S)
 
-    async def _set_names(self, container: str, is_wanted: bool) -> None:
-        if not self._endpoints or (self._is_settled and is_wanted == self._is_wanted):
+    async def _set_names(self, container: str, should_have_names: bool) -> None:
+        if not self._endpoints or (self._is_settled and should_have_names == self._is_wanted):
             return
-        self._is_wanted, self._is_settled = is_wanted, False
+        self._is_wanted, self._is_settled = should_have_names, False
         async with address_lock(self._env, AddressUse.KEEP):
-            now = await self._inspect_networks(container)
-            due = [
+            connected = await self._inspect_networks(container)
+            outdated_networks = [
                 network
                 for network, endpoint in self._endpoints.items()
-                if network not in now or endpoint.has_names(now[network]) != is_wanted
+                if network not in connected or endpoint.has_names(connected[network]) != should_have_names
             ]
             self._was_reconnected = True
-            await self._reconnect(container, due, now, keeps_addresses=True)
+            await self._reconnect(container, outdated_networks, connected, keeps_addresses=True)
         self._is_settled = True
 
     async def _inspect_networks(self, container: str) -> Json:
         return (await self._engine.inspect(container))["NetworkSettings"]["Networks"] or {}
 
-    async def _reconnect(self, container: str, networks: Sequence[str], now: Json, *, keeps_addresses: bool) -> None:
+    async def _reconnect(
+        self, container: str, networks: Sequence[str], connected: Json, *, keeps_addresses: bool
+    ) -> None:
         for network in networks:
             endpoint = self._endpoints[network]
             settings = endpoint.with_names() if self._is_wanted else endpoint.without_names(self._plan.name)
-            same = with_same_addresses(settings, now.get(network, {})) if keeps_addresses else settings
+            same = with_same_addresses(settings, connected.get(network, {})) if keeps_addresses else settings
             # A cancellation between the two requests would leave the container without this network.
             with trio.move_on_after(RECONNECT_LIMIT_S) as limit:
                 limit.shield = True
-                if network in now:
+                if network in connected:
                     await self._engine.disconnect_network(network, container)
                 try:
                     await self._engine.connect_network(network, container, same)

@@ -50,7 +50,7 @@ class ContainerExecutor:
     async def prepare(self, task: Task, addresses: Mapping[str, str], on_progress: OnProgress) -> ContainerWorkload:
         engine = self._find_engine()
         check = self._expand_health_check(task)
-        declared, task = task.spec.container_spec, with_expanded_mounts(task, self._env)
+        declared_spec, task = task.spec.container_spec, with_expanded_mounts(task, self._env)
         directory = TaskDirectory(self._tasks, task.id)
         try:
             output = await run_in_thread(directory.make_with_output)
@@ -77,7 +77,7 @@ class ContainerExecutor:
             ports,
             merge_health_checks(check, _image_health_check(image)),
             image_id,
-            writable_volumes(declared, config),
+            writable_volumes(declared_spec, config),
             output,
         )
         return ContainerWorkload(plan, engine, self._launcher, self._env, on_progress, release, self._stopped)
@@ -122,16 +122,16 @@ class ContainerExecutor:
 
     def _choose_ports(self, task: Task) -> tuple[PortConfig, ...]:
         """Allocate a local port for each container port that receives forwarded connections."""
-        found: dict[int, PortConfig] = {}
+        bindings: dict[int, PortConfig] = {}
         try:
             for port in task.ports:
-                if port.publish_mode is not PublishMode.HOST and port.target_port not in found:
-                    number = self._ports.allocate(f"{task.id}{len(found)}", 0 if found else task.port_hint)
-                    found[port.target_port] = PortConfig(number, port.target_port, publish_mode=PublishMode.HOST)
+                if port.publish_mode is not PublishMode.HOST and port.target_port not in bindings:
+                    number = self._ports.allocate(f"{task.id}{len(bindings)}", 0 if bindings else task.port_hint)
+                    bindings[port.target_port] = PortConfig(number, port.target_port, publish_mode=PublishMode.HOST)
         except BaseException:
-            self._release_ports(found.values())
+            self._release_ports(bindings.values())
             raise
-        return tuple(found.values())
+        return tuple(bindings.values())
 
     def _release_ports(self, ports: Iterable[PortConfig]) -> None:
         for port in ports:
@@ -175,8 +175,8 @@ async def _ensure_image(
     except EngineRefused as error:
         raise TaskRejected(f"the engine rejected image {name!r}: {error}") from None
     if spec.pull_policy == "never":
-        wanted = f"{name} for {spec.platform}" if spec.platform else name
-        raise TaskRejected(f"image {wanted} not found, and pull_policy is never")
+        description = f"{name} for {spec.platform}" if spec.platform else name
+        raise TaskRejected(f"image {description} not found, and pull_policy is never")
     login = await run_in_thread(read_registry_login, name, environment)
     try:
         progress = PullProgress(name)

@@ -89,13 +89,13 @@ def _directories_to_hide(binds: Sequence[_Bind], targets: Sequence[PurePosixPath
     hidden = {}
     for bind in binds:
         source = Path(os.path.realpath(bind.source))
-        inner = [target for target in targets if bind.target in target.parents]
-        above = (parent / state_dir.name for parent in state_dir.parents)
-        for found in (state_dir, *above, *_find_state_directories(source, state_dir.name)):
-            directory = Path(os.path.realpath(found))
+        inner_targets = [target for target in targets if bind.target in target.parents]
+        outer_state_dirs = (parent / state_dir.name for parent in state_dir.parents)
+        for candidate in (state_dir, *outer_state_dirs, *_find_state_directories(source, state_dir.name)):
+            directory = Path(os.path.realpath(candidate))
             if source in directory.parents and _is_exposed(directory, bind):
                 target = bind.target / directory.relative_to(source)
-                if not any(target.is_relative_to(other) for other in inner):
+                if not any(target.is_relative_to(other) for other in inner_targets):
                     hidden[str(target)] = str(directory)
     return hidden
 
@@ -114,9 +114,9 @@ def _find_state_directories(source: Path, name: str) -> Iterator[Path]:
     """
     if Path(os.path.expanduser("~")).is_relative_to(source):
         return
-    waiting, entries_left = deque([(source, 0)]), SEARCH_ENTRIES_MAX
-    while waiting:
-        directory, depth = waiting.popleft()
+    queue, entries_left = deque([(source, 0)]), SEARCH_ENTRIES_MAX
+    while queue:
+        directory, depth = queue.popleft()
         if os.path.isdir(directory / name):
             yield directory / name
         if depth < SEARCH_DEPTH_MAX and entries_left:
@@ -124,7 +124,7 @@ def _find_state_directories(source: Path, name: str) -> Iterator[Path]:
                 for entry in islice(entries, entries_left):
                     entries_left -= 1
                     if entry.name not in (name, ".git", "node_modules") and entry.is_dir(follow_symlinks=False):
-                        waiting.append((Path(entry.path), depth + 1))
+                        queue.append((Path(entry.path), depth + 1))
 
 
 def _tmpfs_options(*, is_podman: bool) -> str:

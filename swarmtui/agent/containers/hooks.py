@@ -19,12 +19,12 @@ async def run_hooks(engine: Engine, container: str, key: str, hooks: Iterable[Ho
     """Run `post_start` or `pre_stop` commands in the container. Raises EngineRefused and EngineAway."""
     for hook in hooks:
         settings = {"User": hook.user, "Privileged": hook.privileged, "WorkingDir": hook.dir, "Env": list(hook.env)}
-        program = await engine.create_exec(container, hook.command, settings)
+        exec_id = await engine.create_exec(container, hook.command, settings)
         with trio.move_on_after(HOOK_LIMIT_S) as limit:
-            last_line = await engine.run_exec(program)
+            last_line = await engine.run_exec(exec_id)
         if limit.cancelled_caught:
             raise EngineRefused(500, f"{key} hook {hook.command[0]} timed out after {HOOK_LIMIT_S:g} s")
-        if code := await engine.exec_exit_code(program):
+        if code := await engine.exec_exit_code(exec_id):
             text = f"{key} hook {hook.command[0]} exited with code {code}: {last_line}"
             raise EngineRefused(500, text.removesuffix(": "))
 

@@ -219,8 +219,8 @@ class ContainerWorkload:
         return state.get("ExitCode") not in KILLED_CODES and not await self._got_stop_signal(state)
 
     async def _got_stop_signal(self, state: dict[str, Any]) -> bool:
-        sent = await self._engine.received_signals(self._id, state.get("StartedAt", ""))
-        return signal_number(self._plan.config["StopSignal"]) in sent
+        sent_signals = await self._engine.received_signals(self._id, state.get("StartedAt", ""))
+        return signal_number(self._plan.config["StopSignal"]) in sent_signals
 
     async def _inspect_state(self) -> dict[str, Any] | None:
         """Return the container's `State` from the engine, or None if the container does not exist."""
@@ -252,10 +252,12 @@ class ContainerWorkload:
     # ---- running ----
 
     async def wait(self) -> Exit:
-        ended = Exit(137, reason=f"{self._plan.name} may still be running: the engine did not stop it; see: docker ps")
+        outcome = Exit(
+            137, reason=f"{self._plan.name} may still be running: the engine did not stop it; see: docker ps"
+        )
         try:
             with self._wait_scope:
-                ended = await self._wait_for_final_exit()
+                outcome = await self._wait_for_final_exit()
         finally:
             with trio.CancelScope(shield=True):
                 await self._close_streams()
@@ -263,7 +265,7 @@ class ContainerWorkload:
             last_line = await self._finish_output()
             await self._remove(may_keep=not self._lost)
         self._ended.set()
-        return attrs.evolve(ended, last_line=last_line)
+        return attrs.evolve(outcome, last_line=last_line)
 
     async def _wait_for_final_exit(self) -> Exit:
         """Wait until the container exits for good, following it across restarts and engine outages."""

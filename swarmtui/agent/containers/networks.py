@@ -72,12 +72,12 @@ class Networking(Struct, frozen=True):
             mount = {"Type": "bind", "Source": str(self.hosts.path), "Target": HOSTS}
             access = {"ReadOnly": True} if host_config.get("ReadonlyRootfs") else {}
             host_config["Mounts"] = [*host_config["Mounts"], {**mount, **access}]
-        first = {name: endpoint for name, endpoint in self.endpoints.items() if name == self.mode}
+        first_endpoint = {name: endpoint for name, endpoint in self.endpoints.items() if name == self.mode}
         return {
             **config,
-            **without_empty_values({"MacAddress": first.get(self.mode, {}).get("MacAddress")}),
+            **without_empty_values({"MacAddress": first_endpoint.get(self.mode, {}).get("MacAddress")}),
             "HostConfig": host_config,
-            "NetworkingConfig": {"EndpointsConfig": first},
+            "NetworkingConfig": {"EndpointsConfig": first_endpoint},
         }
 
     async def connect(self, engine: Engine, container: str) -> None:
@@ -94,8 +94,8 @@ class Networking(Struct, frozen=True):
         """Add the container's `hostname` to its hosts file. The engine chooses the addresses only when it starts."""
         if self.hosts is not None and self.hosts.own_name:
             with contextlib.suppress(EngineAway, EngineRefused):  # The wait for the container's exit reports these.
-                joined = ((await engine.inspect(container))["NetworkSettings"]["Networks"] or {}).values()
-                addresses = [one.get(key) for one in joined for key in ("IPAddress", "GlobalIPv6Address")]
+                endpoints = ((await engine.inspect(container))["NetworkSettings"]["Networks"] or {}).values()
+                addresses = [endpoint.get(key) for endpoint in endpoints for key in ("IPAddress", "GlobalIPv6Address")]
                 self.hosts.set_own_addresses([address for address in addresses if address])
 
     async def keep_hosts_updated(self, engine: Engine, container: str) -> None:
@@ -122,18 +122,20 @@ async def prepare_networking(
     endpoints, named, bridge = {}, {}, ""
     has_swarm_rules = not is_compose_container(plan.task.spec)
     async with cluster_lock(env):
-        for one in spec.attachments:
-            network = await ensure_network(engine, one.network, env.manifest, plan.stack, fix_subnet=has_swarm_rules)
-            name, settings = network["Name"], _endpoint_settings(one, plan)
+        for attachment in spec.attachments:
+            network = await ensure_network(
+                engine, attachment.network, env.manifest, plan.stack, fix_subnet=has_swarm_rules
+            )
+            name, settings = network["Name"], _endpoint_settings(attachment, plan)
             if as_service:
-                endpoint = _service_endpoint(one, plan, env)
+                endpoint = _service_endpoint(attachment, plan, env)
                 settings = endpoint.with_names()
-                if has_swarm_rules and await _can_reconnect(engine, network, one, plan):
+                if has_swarm_rules and await _can_reconnect(engine, network, attachment, plan):
                     named[name] = endpoint
                     settings = settings if starts_with_names(plan) else endpoint.without_names(plan.name)
             endpoints[name] = settings
             # Do not expose process tasks on an external network, unless it is the project's default network.
-            if not one.network.external or one.network.key == DEFAULT_NETWORK:
+            if not attachment.network.external or attachment.network.key == DEFAULT_NETWORK:
                 bridge = bridge or local_bridge_address(network)
         if bridge:
             _register_bridge(bridge, env.state_directory, plan.stack)
@@ -155,43 +157,53 @@ async def _external_networking(engine: Engine, plan: ContainerPlan) -> Networkin
     """Return settings that join only external networks. No cluster is running, so new ones would be left behind."""
     attachments = plan.task.spec.container_spec.attachments
     endpoints = {
-        network["Name"]: _endpoint_settings(one, plan)
-        for one in attachments
-        if (network := await find_network(engine, one.network, None, plan.stack))
+        network["Name"]: _endpoint_settings(attachment, plan)
+        for attachment in attachments
+        if (network := await find_network(engine, attachment.network, None, plan.stack))
     }
-    fallback = "none" if all(one.network.internal for one in attachments) else "default"
+    fallback = "none" if all(attachment.network.internal for attachment in attachments) else "default"
     return Networking(next(iter(endpoints), fallback), endpoints)
 
 
-def _endpoint_settings(one: NetworkAttachment, plan: ContainerPlan) -> dict[str, Any]:
+def _endpoint_settings(attachment: NetworkAttachment, plan: ContainerPlan) -> dict[str, Any]:
     links = list(plan.task.spec.container_spec.links)  # Links survive the replacement of their target container.
-    return without_empty_values({"Links": links, "DriverOpts": dict(one.driver_opts), "GwPriority": one.gw_priority})
+    return without_empty_values(
+        {"Links": links, "DriverOpts": dict(attachment.driver_opts), "GwPriority": attachment.gw_priority}
+    )
 
 
-def _service_endpoint(one: NetworkAttachment, plan: ContainerPlan, env: TaskEnvironment) -> NamedEndpoint:
+def _service_endpoint(attachment: NetworkAttachment, plan: ContainerPlan, env: TaskEnvironment) -> NamedEndpoint:
     task = plan.task
-    shared = dict.fromkeys((*service_aliases(plan.stack, task.service_name), *one.aliases))
+    service_names = dict.fromkeys((*service_aliases(plan.stack, task.service_name), *attachment.aliases))
     if not is_compose_container(task.spec):
-        shared |= dict.fromkeys([TASKS_PREFIX + name for name in shared])
-    own = plan.config["Labels"].get(ALIASES_LABEL, "").split()
+        service_names |= dict.fromkeys([TASKS_PREFIX + name for name in service_names])
+    container_names = plan.config["Labels"].get(ALIASES_LABEL, "").split()
     if task.slot and not plan.stack:
         # On an external network, the project's own name belongs to the development cluster's container.
-        project = "" if one.network.external else plan.config["Labels"].get(TESTED_PROJECT_LABEL, "")
-        own += [compose_container_name(task.service_name, task.slot, env.manifest, name) for name in ("", project)]
-    addresses = {"IPv4Address": one.ipv4_address, "IPv6Address": one.ipv6_address, "LinkLocalIPs": one.link_local_ips}
-    identity = {
-        "Aliases": [name for name in dict.fromkeys(own) if name not in shared],
-        "IPAMConfig": without_empty_values(addresses),
-        "MacAddress": one.mac_address,
+        project = "" if attachment.network.external else plan.config["Labels"].get(TESTED_PROJECT_LABEL, "")
+        container_names += [
+            compose_container_name(task.service_name, task.slot, env.manifest, name) for name in ("", project)
+        ]
+    addresses = {
+        "IPv4Address": attachment.ipv4_address,
+        "IPv6Address": attachment.ipv6_address,
+        "LinkLocalIPs": attachment.link_local_ips,
     }
-    return NamedEndpoint(_endpoint_settings(one, plan) | without_empty_values(identity), tuple(shared))
+    identity = {
+        "Aliases": [name for name in dict.fromkeys(container_names) if name not in service_names],
+        "IPAMConfig": without_empty_values(addresses),
+        "MacAddress": attachment.mac_address,
+    }
+    return NamedEndpoint(_endpoint_settings(attachment, plan) | without_empty_values(identity), tuple(service_names))
 
 
 def _register_bridge(bridge: str, directory: Path, stack: str) -> None:
     """Record the bridge's address in a file, so that the host process listens on it for process tasks."""
-    known = [str(one) for one in read_bridges(directory, stack)]
-    if bridge not in known:
-        replace_file(stack_file_path(directory, BRIDGE_NAME, stack), " ".join((*known, bridge)).encode(), durable=False)
+    bridges = [str(interface) for interface in read_bridges(directory, stack)]
+    if bridge not in bridges:
+        replace_file(
+            stack_file_path(directory, BRIDGE_NAME, stack), " ".join((*bridges, bridge)).encode(), durable=False
+        )
 
 
 async def _create_hosts_file(bridge: str, env: TaskEnvironment, plan: ContainerPlan) -> HostsFile:
@@ -215,9 +227,11 @@ async def _wait_for_peer(engine: Engine, service: str, cluster_id: str) -> Names
 
 
 async def _running_peers(engine: Engine, service: str, cluster_id: str) -> list[NamespaceOwner]:
-    listed = await engine.list_containers({CLUSTER: cluster_id, SERVICE: service}, status=("running", "paused"))
+    containers = await engine.list_containers({CLUSTER: cluster_id, SERVICE: service}, status=("running", "paused"))
     peers = []
-    for id in (one["Id"] for one in listed if one["Labels"].get(NODE)):  # Those of `swarmtui run` have no node label.
+    for id in (
+        one["Id"] for one in containers if one["Labels"].get(NODE)
+    ):  # Those of `swarmtui run` have no node label.
         try:
             peers.append(NamespaceOwner(service, cluster_id, id, (await engine.inspect(id))["State"]["StartedAt"]))
         except EngineRefused as error:

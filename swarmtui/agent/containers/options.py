@@ -65,12 +65,12 @@ def _needs_binds(mount: Mount, source: str) -> bool:
 
 
 async def _with_mounts(
-    engine: Engine, config: Mapping[str, Any], wanted: list[Json], mounts: tuple[Mount, ...]
+    engine: Engine, config: Mapping[str, Any], all_entries: list[Json], mounts: tuple[Mount, ...]
 ) -> Json:
     """Return `config` with the `wanted` mounts and the tmpfs mounts added, each to the right `HostConfig` field."""
     by_target = {mount.target: mount for mount in mounts}
     entries, binds = [], []
-    for entry in wanted:
+    for entry in all_entries:
         mount = by_target.get(entry["Target"])
         if mount is not None and _needs_binds(mount, entry["Source"]):
             if "VolumeOptions" in entry:
@@ -91,10 +91,10 @@ async def _with_mounts(
 async def _select_api_version(engine: Engine, spec: ContainerSpec) -> None:
     if "HostConfig.Annotations" in spec.engine_options:
         await engine.use_version(ANNOTATIONS_MINOR)  # As with Compose, an older engine ignores annotations.
-    if any(one.gw_priority for one in spec.networks):
+    if any(attachment.gw_priority for attachment in spec.networks):
         await engine.use_version(GW_PRIORITY_MINOR)
     for mount in spec.mounts:
-        needs = (
+        features = (
             ("type: image", IMAGE_MOUNT_MINOR, mount.type is MountType.IMAGE),
             ("volume.subpath", SUBPATH_MINOR, "VolumeOptions.Subpath" in mount.engine_options),
             (
@@ -103,7 +103,7 @@ async def _select_api_version(engine: Engine, spec: ContainerSpec) -> None:
                 "ReadOnlyForceRecursive" in mount.engine_options.get("BindOptions", ()),
             ),
         )
-        for key, minor, is_used in needs:
+        for key, minor, is_used in features:
             if is_used and not await engine.use_version(minor):
                 raise EngineRefused(
                     400, f"cannot mount {mount.target}: {key} needs an engine with API version 1.{minor}"
@@ -114,8 +114,10 @@ def with_proxies(env: Sequence[str], address: str, environment: Mapping[str, str
     """Add the proxy variables that config.json sets for this engine, as `docker run` does. Those in `env` win."""
     proxies = read_docker_config(environment).get("proxies")
     settings = proxies.get(docker_host(address), proxies.get("default")) if isinstance(proxies, dict) else None
-    entries, taken = list(env), {entry.partition("=")[0] for entry in env}
+    entries, defined_names = list(env), {entry.partition("=")[0] for entry in env}
     for kind in _PROXY_KINDS:
         if isinstance(settings, dict) and (value := settings.get(f"{kind}Proxy")):
-            entries += [f"{name}={value}" for name in (f"{kind.upper()}_PROXY", f"{kind}_proxy") if name not in taken]
+            entries += [
+                f"{name}={value}" for name in (f"{kind.upper()}_PROXY", f"{kind}_proxy") if name not in defined_names
+            ]
     return entries

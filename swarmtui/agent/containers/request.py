@@ -67,8 +67,8 @@ def make_config(
 
     bindings: dict[str, list[dict[str, str]]] = {}
     for port in (*ports, *(port for port in task.ports if port.publish_mode is PublishMode.HOST)):
-        place = {"HostIp": port.address or LOOPBACK, "HostPort": str(port.published_port)}
-        bindings.setdefault(f"{port.target_port}/{port.protocol}", []).append(place)
+        binding = {"HostIp": port.address or LOOPBACK, "HostPort": str(port.published_port)}
+        bindings.setdefault(f"{port.target_port}/{port.protocol}", []).append(binding)
     limits = task.spec.resources.limits
     mounts = [mount for mount in spec.mounts if mount.type is not MountType.TMPFS]
     config: dict[str, Any] = {

@@ -68,21 +68,32 @@ class StoppedContainers:
         if not may_reuse_container(plan.task):
             return plan, None
         settings, containers = self._reuse_settings(plan), await self._list_slot_containers(engine, plan.task)
-        kept = {one.stopped: one for one in self._started.values()}
-        last = kept.get(containers[0]["Id"]) if containers else None
-        reused = await _inspect_for_reuse(engine, last) if last and last.settings == settings else None
+        kept_by_id = {started.stopped: started for started in self._started.values()}
+        slot_container = kept_by_id.get(containers[0]["Id"]) if containers else None
+        reused = (
+            await _inspect_for_reuse(engine, slot_container)
+            if slot_container and slot_container.settings == settings
+            else None
+        )
         for container in containers[1:] if reused else containers:
             # Also remove a kept container that the user restarted with `docker start`: it belongs to no task.
-            if container["State"] == "exited" or container["Id"] in kept:
+            if container["State"] == "exited" or container["Id"] in kept_by_id:
                 await engine.remove(container["Id"])
-        if last and reused and last.stopped and last in self._started.values():  # It may have been taken meanwhile.
-            refill_files(last.emptied_secrets, plan.directory / SECRETS_NAME)
-            last.plan = attrs.evolve(_mount_through_symlink(plan, last.plan.directory), ports=last.plan.ports)
-            last.stopped = ""
+        if (
+            slot_container and reused and slot_container.stopped and slot_container in self._started.values()
+        ):  # It may have been taken meanwhile.
+            refill_files(slot_container.emptied_secrets, plan.directory / SECRETS_NAME)
+            slot_container.plan = attrs.evolve(
+                _mount_through_symlink(plan, slot_container.plan.directory), ports=slot_container.plan.ports
+            )
+            slot_container.stopped = ""
         else:
-            reused, last = None, _StartedContainer(_mount_through_symlink(plan, self._links / plan.task.id), settings)
-        self._started[plan.task.id] = last
-        return last.plan, reused
+            reused, slot_container = (
+                None,
+                _StartedContainer(_mount_through_symlink(plan, self._links / plan.task.id), settings),
+            )
+        self._started[plan.task.id] = slot_container
+        return slot_container.plan, reused
 
     async def keep_or_remove(self, engine: Engine, plan: ContainerPlan, container: str, *, may_keep: bool) -> None:
         """Keep or remove the container of a finished task. Raises EngineAway and EngineRefused.
@@ -91,7 +102,7 @@ class StoppedContainers:
         """
         started = self._started.get(plan.task.id)
         in_slot = await self._list_slot_containers(engine, plan.task) if started else []
-        running = [one for one in in_slot if one["State"] in ("running", "paused") and one["Id"] != container]
+        running = [other for other in in_slot if other["State"] in ("running", "paused") and other["Id"] != container]
         if started and may_keep and not running:
             set_aside_emptied(plan.directory / SECRETS_NAME, started.emptied_secrets)
             started.stopped = container
@@ -122,47 +133,49 @@ class StoppedContainers:
         return (container, task.spec.resources, task.ports, plan.image_id, templated, token)
 
 
-async def _inspect_for_reuse(engine: Engine, last: _StartedContainer) -> ReusedContainer | None:
+async def _inspect_for_reuse(engine: Engine, stopped_container: _StartedContainer) -> ReusedContainer | None:
     """Return the stopped container for reuse, or None if a resource that it needs is gone or replaced.
 
     A container that `docker start` has already started is adopted as it is. Raises EngineAway, EngineRefused and
     OSError for an obstacle that may pass, so that the container keeps its files.
     """
     try:
-        found = await engine.inspect(last.stopped)
+        inspected = await engine.inspect(stopped_container.stopped)
         for field in _SHARED_NAMESPACES:
-            mode, _, peer = (found["HostConfig"].get(field) or "").partition(":")
+            mode, _, peer = (inspected["HostConfig"].get(field) or "").partition(":")
             if mode == "container" and await _is_superseded(engine, peer):
                 return None
-        if await has_outdated_mounts(engine, found, last.plan.config, last.plan.task.spec.container_spec):
+        if await has_outdated_mounts(
+            engine, inspected, stopped_container.plan.config, stopped_container.plan.task.spec.container_spec
+        ):
             return None
-        joined = found["NetworkSettings"].get("Networks") or {}
+        endpoints = inspected["NetworkSettings"].get("Networks") or {}
         # Check the networks, which `docker compose down` may have removed. Skip `bridge`, whose ID is not stable.
-        ids = [one["NetworkID"] for name, one in joined.items() if one.get("NetworkID") and name != "bridge"]
+        ids = [one["NetworkID"] for name, one in endpoints.items() if one.get("NetworkID") and name != "bridge"]
         has_networks = all([await engine.network(id) for id in ids])
     except EngineRefused as error:
         if error.status == 404:
             return None
         raise
-    if not (has_networks and hidden_directories_exist(found)):
+    if not (has_networks and hidden_directories_exist(inspected)):
         return None
-    for port in () if found["State"]["Running"] else last.plan.ports:
+    for port in () if inspected["State"]["Running"] else stopped_container.plan.ports:
         if not await wait_for_release(engine, partial(is_free, port.published_port)):
             raise OSError(
                 f"its stopped container needs port {port.published_port}, which is in use; free the port, or replace "
-                f"the container and lose its own files: swarmtui up --force-recreate {last.plan.task.service_name}"
+                f"the container and lose its own files: swarmtui up --force-recreate {stopped_container.plan.task.service_name}"
             )
-    return ReusedContainer(found["Id"], found["State"]["StartedAt"])
+    return ReusedContainer(inspected["Id"], inspected["State"]["StartedAt"])
 
 
 async def _is_superseded(engine: Engine, container: str) -> bool:
     """Whether a newer container runs in this one's slot, as in a start-first update. Raises EngineRefused."""
-    found = await engine.inspect(container)
-    labels = found["Config"].get("Labels") or {}
+    inspected = await engine.inspect(container)
+    labels = inspected["Config"].get("Labels") or {}
     if SLOT not in labels:
         return False
     running = await engine.list_containers({key: labels[key] for key in (CLUSTER, SLOT)}, status=("running", "paused"))
-    return bool(running) and running[0]["Id"] != found["Id"]
+    return bool(running) and running[0]["Id"] != inspected["Id"]
 
 
 def _mount_through_symlink(plan: ContainerPlan, link: Path) -> ContainerPlan:

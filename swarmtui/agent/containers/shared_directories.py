@@ -42,11 +42,11 @@ def real_path(stored: str, env: TaskEnvironment) -> Path:
 def _holds_source(directory: Path) -> bool:
     """Whether Git tracks files here, other than placeholders and the settings of a database beside its data."""
     tracked = tracked_files(directory)
-    files = [one for one in tracked if not _is_placeholder(one)]
-    if any(one.suffix not in _SETTINGS_SUFFIXES for one in files):
+    files = [file for file in tracked if not _is_placeholder(file)]
+    if any(file.suffix not in _SETTINGS_SUFFIXES for file in files):
         return True
-    names = {one.relative_to(directory).parts[0] for one in tracked}
-    return bool(files) and all(one.name in names or _is_placeholder(one) for one in directory.glob("*"))
+    tracked_names = {file.relative_to(directory).parts[0] for file in tracked}
+    return bool(files) and all(entry.name in tracked_names or _is_placeholder(entry) for entry in directory.glob("*"))
 
 
 def _holds_no_data(path: Path) -> bool:
@@ -54,8 +54,8 @@ def _holds_no_data(path: Path) -> bool:
     try:
         if not stat.S_ISDIR(path.stat().st_mode):
             return True
-        entries = [one for one in islice(path.iterdir(), SOCKETS_MAX) if one.suffix not in (".lock", ".pid")]
-        return bool(entries) and all(one.is_socket() for one in entries)
+        entries = [entry for entry in islice(path.iterdir(), SOCKETS_MAX) if entry.suffix not in (".lock", ".pid")]
+        return bool(entries) and all(entry.is_socket() for entry in entries)
     except OSError:
         return False
 

@@ -38,10 +38,10 @@ async def wait_for_container(engine: Engine, service: str, labels: Mapping[str, 
 
 
 async def _find_container(engine: Engine, service: str, labels: Mapping[str, str], states: tuple[str, ...]) -> str:
-    wanted = {CLUSTER: labels[CLUSTER], SERVICE: prefix_of(stack_of(labels)) + service}
-    found = await engine.list_containers(wanted, status=states)
+    service_labels = {CLUSTER: labels[CLUSTER], SERVICE: prefix_of(stack_of(labels)) + service}
+    containers = await engine.list_containers(service_labels, status=states)
     # Skip containers of `swarmtui run`, which have no node label.
-    return next((str(one["Id"]) for one in found if one["Labels"].get(NODE)), "")
+    return next((str(container["Id"]) for container in containers if container["Labels"].get(NODE)), "")
 
 
 async def with_volumes_from(engine: Engine, body: Json, spec: ContainerSpec) -> tuple[Json, list[Json]]:
@@ -52,7 +52,9 @@ async def with_volumes_from(engine: Engine, body: Json, spec: ContainerSpec) -> 
     }
     inherited = await _inherited_mounts(engine, list(owners), body, spec)
     # Drop this slot's anonymous volumes where they would hide an inherited mount.
-    mounts = [one for one in body["HostConfig"]["Mounts"] if one["Type"] != "volume" or one["Target"] not in inherited]
+    mounts = [
+        mount for mount in body["HostConfig"]["Mounts"] if mount["Type"] != "volume" or mount["Target"] not in inherited
+    ]
     options = {
         VOLUMES_FROM: [container + access for container, access in owners.items()],
         "HostConfig.Mounts": mounts,
@@ -64,8 +66,8 @@ async def with_volumes_from(engine: Engine, body: Json, spec: ContainerSpec) -> 
 async def has_outdated_mounts(engine: Engine, container: Json, config: Mapping[str, Any], spec: ContainerSpec) -> bool:
     """Whether a new container would inherit other mounts than this one. It would not if an owner has no container."""
     inherited = await find_inherited_mounts(engine, config, spec)
-    had = json.loads(container["Config"]["Labels"].get(INHERITED, "{}"))
-    return inherited is not None and _sources(inherited) != had
+    recorded_sources = json.loads(container["Config"]["Labels"].get(INHERITED, "{}"))
+    return inherited is not None and _sources(inherited) != recorded_sources
 
 
 async def find_inherited_mounts(
@@ -91,9 +93,11 @@ async def _inherited_mounts(
     for owner in owners:
         container = await engine.inspect(owner)
         inherited |= {mount["Destination"]: _mount_entry(container, mount) for mount in container["Mounts"]}
-    binds = (one["Target"] for one in config["HostConfig"]["Mounts"] if one["Type"] == "bind")  # secrets among them
-    own = {posixpath.normpath(target) for target in (*binds, *(mount.target for mount in spec.mounts))}
-    return {target: mount for target, mount in inherited.items() if target not in own}
+    binds = (
+        mount["Target"] for mount in config["HostConfig"]["Mounts"] if mount["Type"] == "bind"
+    )  # secrets among them
+    own_targets = {posixpath.normpath(target) for target in (*binds, *(mount.target for mount in spec.mounts))}
+    return {target: mount for target, mount in inherited.items() if target not in own_targets}
 
 
 def _sources(mounts: Mapping[str, Json]) -> dict[str, str]:

@@ -161,24 +161,24 @@ async def kill_abandoned_writers(engine: Engine, task: Task, config: Mapping[str
     EngineRefused, EngineAway and OSError.
     """
     spec = task.spec.container_spec
-    private = [one.key for one in writable_volumes(spec, config) if one.is_private_to(task)]
-    if VOLUMES_FROM in private:
-        private.remove(VOLUMES_FROM)
+    private_volumes = [volume.key for volume in writable_volumes(spec, config) if volume.is_private_to(task)]
+    if VOLUMES_FROM in private_volumes:
+        private_volumes.remove(VOLUMES_FROM)
         inherited = await find_inherited_mounts(engine, config, spec) or {}
-        private += [mount["Source"] for mount in inherited.values() if mount["Type"] == MountType.VOLUME]
-    if not private:
+        private_volumes += [mount["Source"] for mount in inherited.values() if mount["Type"] == MountType.VOLUME]
+    if not private_volumes:
         return
     labels = {CLUSTER: env.manifest.id, SERVICE: task.service_name}
-    users = await engine.list_containers(labels, volume=private, status=["running", "paused"])
+    containers = await engine.list_containers(labels, volume=private_volumes, status=["running", "paused"])
     # A task claims its volumes before it starts, so reading the claims last finds every live container's claim.
     claims = await run_in_thread(read_claims, env.directory.parent, task.service_name)
-    living = {env.node.id, *(claim.node_id for claim in claims)}
-    for user in users:
+    live_node_ids = {env.node.id, *(claim.node_id for claim in claims)}
+    for container in containers:
         # Skip containers of `swarmtui run`, which have no node label.
-        if (node_id := user["Labels"].get(NODE)) and node_id not in living:
+        if (node_id := container["Labels"].get(NODE)) and node_id not in live_node_ids:
             with contextlib.suppress(EngineRefused):  # The container has just exited.
-                await engine.signal(user["Id"], "SIGKILL")
-                await engine.wait(user["Id"])
+                await engine.signal(container["Id"], "SIGKILL")
+                await engine.wait(container["Id"])
 
 
 def missing_volume_text(name: str) -> str:
@@ -187,14 +187,14 @@ def missing_volume_text(name: str) -> str:
 
 def has_other_driver(volume: Json, entry: Json) -> bool:
     """Whether an existing volume's driver or driver options differ from those in the mount `entry`."""
-    wanted = entry.get("VolumeOptions", {}).get("DriverConfig")
-    if not wanted:  # only a bound directory matters then, and only for a volume that the project defines
+    wanted_driver = entry.get("VolumeOptions", {}).get("DriverConfig")
+    if not wanted_driver:  # only a bound directory matters then, and only for a volume that the project defines
         is_bound = bool(volume_bind_source(_driver_name(volume), volume.get("Options") or {}))
         return is_bound and "VolumeOptions" in entry
     options = dict(volume.get("Options") or {})
-    if options != wanted["Options"] and "device" in options:
-        options["device"] = local_path(options["device"], wanted["Options"].values())
-    return bool((wanted["Name"], wanted["Options"]) != (_driver_name(volume), options))
+    if options != wanted_driver["Options"] and "device" in options:
+        options["device"] = local_path(options["device"], wanted_driver["Options"].values())
+    return bool((wanted_driver["Name"], wanted_driver["Options"]) != (_driver_name(volume), options))
 
 
 def _driver_name(volume: Json) -> str:

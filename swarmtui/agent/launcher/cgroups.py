@@ -37,29 +37,29 @@ Parents = dict[str, tuple[int, str]]
 def find_parent_cgroups(proc: str = "/proc/self") -> Parents:
     if os.environ.get(SWITCH) == "off":
         return {}
-    own = {}  # this process's cgroup, keyed by controller; "" is version 2
+    own_cgroups = {}  # this process's cgroup, keyed by controller; "" is version 2
     for line in read(f"{proc}/cgroup").splitlines():
         _, controllers, cgroup = line.split(":", 2)
-        own.update(dict.fromkeys(controllers.split(","), cgroup))
+        own_cgroups.update(dict.fromkeys(controllers.split(","), cgroup))
     parents: Parents = {}
     for line in read(f"{proc}/mountinfo").splitlines():
         mount, _, filesystem = line.partition(" - ")
         if not filesystem.startswith(("cgroup ", "cgroup2 ")):
             continue
         version = 2 if filesystem.startswith("cgroup2") else 1
-        root, point = mount.split()[3:5]
+        root, mount_point = mount.split()[3:5]
         for resource in RESOURCES:
-            path = own.get(resource if version == 1 else "")
+            path = own_cgroups.get(resource if version == 1 else "")
             if path is None or ".." in path.split("/") or os.path.commonpath([root, path]) != root:
                 continue  # This mount does not contain our cgroup.
-            directory = os.path.normpath(f"{point}/{os.path.relpath(path, root)}")
+            directory = os.path.normpath(f"{mount_point}/{os.path.relpath(path, root)}")
             if version == 2:
-                if directory != point and _allows_sibling_cgroups(directory):
+                if directory != mount_point and _allows_sibling_cgroups(directory):
                     directory = os.path.dirname(directory)
-                offered = read(f"{directory}/cgroup.subtree_control").split()
+                available_controllers = read(f"{directory}/cgroup.subtree_control").split()
             else:
-                offered = filesystem.split()[-1].split(",")
-            if resource in offered and os.access(directory, os.W_OK):
+                available_controllers = filesystem.split()[-1].split(",")
+            if resource in available_controllers and os.access(directory, os.W_OK):
                 parents[resource] = (version, directory)
     return parents
 

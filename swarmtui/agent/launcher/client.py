@@ -104,20 +104,20 @@ def start_launcher(node_name: str = "") -> LauncherLink:
 
 
 def _start(node_name: str) -> tuple[subprocess.Popen[bytes], socket.socket]:
-    ours, theirs = socket.socketpair()
+    node_end, launcher_end = socket.socketpair()
     try:
-        with theirs, launcher_program() as (command, descriptors):
+        with launcher_end, launcher_program() as (command, descriptors):
             process = subprocess.Popen(
                 with_original_limit([*command, node_name or "node"]),
-                stdin=theirs.fileno(),
+                stdin=launcher_end.fileno(),
                 pass_fds=descriptors,
                 cwd="/",  # Do not keep a directory busy that the user may want to remove.
                 start_new_session=True,  # Do not receive the terminal's Ctrl-C.
             )
     except OSError:
-        ours.close()
+        node_end.close()
         raise
-    return process, ours
+    return process, node_end
 
 
 def _kill_adopted_orphans() -> bool:
@@ -127,11 +127,11 @@ def _kill_adopted_orphans() -> bool:
     """
     session = os.getsid(0)
     table = scan()
-    adopted = [row for row in table.values() if row.parent == os.getpid() and row.session != session]
-    kill([row for row in with_descendants(adopted, table) if not row.zombie], os.getpgrp())
-    for row in adopted:
+    adopted = [process for process in table.values() if process.parent == os.getpid() and process.session != session]
+    kill([process for process in with_descendants(adopted, table) if not process.zombie], os.getpgrp())
+    for process in adopted:
         with contextlib.suppress(ChildProcessError):
-            os.waitpid(row.pid, os.WNOHANG)
+            os.waitpid(process.pid, os.WNOHANG)
     return not adopted
 
 

@@ -92,8 +92,8 @@ class Limiter:
 
     def oom_kill_reason(self) -> str:
         """Return an out-of-memory message if the kernel killed one of the task's processes, or else ""."""
-        killed = self._has_cgroup(MEMORY) and self._cgroup.ran_out_of_memory()
-        return out_of_memory_text(self._limits[MEMORY]) if killed else ""
+        was_killed = self._has_cgroup(MEMORY) and self._cgroup.ran_out_of_memory()
+        return out_of_memory_text(self._limits[MEMORY]) if was_killed else ""
 
     def exceeded_limit(self, processes: list[Process]) -> str:
         """Return a message about the limit that the task has exceeded, or "" if it is within its limits."""

@@ -66,9 +66,9 @@ class Launcher:
         self._cleanup_argv: list[str] = []
         self._poll = select.poll()
         self._polled: set[int] = set()
-        self._wakeup_fd, wake = nonblocking_pipe()
+        self._wakeup_fd, wakeup_write_fd = nonblocking_pipe()
         signal.signal(signal.SIGCHLD, lambda *_: None)
-        signal.set_wakeup_fd(wake, warn_on_full_buffer=False)
+        signal.set_wakeup_fd(wakeup_write_fd, warn_on_full_buffer=False)
         self._attachments = Attachments(self._poll)
         self._watch(node.fileno())
         self._watch(self._wakeup_fd)
@@ -88,8 +88,8 @@ class Launcher:
     def _run_once(self) -> bool:
         """Run one iteration of the event loop. Return False once the node is gone."""
         now = time.monotonic()
-        throttled = self._update_polled_pipes(now)
-        ready = dict(self._poll.poll(self._poll_timeout_ms(now, throttled)))
+        is_any_throttled = self._update_polled_pipes(now)
+        ready = dict(self._poll.poll(self._poll_timeout_ms(now, is_any_throttled)))
         if self._node.fileno() in ready and not self._handle_node_requests():
             return False
         if self._wakeup_fd in ready:
@@ -118,26 +118,26 @@ class Launcher:
             with contextlib.suppress(OSError):
                 self._send({"lost": running.task, "reason": running.recorder.failure})
 
-    def _poll_timeout_ms(self, now: float, throttled: bool) -> float | None:
+    def _poll_timeout_ms(self, now: float, is_any_throttled: bool) -> float | None:
         """Return the time until the next check or flush is due, or None if there is none."""
         check_at = self._tasks.next_check_at()
         waits = [] if check_at is None else [check_at - now]
         for descriptor in self._polled & self._pipes.keys():
             waits += [due - now for due in self._pipes[descriptor].recorder.flush_at.values()]
-        if throttled:
+        if is_any_throttled:
             waits.append(THROTTLE_PAUSE_S)
         return max(0.0, min(waits)) * 1000 + 1 if waits else None
 
     def _update_polled_pipes(self, now: float) -> bool:
         """Poll only the pipes of tasks that are not throttled. Return True if any task is throttled."""
-        throttled = False
+        is_any_throttled = False
         for descriptor, running in self._pipes.items():
             if running.recorder.is_throttled(now) or self._attachments.should_throttle(running.task, now):
-                throttled = True
+                is_any_throttled = True
                 self._unwatch(descriptor)
             else:
                 self._watch(descriptor)
-        return throttled
+        return is_any_throttled
 
     def _watch(self, descriptor: int) -> None:
         if descriptor not in self._polled:
@@ -158,10 +158,10 @@ class Launcher:
     def _handle_node_requests(self) -> bool:
         """Handle the node's pending requests. Return False if the node is gone or has violated the protocol."""
         try:
-            data, received, _, _ = socket.recv_fds(self._node, RECEIVE_BYTES, FDS_PER_REQUEST_MAX)
-            for descriptor in received:
+            data, descriptors, _, _ = socket.recv_fds(self._node, RECEIVE_BYTES, FDS_PER_REQUEST_MAX)
+            for descriptor in descriptors:
                 os.set_inheritable(descriptor, False)  # macOS has no MSG_CMSG_CLOEXEC.
-            self._received_fds += received
+            self._received_fds += descriptors
             if not data:
                 return False
             for frame in self._frames.feed(data):
@@ -258,14 +258,14 @@ class Launcher:
                 has_terminal=streams.is_terminal,
                 before_exec=add_to_cgroup,
             )
-            names, stdin = streams.take_launcher_ends()
+            output_streams, stdin = streams.take_launcher_ends()
         row = read_process(pid)
         root = trees.RootProcess(pid, mark, row.start if row else 0)
-        recorder = OutputRecorder(os.fsdecode(to_bytes(output)), names, is_terminal=streams.is_terminal)
+        recorder = OutputRecorder(os.fsdecode(to_bytes(output)), output_streams, is_terminal=streams.is_terminal)
         running = RunningTask(task, root, recorder, {"env": env, "cwd": cwd}, stdin, limiter)
         recorder.on_output = partial(self._attachments.send_output, running)
         self._tasks.add(running)
-        for descriptor in names:
+        for descriptor in output_streams:
             self._pipes[descriptor] = running
         return pid
 
@@ -281,9 +281,9 @@ class Launcher:
 
     def _start_cleanup(self, argv: list[str]) -> None:
         """Start the cleanup command without waiting for it, because the launcher may be killed next."""
-        null = (os.POSIX_SPAWN_OPEN, 0, os.devnull, os.O_RDONLY, 0)
+        null_stdin = (os.POSIX_SPAWN_OPEN, 0, os.devnull, os.O_RDONLY, 0)
         try:
-            os.posix_spawn(argv[0], argv, os.environ, file_actions=[null])
+            os.posix_spawn(argv[0], argv, os.environ, file_actions=[null_stdin])
         except OSError as error:
             print(f"launcher: {argv[0]}: {error.strerror}", file=sys.stderr, flush=True)
 

@@ -111,10 +111,10 @@ class OutputRecorder:
         self._read_bytes += len(data)
         if self.on_output is not None:
             self.on_output(data)
-        *whole, rest = (self._partial[name] + data).split(b"\n")
+        *whole_lines, rest = (self._partial[name] + data).split(b"\n")
         if self.is_terminal:
-            whole = [line.removesuffix(b"\r") for line in whole]
-        lines = [piece for line in whole for piece in _split_long_line(line)]
+            whole_lines = [line.removesuffix(b"\r") for line in whole_lines]
+        lines = [piece for line in whole_lines for piece in _split_long_line(line)]
         *full_pieces, (self._partial[name], _) = _split_long_line(rest)
         if lines or full_pieces:
             self._write(name, lines + full_pieces)
@@ -134,8 +134,8 @@ class OutputRecorder:
         """Drain the pipes without waiting for processes that still hold them, then close the pipes and the file."""
         for descriptor in list(self.streams):
             for _ in range(1024 * 1024 // READ_BYTES):  # A pipe holds at most 1 MiB.
-                before = self._read_bytes
-                if not self.read(descriptor) or before == self._read_bytes:
+                bytes_before = self._read_bytes
+                if not self.read(descriptor) or bytes_before == self._read_bytes:
                     break
             if descriptor in self.streams:
                 self._close(descriptor)
@@ -211,13 +211,13 @@ class OutputRecorder:
 
 def _decode_line(line: bytes) -> tuple[str, str]:
     """Decode a line. Return its text, plus a JSON field with the raw bytes if the text differs from them."""
-    kept = line.rstrip(b"\r")
+    stripped = line.rstrip(b"\r")
     try:
-        text = kept.decode()
-        if len(kept) == len(line):
+        text = stripped.decode()
+        if len(stripped) == len(line):
             return text, ""
     except UnicodeDecodeError:
-        text = kept.decode("utf-8", "replace")
+        text = stripped.decode("utf-8", "replace")
     return text, f',"raw":"{binascii.b2a_base64(line, newline=False).decode()}"'
 
 
@@ -241,8 +241,8 @@ def _split_long_line(line: bytes) -> list[tuple[bytes, bool]]:
 
 def _pick_error_line(lines: list[str]) -> str:
     """Return the last line. If that ends a stack trace or error footer, return the preceding error message."""
-    *before, last = lines or [""]
-    for ending, message in _ENDINGS if before else ():
+    *earlier_lines, last = lines or [""]
+    for ending, message in _ENDINGS if earlier_lines else ():
         if re.match(ending, last):
-            return next((line for line in reversed(before) if re.match(message, line)), last).strip()
+            return next((line for line in reversed(earlier_lines) if re.match(message, line)), last).strip()
     return last.strip()

@@ -55,18 +55,18 @@ class Supervisor:
         self._was_signalled = False  # whether the program was sent a signal other than SIGCONT
         self._interrupted_at = float("-inf")
         self._received = b""
-        wakeup_fd, wake = nonblocking_pipe()
+        wakeup_fd, wakeup_write_fd = nonblocking_pipe()
         self._wakeup_fd = wakeup_fd
         self._poll = select.poll()  # select() rejects descriptors above 1023, which the parent may pass.
         for descriptor in (control.fileno(), wakeup_fd):
             self._poll.register(descriptor, select.POLLIN)
-        given_mask = signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGCHLD, *HANDLED_SIGNALS})
+        inherited_mask = signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGCHLD, *HANDLED_SIGNALS})
         signal.signal(signal.SIGCHLD, lambda *_: None)  # The parent may have set SIGCHLD to be ignored.
         for number in HANDLED_SIGNALS:
             if signal.getsignal(number) is not signal.SIG_IGN:  # Keep the effect of `nohup`.
                 signal.signal(number, self._on_signal)  # Use a handler: the program would inherit SIG_IGN.
-        signal.set_wakeup_fd(wake, warn_on_full_buffer=False)
-        preexec = _make_preexec(given_mask, os.getpid())
+        signal.set_wakeup_fd(wakeup_write_fd, warn_on_full_buffer=False)
+        preexec = _make_preexec(inherited_mask, os.getpid())
         self._program = subprocess.Popen(
             argv, executable=path, close_fds=False, process_group=0 if own_group else None, preexec_fn=preexec
         )
@@ -84,14 +84,14 @@ class Supervisor:
         while (code := self._reap()) is None:
             if not self._wait_for_event(None):
                 return None
-        give_up = time.monotonic() + (LEFTOVER_GRACE_S if self._was_signalled else 0.0)
-        empty = 0
-        while empty < EMPTY_SCANS_MAX:
-            left, certain = self._scan_session()
-            empty = EMPTY_SCANS_MAX if certain and not left else 0 if left else empty + 1
-            if left and time.monotonic() >= give_up:
-                trees.kill(left, os.getpgrp())
-            if left and not self._wait_for_event(POLL_INTERVAL_S):
+        kill_at = time.monotonic() + (LEFTOVER_GRACE_S if self._was_signalled else 0.0)
+        empty_scans = 0
+        while empty_scans < EMPTY_SCANS_MAX:
+            survivors, is_complete = self._scan_session()
+            empty_scans = EMPTY_SCANS_MAX if is_complete and not survivors else 0 if survivors else empty_scans + 1
+            if survivors and time.monotonic() >= kill_at:
+                trees.kill(survivors, os.getpgrp())
+            if survivors and not self._wait_for_event(POLL_INTERVAL_S):
                 return None
             self._reap()
         return code
@@ -104,8 +104,8 @@ class Supervisor:
 
     def _wait_for_event(self, timeout_s: float | None) -> bool:
         """Wait for a command or a child's exit. Return False at end-of-file or when the deadline has passed."""
-        left_s = self._ends_at - time.monotonic()
-        waits = [each for each in (timeout_s, left_s) if each is not None and each != float("inf")]
+        remaining_s = self._ends_at - time.monotonic()
+        waits = [wait_s for wait_s in (timeout_s, remaining_s) if wait_s is not None and wait_s != float("inf")]
         control = self._control.fileno()
         timeout_ms = max(0.0, min(waits)) * 1000 + 1 if waits else None
         ready = {descriptor for descriptor, _ in self._poll.poll(timeout_ms)}
@@ -133,13 +133,13 @@ class Supervisor:
     def _scan_session(self) -> tuple[list[Process], bool]:
         """Return the program's live processes in this session, and whether the scan cannot have missed any."""
         table = scan()
-        own = os.getpid()
+        own_pid = os.getpid()
         session = os.getsid(0)
-        children = [process for process in table.values() if process.parent == own]
+        children = [process for process in table.values() if process.parent == own_pid]
         if not ADOPTS_ORPHANS:  # Orphans went to PID 1 and can be found only by their process group.
             children += [process for process in table.values() if process.group == self._program.pid]
-        found = with_descendants(children, table)
-        return [each for each in found if each.session == session and not each.zombie], not table.vanished
+        descendants = with_descendants(children, table)
+        return [each for each in descendants if each.session == session and not each.zombie], not table.vanished
 
     def _reap(self) -> int | None:
         """Reap all exited children. Return the program's exit code if it was among them."""

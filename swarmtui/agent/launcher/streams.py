@@ -53,12 +53,12 @@ class Streams:
         self._opened.clear()
 
     def _open_terminal(self) -> None:
-        ours, theirs = self._track_descriptors(os.openpty())
-        set_terminal_size(ours, ROWS, COLUMNS)
-        self._stdin = os.dup(ours)
+        launcher_end, program_end = self._track_descriptors(os.openpty())
+        set_terminal_size(launcher_end, ROWS, COLUMNS)
+        self._stdin = os.dup(launcher_end)
         self._opened.append(self._stdin)
-        self._outputs = {ours: "stdout"}
-        self.theirs = (theirs, theirs, theirs)
+        self._outputs = {launcher_end: "stdout"}
+        self.theirs = (program_end, program_end, program_end)
 
     def _open_pipes(self) -> None:
         out_read, out_write = self._track_descriptors(os.pipe())

@@ -54,6 +54,6 @@ def read_label(pid: int) -> int:
 
 def label_belongs_to(label: int, cluster_id: str, node_id: str = "") -> bool:
     """Whether the label belongs to a task of this cluster and, if `node_id` is given, of this node."""
-    known = 2 if node_id else 1
-    rest = sum(BITS[known:])
-    return bool(label) and label >> rest == _encode_label([cluster_id, node_id, ""]) >> rest
+    compared_parts = 2 if node_id else 1
+    ignored_bits = sum(BITS[compared_parts:])
+    return bool(label) and label >> ignored_bits == _encode_label([cluster_id, node_id, ""]) >> ignored_bits

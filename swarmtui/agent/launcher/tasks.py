@@ -95,8 +95,8 @@ class LauncherTasks:
         """Return when `run_checks` is next due, or None if there are no tasks."""
         if not self.by_name:
             return None
-        ending = [running.check_at for running in self.by_name.values() if running.status is not None]
-        return min([self._shortage.check_at, self._limits_at, *ending])
+        exit_checks = [running.check_at for running in self.by_name.values() if running.status is not None]
+        return min([self._shortage.check_at, self._limits_at, *exit_checks])
 
     def run_checks(self) -> None:
         """Run the periodic checks that are due: limits, exiting tasks, and process shortage."""
@@ -108,12 +108,12 @@ class LauncherTasks:
 
     def _enforce_limits(self) -> None:
         began_s, now = time.process_time(), time.monotonic()
-        limited = {one: one.limiter for one in self.by_name.values() if one.limiter is not None}
-        polled = {one.root.pid for one, limiter in limited.items() if limiter.polled}
+        limiters = {running: running.limiter for running in self.by_name.values() if running.limiter is not None}
+        polled_pids = {running.root.pid for running, limiter in limiters.items() if limiter.polled}
         table = ProcessTable()
-        if polled:
-            table = usage.scan_descendants(self._pid, self._by_pid.keys() - polled)
-        for running, limiter in limited.items():
+        if polled_pids:
+            table = usage.scan_descendants(self._pid, self._by_pid.keys() - polled_pids)
+        for running, limiter in limiters.items():
             processes = self._find_processes(running, table) if limiter.polled else []
             if exceeded_limit := limiter.exceeded_limit(processes):
                 running.exceeded_limit = exceeded_limit
@@ -125,7 +125,7 @@ class LauncherTasks:
             else:
                 limiter.throttle(processes, table, now)
         pause_s = max(limits.POLL_INTERVAL_S, (time.process_time() - began_s) / limits.POLL_CPU_SHARE_MAX)
-        self._limits_at = now + pause_s if limited else float("inf")
+        self._limits_at = now + pause_s if limiters else float("inf")
 
     # ---- signals ----
 
@@ -182,9 +182,9 @@ class LauncherTasks:
 
         The group ID cannot be reused until that process is reaped, so this is safe without a scan.
         """
-        if (ended := peek_exited_child()) is None:
+        if (exited_child := peek_exited_child()) is None:
             return -1
-        pid, status = ended
+        pid, status = exited_child
         running = self._by_pid.get(pid)
         if running is not None and not running.died_of_stop_signal(status, time.monotonic()):
             with contextlib.suppress(ProcessLookupError, PermissionError):
@@ -198,30 +198,34 @@ class LauncherTasks:
 
     def _finish_exited_tasks(self, now: float) -> None:
         """Kill the remaining processes of exited tasks, and report each task that has no killable process left."""
-        due = [one for one in self.by_name.values() if one.status is not None and one.check_at <= now]
-        table = scan() if due else None
-        for running in due:
-            found = [one for one in self._find_processes(running, table) if one.pid not in self._given_up]
-            if found and running.died_of_stop_signal(running.status, now):
-                self._forward_stop_signal(running, found, now)
+        due_tasks = [
+            running for running in self.by_name.values() if running.status is not None and running.check_at <= now
+        ]
+        table = scan() if due_tasks else None
+        for running in due_tasks:
+            processes = [
+                process for process in self._find_processes(running, table) if process.pid not in self._given_up
+            ]
+            if processes and running.died_of_stop_signal(running.status, now):
+                self._forward_stop_signal(running, processes, now)
                 continue
-            unkillable = [one.pid for one in found if trees.is_unkillable(one)]
-            left = [one for one in found if one.pid not in unkillable]
-            running.empty_scans = 0 if left else running.empty_scans + 1
-            self._add_daemon_hint(running, left)
+            unkillable = [process.pid for process in processes if trees.is_unkillable(process)]
+            survivors = [process for process in processes if process.pid not in unkillable]
+            running.empty_scans = 0 if survivors else running.empty_scans + 1
+            self._add_daemon_hint(running, survivors)
             if now < running.ended_at + LINGER_S and not self._has_no_processes(running, table):
-                trees.kill(left, self._group)
+                trees.kill(survivors, self._group)
                 running.check_at = now + running.pause_s
-                running.pause_s = min(running.pause_s * 2, ENDING_PAUSE_MAX_S) if left else ENDING_PAUSE_S
+                running.pause_s = min(running.pause_s * 2, ENDING_PAUSE_MAX_S) if survivors else ENDING_PAUSE_S
                 continue
             running.release_limits()
-            self._abandon_processes(running, unkillable, [one.pid for one in left])
+            self._abandon_processes(running, unkillable, [process.pid for process in survivors])
             del self.by_name[running.task]
-            self._ended(running, len(left))
+            self._ended(running, len(survivors))
 
     def _add_daemon_hint(self, running: RunningTask, survivors: list[Process]) -> None:
         """Add a hint to the task's exit reason if the program daemonized itself."""
-        daemons = [one.pid for one in survivors if one.group != running.root.pid]
+        daemons = [process.pid for process in survivors if process.group != running.root.pid]
         if daemons and running.status == 0 and not running.stop_signal and not running.reason:
             running.reason = (
                 f"{_format_pids(daemons)} went into the background and stopped with the task; "
@@ -238,9 +242,11 @@ class LauncherTasks:
 
     def _forward_stop_signal(self, running: RunningTask, survivors: list[Process], now: float) -> None:
         """Forward the stop signal to the main process's orphaned children, so that they can stop their own children."""
-        orphans = [one for one in survivors if one.parent in (1, self._pid) and one.pid not in running.orphans]
+        orphans = [
+            process for process in survivors if process.parent in (1, self._pid) and process.pid not in running.orphans
+        ]
         trees.send_signal(orphans, running.stop_signal)
-        running.orphans.update(one.pid for one in orphans)
+        running.orphans.update(process.pid for process in orphans)
         running.check_at = min(now + running.pause_s, running.grace_deadline)
         running.pause_s = min(running.pause_s * 2, ENDING_PAUSE_MAX_S)
         running.ended_at = now
@@ -248,11 +254,11 @@ class LauncherTasks:
     def _kill_fork_bomb(self) -> None:
         """If the system is out of processes, kill the task that recently started the most processes and threads."""
         lasted_s = self._shortage.check(time.monotonic())
-        running = [one for one in self.by_name.values() if one.status is None]
-        if not lasted_s or not running:
+        live_tasks = [task for task in self.by_name.values() if task.status is None]
+        if not lasted_s or not live_tasks:
             return
-        new_threads = trees.count_new_threads([one.root for one in running], self._pid, shortage.NEW_S)
-        culprit = max(running, key=lambda one: new_threads[one.root.pid])
+        new_threads = trees.count_new_threads([task.root for task in live_tasks], self._pid, shortage.NEW_S)
+        culprit = max(live_tasks, key=lambda task: new_threads[task.root.pid])
         count = new_threads[culprit.root.pid]
         if shortage.is_fork_bomb(count, lasted_s):
             reason = f"killed: it started {count} processes and threads in a minute and reached the system limit"

@@ -67,23 +67,23 @@ def task_processes(
 ) -> list[Process]:
     """Return the live processes of a task. `others` are the other live tasks; `table` is a fresh scan, if available."""
     table = scan() if table is None else table
-    owned = {other.pid for other in others}
+    other_root_pids = {other.pid for other in others}
     unclaimed_are_mine = not others
-    found = []
+    processes = []
     for process in table.values():
         if process.zombie or process.pid == launcher:
             continue
         top = _top_ancestor(process, table, launcher)
-        if top is None or top.pid in owned:
+        if top is None or top.pid in other_root_pids:
             continue
         if top.pid == root.pid or root.pid in (top.session, process.session):
-            found.append(process)
-        elif top.session not in owned:
+            processes.append(process)
+        elif top.session not in other_root_pids:
             marked = root.is_marked(top, process)
             no_other = unclaimed_are_mine or all(other.start > top.start for other in others)
             if marked or (marked is None and no_other and top.start >= root.start):
-                found.append(process)
-    return list(dict.fromkeys(found + _find_orphans(table, {root.pid}, lambda mark: mark == root.mark)))
+                processes.append(process)
+    return list(dict.fromkeys(processes + _find_orphans(table, {root.pid}, lambda mark: mark == root.mark)))
 
 
 def _find_orphans(table: ProcessTable, sessions: Container[int], is_ours: Callable[[str], bool]) -> list[Process]:
@@ -114,17 +114,17 @@ def count_new_threads(roots: list[RootProcess], launcher: int, within_s: float) 
     """
     table = scan()
     since = max((process.start for process in table.values()), default=0) - int(within_s * TICKS)
-    found = {root.pid: 0 for root in roots}
+    counts = {root.pid: 0 for root in roots}
     for process in table.values():
         top = None if process.zombie else _top_ancestor(process, table, launcher)
         if top is None:
             continue
-        owner = next((pid for pid in (top.pid, top.session, process.session) if pid in found), None)
+        owner = next((pid for pid in (top.pid, top.session, process.session) if pid in counts), None)
         if owner is None:
             owner = next((root.pid for root in roots if root.is_marked(top)), None)
         if owner is not None:
-            found[owner] += _count_threads_since(process, since)
-    return found
+            counts[owner] += _count_threads_since(process, since)
+    return counts
 
 
 def _count_threads_since(process: Process, since: int) -> int:
@@ -147,10 +147,10 @@ def is_unkillable(process: Process | RootProcess) -> bool:
 
 def kill(processes: list[Process], launcher_group: int) -> None:
     """Kill the processes, whole groups first. Killing a group is atomic, so a fork loop cannot escape it."""
-    killed = {launcher_group, 0, 1}
+    skipped_groups = {launcher_group, 0, 1}
     for process in processes:
-        if process.group not in killed and _is_same_process(process):
-            killed.add(process.group)
+        if process.group not in skipped_groups and _is_same_process(process):
+            skipped_groups.add(process.group)
             with contextlib.suppress(ProcessLookupError, PermissionError):
                 os.killpg(process.group, signal.SIGKILL)
     send_signal(processes, signal.SIGKILL)
@@ -165,19 +165,19 @@ def send_signal(processes: list[Process], number: int) -> None:
 
 def _is_same_process(process: Process) -> bool:
     """Whether the process still exists in the same group, and its PID has not been reused."""
-    now = read_process(process.pid)
-    return now is not None and (now.start, now.group) == (process.start, process.group)
+    current = read_process(process.pid)
+    return current is not None and (current.start, current.group) == (process.start, process.group)
 
 
 def freeze(root: RootProcess, others: list[RootProcess], launcher: int) -> None:
     """Send SIGSTOP to all processes of a task, rescanning until no new one appears."""
     stopped: set[int] = set()
     for _ in range(FREEZE_PASSES_MAX):
-        fresh = [process for process in task_processes(root, others, launcher) if process.pid not in stopped]
-        if not fresh:
+        new_processes = [process for process in task_processes(root, others, launcher) if process.pid not in stopped]
+        if not new_processes:
             return
-        send_signal(fresh, signal.SIGSTOP)
-        stopped.update(process.pid for process in fresh)
+        send_signal(new_processes, signal.SIGSTOP)
+        stopped.update(process.pid for process in new_processes)
 
 
 def thaw(root: RootProcess, others: list[RootProcess], launcher: int) -> None:
@@ -194,7 +194,7 @@ def kill_all(launcher: int, roots: Sequence[RootProcess] = ()) -> list[int]:
         return []
     sessions, marks = {root.pid for root in roots}, {root.mark for root in roots}
     pause_s, began = 0.0005, time.monotonic()
-    empty = 0
+    empty_scans = 0
     while True:
         if ADOPTS_ORPHANS:
             _kill_newest_first(launcher)
@@ -205,14 +205,14 @@ def kill_all(launcher: int, roots: Sequence[RootProcess] = ()) -> list[int]:
         living += _find_orphans(table, sessions, lambda mark: mark in marks)
         unkillable = [process.pid for process in living if is_unkillable(process)]
         living = [process for process in living if process.pid not in unkillable]
-        empty = 0 if living else empty + 1
-        if not living and (not table.vanished or empty == EMPTY_SCANS_MAX):
+        empty_scans = 0 if living else empty_scans + 1
+        if not living and (not table.vanished or empty_scans == EMPTY_SCANS_MAX):
             return unkillable
         kill(living, own_group)
         _reap_all()
         time.sleep(pause_s)
-        stuck = time.monotonic() > began + STUCK_AFTER_S
-        pause_s = STUCK_PAUSE_S if stuck else min(pause_s * 2, KILL_ALL_PAUSE_MAX_S)
+        is_stuck = time.monotonic() > began + STUCK_AFTER_S
+        pause_s = STUCK_PAUSE_S if is_stuck else min(pause_s * 2, KILL_ALL_PAUSE_MAX_S)
 
 
 def _kill_children(launcher: int, own_group: int) -> bool:

@@ -80,8 +80,8 @@ class ProcessExecutor:
 
     def _choose_port(self, task: Task) -> int:
         """Return $PORT, or 0 if the task needs none."""
-        if fixed := fixed_task_port(task.ports):
-            return fixed
+        if fixed_port := fixed_task_port(task.ports):
+            return fixed_port
         if not needs_task_port(task.ports, task.spec.container_spec):
             return 0
         return self._ports.allocate(task.id, task.port_hint)
@@ -174,8 +174,8 @@ class ProcessWorkload:
         except LauncherRefused as error:
             if error.step == "fork" and error.number == errno.EAGAIN:
                 raise TaskFailed(NO_PROCESS) from None
-            what = program.cwd if error.step == "chdir" else program.argv[0]
-            raise TaskFailed(f"{what}: {error}") from None
+            failed_path = program.cwd if error.step == "chdir" else program.argv[0]
+            raise TaskFailed(f"{failed_path}: {error}") from None
         except LauncherLost as error:
             raise TaskFailed(str(error)) from None
         if program.test:
@@ -198,9 +198,15 @@ class ProcessWorkload:
     async def wait(self) -> Exit:
         if self._child is None:
             raise TaskFailed("the task was not started")
-        ended = await self._child.wait()
-        code = ended.status if ended.status >= 0 else 128 - ended.status
-        return Exit(code, ended.last_line, ended.lost, ended.reason, exceeded_limit=ended.exceeded_limit)
+        process_exit = await self._child.wait()
+        code = process_exit.status if process_exit.status >= 0 else 128 - process_exit.status
+        return Exit(
+            code,
+            process_exit.last_line,
+            process_exit.lost,
+            process_exit.reason,
+            exceeded_limit=process_exit.exceeded_limit,
+        )
 
     async def stop(self) -> None:
         await self._try_action(TaskAction.STOP)

@@ -71,4 +71,4 @@ def _listening_addresses(pid: int, port: int) -> set[str]:
         return set()
     except UNREADABLE:  # For example, sudo started the process.
         return set(loopback.ADDRESSES)
-    return {address for one in bound for address in loopback.addresses_to_dial(one)}
+    return {address for bound_address in bound for address in loopback.addresses_to_dial(bound_address)}

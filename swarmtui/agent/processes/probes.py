@@ -42,8 +42,10 @@ class ProcessPorts:
     async def connect(self, check_port: int) -> tuple[trio.SocketStream, int]:
         """Connect to the task on the port `check_port` in its health check. Implements `port_probes.Connect`."""
         port = self._targets.get(check_port, check_port)
-        own = await self._task_addresses(port)
-        if stream := await loopback.connect(port, (address for address in loopback.ADDRESSES if address in own)):
+        task_addresses = await self._task_addresses(port)
+        if stream := await loopback.connect(
+            port, (address for address in loopback.ADDRESSES if address in task_addresses)
+        ):
             return stream, port
         raise NothingListens(port)
 
@@ -59,13 +61,13 @@ class ProcessPorts:
 
     async def _task_addresses(self, port: int) -> set[str]:
         """Return the addresses on which the task listens. Raises NotConnected if only another process listens."""
-        if own := await run_in_thread(self._listeners.find, port):
-            return own
+        if task_addresses := await run_in_thread(self._listeners.find, port):
+            return task_addresses
         if (stream := await loopback.connect(port)) is None:
             return set()
         await stream.aclose()
-        if own := await run_in_thread(self._listeners.search, port):
-            return own
+        if task_addresses := await run_in_thread(self._listeners.search, port):
+            return task_addresses
         raise NotConnected(f"port {port} is in use by another process")
 
 
@@ -147,14 +149,14 @@ class _CommandProbe:
         except (LauncherRefused, LauncherLost, OSError) as error:
             return f"{self._argv[0]}: {error}"
         try:
-            ended = await child.wait()
+            process_exit = await child.wait()
         except trio.Cancelled:
             with trio.move_on_after(KILL_LIMIT_S, shield=True):
                 await self._kill(child)
             raise
-        if ended.status == 0:
+        if process_exit.status == 0:
             return ""
-        return ended.last_line or f"the health check exited with code {ended.status}"
+        return process_exit.last_line or f"the health check exited with code {process_exit.status}"
 
     async def _kill(self, child: Child) -> None:
         try:

@@ -68,11 +68,11 @@ class TaskDirectory:
     def make_with_output(self) -> Path:
         """Create the task's directory and its output directory, and return the latter."""
         self.make()
-        if (shared := self._external_output_path()) is not None:
+        if (external_output := self._external_output_path()) is not None:
             with suppress(OSError):
-                for directory in (shared.parent, shared):
+                for directory in (external_output.parent, external_output):
                     directory.mkdir(mode=PRIVATE_DIRECTORY, exist_ok=True)
-                return shared
+                return external_output
         (self.path / OUTPUT_NAME).touch(PRIVATE_FILE)  # `output` and `is_output_deleted` look for this file.
         return self.path
 
@@ -81,12 +81,12 @@ class TaskDirectory:
         """Whether the place that `make_with_output` returned is gone, as after a deletion of the state directory."""
         if any(self.path.glob(f"{OUTPUT_NAME}*")):
             return False
-        shared = self._external_output_path()
-        return shared is None or not shared.is_dir()
+        external_output = self._external_output_path()
+        return external_output is None or not external_output.is_dir()
 
     def remove(self) -> None:
-        if (shared := self._external_output_path()) is not None:
-            shutil.rmtree(shared, ignore_errors=True)
+        if (external_output := self._external_output_path()) is not None:
+            shutil.rmtree(external_output, ignore_errors=True)
         shutil.rmtree(self.path, ignore_errors=True)
 
     def save_status(self, status: TaskStatus) -> None:
@@ -118,10 +118,10 @@ class TaskDirectory:
 
 def load_statuses(tasks: Path) -> dict[str, TaskStatus | None]:
     """Return the saved status of each task directory, keyed by task ID. None means that the task never started."""
-    found: dict[str, TaskStatus | None] = {}
+    statuses: dict[str, TaskStatus | None] = {}
     for path in sorted(tasks.iterdir()) if tasks.is_dir() else []:
         try:
-            found[path.name] = TaskDirectory(tasks, path.name).load_status()
+            statuses[path.name] = TaskDirectory(tasks, path.name).load_status()
         except ValueError:  # not a task directory
             continue
-    return found
+    return statuses

@@ -111,9 +111,9 @@ def make_program(
     account = task_account(container.user)
     volumes = Volumes(env.state_directory, container.labels)
     try:
-        own = volumes.make(container)
+        volume_paths = volumes.make(container)
         if account is not None:
-            chown_volumes(own, account)
+            chown_volumes(volume_paths, account)
         volume_variables = volumes.variables(container)
     except OSError as error:
         raise TaskRejected(f"cannot create the task's volumes: {error.strerror or error}") from None
@@ -123,8 +123,8 @@ def make_program(
 
     shell = _inheritable_variables(with_saved_shell(env.state_directory, env.shell_variables))
     dotenv = EnvFile({}) if NO_DOT_ENV_LABEL in container.labels else _read_default_env(env.env_file, shell)
-    hidden = {SECRETS_VARIABLE, *env.withheld, *withheld_names(env.state_directory)}
-    environ = {key: value for key, value in {**shell, **dotenv.variables}.items() if key not in hidden}
+    hidden_names = {SECRETS_VARIABLE, *env.withheld, *withheld_names(env.state_directory)}
+    environ = {key: value for key, value in {**shell, **dotenv.variables}.items() if key not in hidden_names}
     secrets = private.with_name(SECRETS_NAME)
     if container.secrets or container.configs:
         environ[SECRETS_VARIABLE] = str(secrets)
@@ -210,19 +210,19 @@ def _inheritable_variables(environment: Mapping[str, str]) -> dict[str, str]:
 def _read_default_env(path: Path, shell: Mapping[str, str]) -> EnvFile:
     """Read the implicit `.env` file. Errors become warnings, because no service asked for this file."""
     try:
-        read = read_env_file(decode_text(read_user_file(path)), shell)
+        env_file = read_env_file(decode_text(read_user_file(path)), shell)
     except FileNotFoundError:
         return EnvFile({})
     except OSError as error:
         return EnvFile({}, (f"{path} is ignored: {error.strerror or error}",))
-    faults = tuple(f"{path}: {fault}; the line is ignored" for fault in read.faults)
-    return EnvFile(read.variables, faults, tuple(f"{path}: {note}" for note in read.notes))
+    faults = tuple(f"{path}: {fault}; the line is ignored" for fault in env_file.faults)
+    return EnvFile(env_file.variables, faults, tuple(f"{path}: {note}" for note in env_file.notes))
 
 
 def _swarmtui_variables(
     task: Task, env: TaskEnvironment, port: int, private: Path, addresses: Mapping[str, str]
 ) -> dict[str, str]:
-    own = {
+    variables = {
         "SWARMTUI_NODE": env.node.name,
         "SWARMTUI_SERVICE": task.service_name,
         "SWARMTUI_SLOT": str(task.slot),
@@ -233,13 +233,13 @@ def _swarmtui_variables(
     }
     if address := first_address(task.ports):
         addresses = {task.service_name: address, **addresses}
-    own |= {_address_variable(service): address for service, address in addresses.items()}
+    variables |= {_address_variable(service): address for service, address in addresses.items()}
     stack = stack_of(task.spec.container_spec.labels)
     for service, address in addresses.items():  # On a name clash, a service of the task's own stack wins.
-        own |= {_address_variable(short): address for short in service_aliases(stack, service)[1:]}
+        variables |= {_address_variable(short): address for short in service_aliases(stack, service)[1:]}
     if port:
-        own["PORT"] = str(port)
-    return own
+        variables["PORT"] = str(port)
+    return variables
 
 
 def _address_variable(service: str) -> str:
@@ -247,21 +247,21 @@ def _address_variable(service: str) -> str:
 
 
 def _with_interpreter_directory(path: str) -> str:
-    own = os.path.dirname(sys.executable)
+    interpreter_directory = os.path.dirname(sys.executable)
     entries = [entry for entry in path.split(os.pathsep) if entry]
-    return os.pathsep.join(entries if own in entries else [*entries, own])
+    return os.pathsep.join(entries if interpreter_directory in entries else [*entries, interpreter_directory])
 
 
 def _find_executable(name: str, cwd: str, path: str) -> str:
     if not name:
         raise TaskRejected("the command is empty")
     if "/" in name:
-        found = os.path.join(cwd, os.path.expanduser(name))
-        if not os.path.exists(found):
+        program_path = os.path.join(cwd, os.path.expanduser(name))
+        if not os.path.exists(program_path):
             raise TaskRejected(f'exec: "{name}": no such file (looked in {cwd})')
-        if not os.access(found, os.X_OK) or os.path.isdir(found):
+        if not os.access(program_path, os.X_OK) or os.path.isdir(program_path):
             raise TaskRejected(f'exec: "{name}": permission denied: not an executable file')
-        return found
+        return program_path
     # A relative entry counts from the task's directory, whose own path may contain a colon.
     candidates = (os.path.join(cwd, entry, name) for entry in path.split(os.pathsep))
     located = next(filter(shutil.which, candidates), None)

@@ -31,8 +31,8 @@ def find_account(text: str) -> Account:
     """Look up a user such as `postgres`, `1000`, `postgres:www-data` or `1000:1000`. Raises TaskRejected."""
     user, _, group = text.partition(":")
     try:
-        found = pwd.getpwuid(int(user)) if user.isdecimal() else pwd.getpwnam(user)
-        account = Account(found.pw_uid, found.pw_gid, found.pw_name, found.pw_dir)
+        passwd_entry = pwd.getpwuid(int(user)) if user.isdecimal() else pwd.getpwnam(user)
+        account = Account(passwd_entry.pw_uid, passwd_entry.pw_gid, passwd_entry.pw_name, passwd_entry.pw_dir)
     except KeyError:
         if not user.isdecimal():
             raise TaskRejected(f"user {user!r} does not exist on this machine") from None

@@ -145,9 +145,9 @@ class OutputReader:
                     self._past_bytes = 0
                     return [], ""
             # Check before reading: a file that was already rotated gets no more writes.
-            place = None if self._newer else self._rotation_number()
+            rotation = None if self._newer else self._rotation_number()
             lines = self._read()
-            if lines or place == 0:
+            if lines or rotation == 0:
                 self._past_bytes *= bool(lines)  # No lines means that the end was reached.
                 return lines, ""
             self._file.close()
@@ -155,8 +155,8 @@ class OutputReader:
             if self._newer:
                 self._file = self._newer.popleft()
                 continue
-            self._file = self._open(OUTPUT_FILES_MAX - 1 if place is None else place - 1)
-            if place is None:
+            self._file = self._open(OUTPUT_FILES_MAX - 1 if rotation is None else rotation - 1)
+            if rotation is None:
                 return [], LOST
 
     def close(self) -> None:
@@ -179,13 +179,13 @@ class OutputReader:
     def _rotation_number(self) -> int | None:
         """Return the rotation number of the open file (0 is the newest), or None if it was deleted."""
         assert self._file is not None
-        own = os.fstat(self._file.fileno())
+        open_status = os.fstat(self._file.fileno())
         for number in range(OUTPUT_FILES_MAX):
             try:
-                there = os.stat(self._rotated_path(number))
+                path_status = os.stat(self._rotated_path(number))
             except OSError:
                 continue
-            if (there.st_ino, there.st_dev) == (own.st_ino, own.st_dev):
+            if (path_status.st_ino, path_status.st_dev) == (open_status.st_ino, open_status.st_dev):
                 return number
         return None
 
@@ -198,8 +198,8 @@ class OutputReader:
             if not data:
                 return []
             self._past_bytes -= len(data)
-            *whole, self._rest = (self._rest + data).split(b"\n")
-            lines = [line for line in map(parse_line, whole) if line is not None]
+            *whole_lines, self._rest = (self._rest + data).split(b"\n")
+            lines = [line for line in map(parse_line, whole_lines) if line is not None]
         return lines
 
 
@@ -220,29 +220,31 @@ class TextSearch:
 
 def _seek_to_last_lines(file: BinaryIO, count: int) -> int:
     """Seek to the start of the last `count` lines, and return how many there are. A split line counts once."""
-    position, found = file.seek(0, os.SEEK_END), 0
+    position, line_count = file.seek(0, os.SEEK_END), 0
     while position and count:
         start = max(0, position - LOOK_BACK_BYTES)
-        before = min(start, len(PARTIAL_ENDING))  # Overlap the blocks, in case PARTIAL_ENDING straddles their boundary.
-        file.seek(start - before)
-        block = file.read(position - start + before)
-        ends = block.count(b"\n", before) - block.count(PARTIAL_ENDING, max(0, before - len(PARTIAL_ENDING) + 1))
-        if found + ends > count:  # The first wanted line starts in this block.
-            file.seek(start - before + _offset_after_line(block, count - found + 1))
+        overlap = min(
+            start, len(PARTIAL_ENDING)
+        )  # Overlap the blocks, in case PARTIAL_ENDING straddles their boundary.
+        file.seek(start - overlap)
+        block = file.read(position - start + overlap)
+        ends = block.count(b"\n", overlap) - block.count(PARTIAL_ENDING, max(0, overlap - len(PARTIAL_ENDING) + 1))
+        if line_count + ends > count:  # The first wanted line starts in this block.
+            file.seek(start - overlap + _offset_after_line(block, count - line_count + 1))
             return count
-        position, found = start, found + ends
+        position, line_count = start, line_count + ends
         file.seek(0)
-    return found
+    return line_count
 
 
 def _offset_after_line(block: bytes, number: int) -> int:
     """Return the offset just after the `number`th line ending from the end of `block`, skipping partial lines."""
-    place = len(block)
+    position = len(block)
     while number:
-        end = place
-        place = block.rindex(b"\n", 0, end)
-        number -= not block.endswith(PARTIAL_ENDING, 0, place + 1)
-    return place + 1
+        end = position
+        position = block.rindex(b"\n", 0, end)
+        number -= not block.endswith(PARTIAL_ENDING, 0, position + 1)
+    return position + 1
 
 
 def _skip_older_output(files: list[BinaryIO], since: float) -> list[BinaryIO]:
@@ -266,10 +268,10 @@ def _skip_older_output(files: list[BinaryIO], since: float) -> list[BinaryIO]:
 
 def _read_next_timestamp(file: BinaryIO, offset: int) -> float:
     """Return the timestamp of the first whole line at or after `offset`, without moving the file position."""
-    before = file.tell()
+    position = file.tell()
     file.seek(offset)
     line = next((line for data in file if (line := parse_line(data)) is not None), None)
-    file.seek(before)
+    file.seek(position)
     return float("inf") if line is None else line.time
 
 

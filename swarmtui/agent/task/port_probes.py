@@ -77,18 +77,18 @@ async def _read_http_status(stream: trio.SocketStream) -> int:
     data = b""
     while True:
         while b"\n" not in data and len(data) < STATUS_LINE_BYTES_MAX:
-            more = await stream.receive_some(STATUS_LINE_BYTES_MAX)
-            if not more:
+            chunk = await stream.receive_some(STATUS_LINE_BYTES_MAX)
+            if not chunk:
                 return 0
-            data += more
+            data += chunk
         words = data.partition(b"\n")[0].split()
         if len(words) < 2 or not words[0].startswith(b"HTTP/") or not words[1].isdigit():
             return 0
         if not 100 <= int(words[1]) < 200:
             return int(words[1])
         while b"\r\n\r\n" not in data and len(data) < STATUS_LINE_BYTES_MAX:
-            more = await stream.receive_some(STATUS_LINE_BYTES_MAX)
-            if not more:
+            chunk = await stream.receive_some(STATUS_LINE_BYTES_MAX)
+            if not chunk:
                 return 0
-            data += more
+            data += chunk
         data = data.partition(b"\r\n\r\n")[2]

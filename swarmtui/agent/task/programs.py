@@ -25,14 +25,14 @@ def runs_swarmtui_module(args: Sequence[str]) -> bool:
 
 def find_changed_programs(services: Mapping[str, ServiceSpec], old_path: str, new_path: str) -> dict[str, str]:
     """Map each service to its new program, if changing PATH from `old_path` to `new_path` changes what it runs."""
-    found = {}
+    programs = {}
     for name, spec in services.items():
         container = spec.task_template.container_spec
         if spec.task_template.is_container or any(entry.startswith("PATH=") for entry in container.env):
             continue
         if program := changed_program(container.args, old_path, new_path):
-            found[name] = program
-    return found
+            programs[name] = program
+    return programs
 
 
 def changed_program(args: Sequence[str], old_path: str, new_path: str) -> str:
@@ -43,8 +43,8 @@ def changed_program(args: Sequence[str], old_path: str, new_path: str) -> str:
     if not args or runs_swarmtui_module(args):
         return ""
     words = [args[0]]
-    if (line := index_of_shell_line(args)) is not None:
-        words += _WORD_OR_PATH.findall(args[line])
+    if (line_index := index_of_shell_line(args)) is not None:
+        words += _WORD_OR_PATH.findall(args[line_index])
     for word in words:
         found = shutil.which(word, path=new_path) if os.sep not in word else None
         if found is not None and found != shutil.which(word, path=old_path):

@@ -43,12 +43,12 @@ def set_aside_emptied(directory: Path, emptied: Path) -> None:
 
 def refill_files(emptied: Path, directory: Path) -> None:
     """Replace the files in `directory` with the emptied ones, which get their contents and modes. Raises OSError."""
-    for old in list(filter(Path.is_file, emptied.rglob("*"))):
-        path = directory / old.relative_to(emptied)
+    for emptied_file in list(filter(Path.is_file, emptied.rglob("*"))):
+        path = directory / emptied_file.relative_to(emptied)
         mode = path.stat().st_mode
         path.chmod(PRIVATE_MODE)
         value = path.read_bytes()
-        old.replace(path)  # first, so that a crash leaves no value where `remove_secrets` does not look
+        emptied_file.replace(path)  # first, so that a crash leaves no value where `remove_secrets` does not look
         path.write_bytes(value)
         path.chmod(mode)
 

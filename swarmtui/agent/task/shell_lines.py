@@ -61,14 +61,14 @@ def _line_after_options(words: Sequence[str], index: int) -> int | None:
 def _expand_line(line: str, expand: Expand, volume: Callable[[str], str]) -> str:
     paths: list[str] = []
 
-    def keep_place(name: str) -> str:
+    def placeholder_for(name: str) -> str:
         paths.append(volume(name))
         return _PLACE
 
-    done, *rest = expand(line, keep_place).split(_PLACE, len(paths))
-    for path, after in zip(paths, rest, strict=True):
-        done += _quote(path, _open_construct(done)) + after
-    return done
+    expanded, *pieces = expand(line, placeholder_for).split(_PLACE, len(paths))
+    for path, following_text in zip(paths, pieces, strict=True):
+        expanded += _quote(path, _open_construct(expanded)) + following_text
+    return expanded
 
 
 def _quote(path: str, construct: str) -> str:
@@ -81,19 +81,21 @@ def _quote(path: str, construct: str) -> str:
 
 def _open_construct(text: str) -> str:
     """Return the innermost quote, bracket or here-document that is open at the end of `text`."""
-    opened, previous, position = [""], " ", 0
+    open_constructs, previous, position = [""], " ", 0
     delimiters: list[str] = []  # of the here-documents that begin on the next line
     while match := _TOKEN.match(text, position):
-        token, inner, position = match[0], opened[-1], match.end()
+        token, inner, position = match[0], open_constructs[-1], match.end()
         if inner == _ESCAPE or _CLOSED_BY.get(inner) == token:
-            opened.pop()
+            open_constructs.pop()
         elif inner in ("'", _COMMENT):
             pass
         elif token in (_ESCAPE, "$(", "`"):
-            opened.append(token[-1])
+            open_constructs.append(token[-1])
         elif inner != '"' and (token in ("'", '"', "(") or (token == _COMMENT and previous.isspace())):
-            opened.append(token)
-        elif inner != '"' and token == _HERE_DOCUMENT and opened[-2:] != ["(", "("]:  # `$((1 << 2))` is a shift
+            open_constructs.append(token)
+        elif (
+            inner != '"' and token == _HERE_DOCUMENT and open_constructs[-2:] != ["(", "("]
+        ):  # `$((1 << 2))` is a shift
             delimiters.append(match["delimiter"])
         while delimiters and token == "\n" and inner not in ("'", '"', _ESCAPE):
             end = re.compile(rf"^\t*{re.escape(delimiters.pop(0))}\n", re.MULTILINE).search(text, position)
@@ -101,4 +103,4 @@ def _open_construct(text: str) -> str:
                 return _HERE_DOCUMENT
             position = end.end()
         previous = token
-    return opened[-1]
+    return open_constructs[-1]

@@ -40,21 +40,21 @@ def find_marked(cluster_id: str, node_id: str | None = None, task_id: str = "") 
     This process and its ancestors are excluded, even if it was started inside a task.
     """
     table = scan()
-    spared = _pid_and_ancestors(os.getpid(), table)
-    others = (row for row in table.values() if row.pid not in spared)
+    spared_pids = _pid_and_ancestors(os.getpid(), table)
+    others = (row for row in table.values() if row.pid not in spared_pids)
     marked = [row for row in others if _is_marked(row, cluster_id, node_id or "", task_id)]
-    found = []
+    processes = []
     for row in with_descendants(marked, table):
-        if row.zombie or row.pid in spared:
+        if row.zombie or row.pid in spared_pids:
             continue
         try:
             process = psutil.Process(row.pid)
         except UNREADABLE:
             continue
-        again = read_process(row.pid)
-        if again is not None and again.start == row.start:
-            found.append(process)  # From here on, psutil guards against PID reuse.
-    return found
+        current_row = read_process(row.pid)
+        if current_row is not None and current_row.start == row.start:
+            processes.append(process)  # From here on, psutil guards against PID reuse.
+    return processes
 
 
 def _task_mark_prefix(cluster_id: str, node_id: str | None, task_id: str) -> str:
@@ -85,9 +85,9 @@ def kill_marked_blocking(
     """Kill what `find_marked` finds, for up to `limit_s`, and remove the tasks' cgroups. Return the killed PIDs."""
     killed: set[int] = set()
     deadline = time.monotonic() + limit_s
-    while found := find_marked(cluster_id, node_id, task_id):
-        _kill(found)
-        killed.update(process.pid for process in found)
+    while processes := find_marked(cluster_id, node_id, task_id):
+        _kill(processes)
+        killed.update(process.pid for process in processes)
         if time.monotonic() >= deadline:
             break
         time.sleep(SWEEP_PAUSE_S)

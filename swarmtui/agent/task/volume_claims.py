@@ -123,11 +123,11 @@ class VolumeClaims:
         os.replace(draft, path)
 
     def _find_conflict(self, task: Task, volumes: Sequence[WritableVolume]) -> ClaimConflict | None:
-        private = [volume for volume in volumes if volume.is_private_to(task)]
-        if task.data_owner is DataOwner.ANYONE or not private:
+        private_volumes = [volume for volume in volumes if volume.is_private_to(task)]
+        if task.data_owner is DataOwner.ANYONE or not private_volumes:
             return None
         for claim, is_locked in _read_claim_files(self._directory.parent, task.service_name):
-            volume = next((one for one in private if one.key in claim.volumes), None)
+            volume = next((one for one in private_volumes if one.key in claim.volumes), None)
             if volume and _must_wait_for_claim(claim, task) and (is_locked or not self._end_leftovers(claim)):
                 return ClaimConflict(claim, volume)
         return None

@@ -32,13 +32,13 @@ def uses_volumes(container: ContainerSpec) -> bool:
 
 def used_volumes(container: ContainerSpec, existing: Collection[str]) -> set[str]:
     """Return the volumes that a process uses. A variable counts only if it stands for exactly one that exists."""
-    names, mentioned = _volume_references(container)
+    names, suffixes = _volume_references(container)
     meanings = _volumes_by_variable(names, existing)
-    candidates = (meanings.get(PREFIX + found, ()) for found in mentioned)
-    return names.union(*(one for one in candidates if len(one) == 1))
+    candidates = (meanings.get(PREFIX + suffix, ()) for suffix in suffixes)
+    return names.union(*(volumes for volumes in candidates if len(volumes) == 1))
 
 
-def _volumes_by_variable(own: Iterable[str], existing: Iterable[str]) -> dict[str, list[str]]:
+def _volumes_by_variable(own_names: Iterable[str], existing: Iterable[str]) -> dict[str, list[str]]:
     """Return the volumes that each variable may stand for. `pg-data` and `pg_data` share one, so a task's own win."""
 
     def group(names: Iterable[str]) -> dict[str, list[str]]:
@@ -47,20 +47,20 @@ def _volumes_by_variable(own: Iterable[str], existing: Iterable[str]) -> dict[st
             groups.setdefault(volume_variable(name), []).append(name)
         return groups
 
-    return group(existing) | group(own)
+    return group(existing) | group(own_names)
 
 
 def _volume_references(container: ContainerSpec) -> tuple[set[str], set[str]]:
     """Return the names of the volumes that a spec uses, and the NAME of each $SWARMTUI_VOLUME_NAME in it."""
     texts = (*container.args, *container.env, container.dir)
     names = {mount.source for mount in container.mounts} | {name for text in texts for name in volumes_in(text)}
-    return names, {found for text in texts for found in _VARIABLE.findall(text)}
+    return names, {suffix for text in texts for suffix in _VARIABLE.findall(text)}
 
 
 def writable_volumes(container: ContainerSpec) -> tuple[WritableVolume, ...]:
     """Return the volumes that a process can write to. Each one's key is its environment variable."""
-    names, mentioned = _volume_references(container)
-    by_variable = {PREFIX + found: found.lower() for found in mentioned}
+    names, suffixes = _volume_references(container)
+    by_variable = {PREFIX + suffix: suffix.lower() for suffix in suffixes}
     by_variable |= {volume_variable(name): name for name in names}
     writable = {mount.source for mount in container.mounts if not mount.read_only}
     read_only = {mount.source for mount in container.mounts} - writable
@@ -84,11 +84,11 @@ def make_volumes(cluster_directory: Path, containers: Sequence[ContainerSpec]) -
     with suppress(OSError):
         if cluster_directory.stat().st_uid != os.geteuid():
             return  # the cluster's owner could not write to them
-        for one in containers:  # names first, because they decide which volume a variable stands for
-            Volumes(cluster_directory, one.labels).create(_volume_references(one)[0])
-        for one in containers:
+        for container in containers:  # names first, because they decide which volume a variable stands for
+            Volumes(cluster_directory, container.labels).create(_volume_references(container)[0])
+        for container in containers:
             with suppress(TaskRejected):
-                Volumes(cluster_directory, one.labels).make(one)
+                Volumes(cluster_directory, container.labels).make(container)
 
 
 class Volumes:
@@ -103,13 +103,13 @@ class Volumes:
 
     def make(self, container: ContainerSpec) -> list[Path]:
         """Create the volumes that the spec mentions, and return their paths. Raises OSError or TaskRejected."""
-        names, mentioned = _volume_references(container)
+        names, suffixes = _volume_references(container)
         meanings = _volumes_by_variable(names, self._volume_names())
-        for found in sorted(mentioned):
-            name, *others = meanings.get(PREFIX + found, [found.lower()])
+        for suffix in sorted(suffixes):
+            name, *others = meanings.get(PREFIX + suffix, [suffix.lower()])
             if others:
                 advice = f'name the one that you mean, as in {{{{.Volume "{name}"}}}}'
-                raise TaskRejected(f"${PREFIX}{found} could be the volume {' or '.join((name, *others))}; {advice}")
+                raise TaskRejected(f"${PREFIX}{suffix} could be the volume {' or '.join((name, *others))}; {advice}")
             names.add(name)
         return self.create(names)
 
