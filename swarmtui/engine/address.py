@@ -52,10 +52,10 @@ def find_engine(environment: Mapping[str, str], exists: Callable[[str], bool] = 
 def is_selected_engine(address: str, environment: Mapping[str, str]) -> bool:
     """Whether a shell with these variables uses the engine at `address`, also through a link to its socket."""
     try:
-        one, other = (text.replace("//localhost:", "//127.0.0.1:") for text in (address, find_engine(environment)))
+        first, second = (text.replace("//localhost:", "//127.0.0.1:") for text in (address, find_engine(environment)))
     except NoEngine:
         return False
-    return os.path.realpath(one.removeprefix("unix://")) == os.path.realpath(other.removeprefix("unix://"))
+    return os.path.realpath(first.removeprefix("unix://")) == os.path.realpath(second.removeprefix("unix://"))
 
 
 def docker_host(address: str) -> str:
@@ -104,10 +104,10 @@ def read_docker_config(environment: Mapping[str, str]) -> dict[str, Any]:
 def _read_json_object(path: Path) -> dict[str, Any]:
     try:
         with open(path, encoding="utf-8") as file:
-            read = json.loads(file.read(CONFIG_BYTES_MAX))
+            parsed = json.loads(file.read(CONFIG_BYTES_MAX))
     except (OSError, ValueError, RecursionError):
         return {}
-    return read if isinstance(read, dict) else {}
+    return parsed if isinstance(parsed, dict) else {}
 
 
 def _host_of_context(name: str, environment: Mapping[str, str]) -> str:

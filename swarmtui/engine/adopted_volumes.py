@@ -42,14 +42,14 @@ async def adopt_volumes(engine: Engine, directory: Path, labels: Mapping[str, st
 
 async def _anonymous_volumes(engine: Engine, container: Json) -> dict[str, str]:
     """Return a container's anonymous volumes by path. Volumes mounted by name are excluded, even with random names."""
-    mounts = [one for one in container.get("Mounts") or () if RANDOM_NAME.fullmatch(one.get("Name") or "")]
+    mounts = [mount for mount in container.get("Mounts") or () if RANDOM_NAME.fullmatch(mount.get("Name") or "")]
     if not mounts or not container["Labels"].get(NODE):
         return {}
     config = (await engine.inspect(container["Id"]))["HostConfig"]
     if config.get("VolumesFrom") or config.get("Binds"):  # 0.5.0 used neither
         return {}
-    named = {one.get("Source") for one in config.get("Mounts") or ()}
-    return {one["Destination"]: one["Name"] for one in mounts if one["Name"] not in named}
+    named_sources = {mount.get("Source") for mount in config.get("Mounts") or ()}
+    return {mount["Destination"]: mount["Name"] for mount in mounts if mount["Name"] not in named_sources}
 
 
 def _parse_slot_name(container: Json) -> str:

@@ -99,10 +99,10 @@ class Engine:
                 yield result
 
     async def tags(self, repository: str) -> list[str]:
-        listed = await self._http.request_json(
+        images = await self._http.request_json(
             "GET", "/images/json", {"filters": json.dumps({"reference": [repository]})}
         )
-        names = (_split_image(name) for image in listed or () for name in image.get("RepoTags") or ())
+        names = (_split_image(name) for image in images or () for name in image.get("RepoTags") or ())
         return sorted({tag for base, tag in names if base == repository})
 
     async def add_tag(self, image: str, repository: str, tag: str) -> None:
@@ -266,7 +266,7 @@ class Engine:
 
     async def containers(self, labels: Mapping[str, str]) -> list[str]:
         """Return the IDs of all containers with these labels, running or not."""
-        return [str(one["Id"]) for one in await self.list_containers(labels)]
+        return [str(container["Id"]) for container in await self.list_containers(labels)]
 
     async def list_containers(self, labels: Mapping[str, str], **filters: Sequence[str]) -> list[Json]:
         query = {"all": "1", "filters": _label_filter(labels, **filters)}
@@ -323,7 +323,7 @@ class Engine:
     # ------------------------------------------------------------------------------------------------------- networks
 
     async def networks(self, labels: Mapping[str, str]) -> list[str]:
-        return [str(one["Id"]) for one in await self.list_networks(labels)]
+        return [str(network["Id"]) for network in await self.list_networks(labels)]
 
     async def list_networks(self, labels: Mapping[str, str]) -> list[Json]:
         return list(await self._http.request_json("GET", "/networks", {"filters": _label_filter(labels)}))
@@ -370,12 +370,12 @@ class Engine:
 
     async def run_exec(self, id: str) -> str:
         """Run an exec instance and return its last line of output. The API cannot stop it, even on cancellation."""
-        written = b""
+        output = b""
         body = {"Detach": False, "Tty": False}
         async with self._http.open_response("POST", f"/exec/{id}/start", None, body, may_block=True) as response:
             async for _, data in demultiplex(read_chunks(response)):
-                written = (written + data)[-LINE_BYTES_MAX:]
-        lines = written.decode("utf-8", "replace").strip().splitlines()
+                output = (output + data)[-LINE_BYTES_MAX:]
+        lines = output.decode("utf-8", "replace").strip().splitlines()
         return lines[-1].strip() if lines else ""
 
     async def attach_exec(self, id: str) -> Attachment:
@@ -407,8 +407,8 @@ def _platform_query(platform: str) -> dict[str, str]:
     return {"platform": platform} if platform else {}
 
 
-def _label_filter(labels: Mapping[str, str], **more: Sequence[str]) -> str:
-    return json.dumps({"label": [f"{key}={value}" for key, value in labels.items()], **more})
+def _label_filter(labels: Mapping[str, str], **other_filters: Sequence[str]) -> str:
+    return json.dumps({"label": [f"{key}={value}" for key, value in labels.items()], **other_filters})
 
 
 def _split_image(name: str) -> tuple[str, str]:

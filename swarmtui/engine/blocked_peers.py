@@ -61,14 +61,14 @@ async def set_blocked_peers(engine: Engine, container: str, addresses: Iterable[
     }
     helper = await engine.create(f"swarmtui-cut-{secrets.token_hex(6)}", config)
     try:
-        written = b""
+        last_output = b""
         async with aclosing(await engine.output(helper)) as output:
             await engine.start(helper)
             async for _, data in output:
-                written = (written + data)[-OUTPUT_BYTES_MAX:]
+                last_output = (last_output + data)[-OUTPUT_BYTES_MAX:]
         if code := await engine.wait(helper):
-            why = " ".join(written.decode(errors="replace").split()) or f"exit code {code}"
-            raise EngineRefused(500, f"{HELPER_IMAGE} failed: {why}")
+            reason = " ".join(last_output.decode(errors="replace").split()) or f"exit code {code}"
+            raise EngineRefused(500, f"{HELPER_IMAGE} failed: {reason}")
     finally:
         with trio.move_on_after(REMOVE_TIMEOUT_S) as scope, suppress(EngineAway, EngineRefused):
             scope.shield = True

@@ -58,11 +58,11 @@ def _route_to(family: int, peer: bytes) -> bytes:
 
 def _find_route(family: int, peer: bytes) -> tuple[int, bytes]:
     """Return the device and the source address of the packets to this peer."""
-    rest, found = _ask_kernel(RTM_GETROUTE, 0, _route_to(family, peer))[ROUTE.size :], {}
+    rest, attributes = _ask_kernel(RTM_GETROUTE, 0, _route_to(family, peer))[ROUTE.size :], {}
     while rest:
         length, kind = struct.unpack_from("HH", rest)
-        found[kind], rest = rest[4:length], rest[(length + 3) & ~3 :]
-    return struct.unpack("I", found[RTA_OIF])[0], found[RTA_PREFSRC]
+        attributes[kind], rest = rest[4:length], rest[(length + 3) & ~3 :]
+    return struct.unpack("I", attributes[RTA_OIF])[0], attributes[RTA_PREFSRC]
 
 
 def _tcp_ports(packet: bytes) -> tuple[int, int] | None:

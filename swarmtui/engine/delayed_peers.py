@@ -62,8 +62,8 @@ class DelayHelper:
                         else:
                             self._answered.set()
         finally:
-            why = errors.decode(errors="replace").strip().rpartition("\n")[2]
-            self.failure = f"{DELAY_IMAGE} failed: {why}" if why else "the helper container has ended"
+            last_error = errors.decode(errors="replace").strip().rpartition("\n")[2]
+            self.failure = f"{DELAY_IMAGE} failed: {last_error}" if last_error else "the helper container has ended"
             self._answered.set()
 
 

@@ -116,13 +116,15 @@ class HostsFile:
         with contextlib.suppress(OSError):  # the next update retries
             names = _read_names_file(self._directory, self._stack)[1:]
             names += [alias for name, alias in self._links if name in names]
-            ours = [*self._own_lines, *(self._gateway.encode() + b"\t" + name + _LINE_MARKER for name in names)]
-            if ours == self._written:
+            our_lines = [*self._own_lines, *(self._gateway.encode() + b"\t" + name + _LINE_MARKER for name in names)]
+            if our_lines == self._written:
                 return
             with self.path.open("r+b") as file:
-                present = file.read(HOSTS_BYTES_MAX).splitlines()
-                lines = [line for line in present if not line.endswith((_LINE_MARKER, _OWN_LINE_MARKER))] + ours
+                current_lines = file.read(HOSTS_BYTES_MAX).splitlines()
+                lines = [
+                    line for line in current_lines if not line.endswith((_LINE_MARKER, _OWN_LINE_MARKER))
+                ] + our_lines
                 file.seek(0)
                 file.write(b"\n".join(lines) + b"\n")
                 file.truncate()
-            self._written = ours
+            self._written = our_lines

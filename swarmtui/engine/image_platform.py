@@ -21,5 +21,5 @@ def parse_platform(platform: str) -> dict[str, str]:
 
 def is_for_platform(image: Mapping[str, Any], platform: str) -> bool:
     """Whether the image has the platform's architecture. The engine checks the rest when it creates the container."""
-    wanted = parse_platform(platform)
-    return not wanted or image.get("Architecture") == wanted["architecture"]
+    oci_platform = parse_platform(platform)
+    return not oci_platform or image.get("Architecture") == oci_platform["architecture"]

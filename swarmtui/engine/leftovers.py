@@ -15,7 +15,7 @@ ENGINE_NAME = "engine"  # a file in the node's directory that holds the engine's
 
 def node_engines(directory: Path) -> list[str]:
     """Return the addresses of the engines that may hold containers of the cluster in this directory."""
-    return sorted({read_text_or_empty(note) for note in directory.glob(f"nodes/*/{ENGINE_NAME}")} - {""})
+    return sorted({read_text_or_empty(file) for file in directory.glob(f"nodes/*/{ENGINE_NAME}")} - {""})
 
 
 async def remove_node_containers(
@@ -31,10 +31,12 @@ async def remove_all_containers(nodes: Iterable[Path], cluster_id: str, report: 
     files = [directory / ENGINE_NAME for directory in nodes]
     for address in sorted({read_text_or_empty(file) for file in files} - {""}):
         cluster = files[0].parents[2]
-        keep = keeps_stopped_containers(cluster)
+        keep_stopped = keeps_stopped_containers(cluster)
         if (
-            await _remove(cluster, address, {CLUSTER: cluster_id}, report, with_networks=True, keep_stopped=keep)
-            and not keep
+            await _remove(
+                cluster, address, {CLUSTER: cluster_id}, report, with_networks=True, keep_stopped=keep_stopped
+            )
+            and not keep_stopped
         ):
             for file in files:
                 if read_text_or_empty(file) == address:

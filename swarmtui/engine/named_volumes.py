@@ -53,9 +53,9 @@ async def find_volume(engine: Engine, mount: Mount, manifest: Manifest) -> Named
     """Return the volume that the mount would get now. Raises EngineAway or EngineRefused."""
     if mount.external:
         return NamedVolume(mount.source, await volume_owner(engine, mount.source, manifest))
-    with_id = name_with_id(mount.source, manifest)
-    if owner := await volume_owner(engine, with_id, manifest):
-        return NamedVolume(with_id, owner)
+    unique_name = name_with_id(mount.source, manifest)
+    if owner := await volume_owner(engine, unique_name, manifest):
+        return NamedVolume(unique_name, owner)
     if manifest.compose_project:
         name = compose_name(mount.source, manifest)
         owner = await volume_owner(engine, name, manifest)
@@ -65,7 +65,7 @@ async def find_volume(engine: Engine, mount: Mount, manifest: Manifest) -> Named
             or (owner is None and manifest.uses_compose_names and not manifest.is_linked_worktree)
         ):
             return NamedVolume(name, owner)
-    return NamedVolume(with_id, None)
+    return NamedVolume(unique_name, None)
 
 
 def volume_labels(mount: Mount, name: str, manifest: Manifest) -> dict[str, str]:

@@ -42,15 +42,15 @@ async def find_network(
     Raises EngineRefused if an external network is missing, or if the cluster created this one with other settings.
     """
     if spec.external:
-        if (found := await engine.network(spec.name)) is None:
+        if (network := await engine.network(spec.name)) is None:
             advice = f"create it with: docker network create {spec.name}"
             raise EngineRefused(404, f"external network {spec.name} not found; {advice}")
-        return found
+        return network
     if manifest is None:
         return None
-    if (found := await find_by_name(engine, spec, manifest, stack)) is None:
+    if (network := await find_by_name(engine, spec, manifest, stack)) is None:
         return None
-    labels = found.get("Labels") or {}
+    labels = network.get("Labels") or {}
     if network_labels(manifest.id, stack).items() <= labels.items() and labels.get(DEFINITION, "") != _settings_digest(
         spec
     ):
@@ -58,14 +58,14 @@ async def find_network(
         raise EngineRefused(
             409, f"cannot change the settings of the existing network {spec.key}; first run: swarmtui {command}"
         )
-    return found
+    return network
 
 
 async def find_by_name(engine: Engine, spec: NetworkSpec, manifest: Manifest, stack: str) -> dict[str, Any] | None:
     """Return the description of the network with one of this network's names, whatever its settings are."""
     if name := preferred_name(spec, manifest, stack):
-        own = {one["Name"]: one for one in await engine.list_networks({CLUSTER: manifest.id})}
-        return own.get(network_name(spec, manifest, stack)) or own.get(name)
+        cluster_networks = {network["Name"]: network for network in await engine.list_networks({CLUSTER: manifest.id})}
+        return cluster_networks.get(network_name(spec, manifest, stack)) or cluster_networks.get(name)
     return await engine.network(network_name(spec, manifest, stack))
 
 
@@ -76,8 +76,8 @@ async def ensure_network(
 
     With `fix_subnet`, a new bridge lets its containers ask for an address (`has_fixed_subnet`).
     """
-    if found := await find_network(engine, spec, manifest, stack):
-        return found
+    if network := await find_network(engine, spec, manifest, stack):
+        return network
     is_shared = spec.name.startswith(name_with_id("", manifest))  # so `stack rm` of this stack must not remove it
     labels = {
         **spec.labels,
@@ -90,9 +90,9 @@ async def ensure_network(
     try:
         if fix_subnet and (spec.driver, spec.ipam_driver) == ("bridge", "default") and not await engine.is_podman():
             for _ in range(SUBNET_ATTEMPTS_MAX):
-                fixed = await _with_fixed_subnet(engine, settings, manifest)
+                fixed_settings = await _with_fixed_subnet(engine, settings, manifest)
                 with suppress(EngineRefused):  # Another network has taken the subnet meanwhile.
-                    return await _create(engine, spec, manifest, stack, fixed)
+                    return await _create(engine, spec, manifest, stack, fixed_settings)
         return await _create(engine, spec, manifest, stack, settings)
     except EngineRefused as error:
         raise EngineRefused(error.status, f"cannot create network {spec.key}: {error}") from None
@@ -109,7 +109,7 @@ async def _with_fixed_subnet(engine: Engine, settings: Mapping[str, Any], manife
     with trio.CancelScope(shield=True):
         await engine.remove_network(trial["Id"])
     # An older engine reports an IPv6 gateway with a prefix length, which it then refuses.
-    pools = [{**one, "Gateway": one.get("Gateway", "").partition("/")[0]} for one in trial["IPAM"]["Config"]]
+    pools = [{**pool, "Gateway": pool.get("Gateway", "").partition("/")[0]} for pool in trial["IPAM"]["Config"]]
     ipam = {**settings.get("IPAM", {}), "Config": list(map(without_empty_values, pools))}
     return {**settings, "IPAM": ipam, "Labels": {**settings["Labels"], FIXED_SUBNET: "true"}}
 
@@ -118,8 +118,8 @@ async def _create(
     engine: Engine, spec: NetworkSpec, manifest: Manifest, stack: str, settings: Mapping[str, Any]
 ) -> dict[str, Any]:
     if name := preferred_name(spec, manifest, stack):
-        for_compose = {COMPOSE_PROJECT: manifest.compose_project, COMPOSE_NETWORK: spec.key}
-        if created := await _create_if_free(engine, name, {**settings, "Labels": settings["Labels"] | for_compose}):
+        compose_labels = {COMPOSE_PROJECT: manifest.compose_project, COMPOSE_NETWORK: spec.key}
+        if created := await _create_if_free(engine, name, {**settings, "Labels": settings["Labels"] | compose_labels}):
             return created
     return await engine.create_network(network_name(spec, manifest, stack), settings)
 
@@ -139,13 +139,13 @@ async def _create_if_free(engine: Engine, name: str, settings: Mapping[str, Any]
 
 
 async def networks_named(engine: Engine, name: str) -> list[dict[str, Any]]:
-    return [one for one in await engine.list_networks({}) if one["Name"] == name]
+    return [network for network in await engine.list_networks({}) if network["Name"] == name]
 
 
 def preferred_name(spec: NetworkSpec, manifest: Manifest, stack: str) -> str:
     """Return the name that Compose would give this network, or "" if the name from `network_name` must be used."""
-    is_projects = not spec.external and network_name(spec, manifest, stack) == name_with_id(spec.key, manifest)
-    return compose_name(spec.key, manifest) if manifest.uses_compose_names and is_projects else ""
+    is_project_network = not spec.external and network_name(spec, manifest, stack) == name_with_id(spec.key, manifest)
+    return compose_name(spec.key, manifest) if manifest.uses_compose_names and is_project_network else ""
 
 
 def without_empty_values(fields: Mapping[str, Any]) -> dict[str, Any]:

@@ -63,14 +63,14 @@ class WriterVerdict(enum.Enum):
     REFUSE = enum.auto()
 
 
-def relation_between(ours: ProjectRun, theirs: ProjectRun) -> Relation:
-    if ours.cluster_id and ours.cluster_id == theirs.cluster_id:
+def relation_between(our_run: ProjectRun, other_run: ProjectRun) -> Relation:
+    if our_run.cluster_id and our_run.cluster_id == other_run.cluster_id:
         return Relation.SAME_RUN
-    is_same_directory = bool(ours.directory) and ours.directory == theirs.directory
-    if is_same_directory and {ours.runner, theirs.runner} in ({Runner.ONE_OFF}, {Runner.ONE_OFF, Runner.CLUSTER}):
+    is_same_directory = bool(our_run.directory) and our_run.directory == other_run.directory
+    if is_same_directory and {our_run.runner, other_run.runner} in ({Runner.ONE_OFF}, {Runner.ONE_OFF, Runner.CLUSTER}):
         return Relation.SAME_RUN  # `run` shares the volumes of its own directory's cluster
-    has_same_name = bool(ours.project) and _letters(ours.project) == _letters(theirs.project)
-    is_checkout = bool(ours.repository) and ours.repository == theirs.repository
+    has_same_name = bool(our_run.project) and _letters(our_run.project) == _letters(other_run.project)
+    is_checkout = bool(our_run.repository) and our_run.repository == other_run.repository
     return Relation.SAME_PROJECT if is_same_directory or has_same_name or is_checkout else Relation.UNRELATED
 
 
@@ -84,8 +84,12 @@ def judge_use(use: DataUse) -> WriterVerdict:
         return WriterVerdict.SHARE
     if not use.is_running:
         # Nothing can keep `docker compose up` from starting its stopped container beside ours.
-        is_composes = use.relation is Relation.SAME_PROJECT and use.run.runner is Runner.COMPOSE
-        return WriterVerdict.WARN if is_composes and use.database_sign and not use.is_one_off else WriterVerdict.SHARE
+        is_same_project_in_compose = use.relation is Relation.SAME_PROJECT and use.run.runner is Runner.COMPOSE
+        return (
+            WriterVerdict.WARN
+            if is_same_project_in_compose and use.database_sign and not use.is_one_off
+            else WriterVerdict.SHARE
+        )
     if not use.database_sign:
         return WriterVerdict.WARN
     # A container that `docker run` started on Compose's volume is probably the same database, run by hand.
@@ -95,7 +99,7 @@ def judge_use(use: DataUse) -> WriterVerdict:
 
 def refusal_text(uses: Iterable[DataUse]) -> str:
     """Return why nothing may start, or ""."""
-    use = next((one for one in uses if judge_use(one) is WriterVerdict.REFUSE), None)
+    use = next((use for use in uses if judge_use(use) is WriterVerdict.REFUSE), None)
     if use is None:
         return ""
     problem = f"{use.data} is in use by {_describe_user(use)}, and may hold a database, as {use.database_sign}"

@@ -36,15 +36,17 @@ def read_registry_login(image: str, environment: Mapping[str, str]) -> Login:
     helpers, logins = config.get("credHelpers"), config.get("auths")
     helper = (helpers.get(server) if isinstance(helpers, dict) else None) or config.get("credsStore")
     try:
-        found, problem = _run_helper(str(helper), server, environment) if helper else None, ""
+        credentials, problem = _run_helper(str(helper), server, environment) if helper else None, ""
     except _HelperFailed as error:
-        found, problem = None, f"docker-credential-{helper} failed: {error}"
-    if found is None and isinstance(logins, dict):
+        credentials, problem = None, f"docker-credential-{helper} failed: {error}"
+    if credentials is None and isinstance(logins, dict):
         by_host = {key.split("://")[-1].partition("/")[0]: entry for key, entry in logins.items()}  # some keys are URLs
-        found = _read_login(logins.get(server, by_host.get(server)))
-    if found is None:
+        credentials = _read_login(logins.get(server, by_host.get(server)))
+    if credentials is None:
         return Login("", problem)
-    return Login(base64.urlsafe_b64encode(json.dumps({**found, "serveraddress": server}).encode()).decode(), problem)
+    return Login(
+        base64.urlsafe_b64encode(json.dumps({**credentials, "serveraddress": server}).encode()).decode(), problem
+    )
 
 
 def image_registry(image: str) -> str:
@@ -69,7 +71,7 @@ def _read_login(entry: Any) -> dict[str, str] | None:
 def _run_helper(helper: str, server: str, environment: Mapping[str, str]) -> dict[str, str] | None:
     """Run a credential helper as docker does: the server's name on standard input, JSON on standard output."""
     try:
-        ran = subprocess.run(
+        completed = subprocess.run(
             [f"docker-credential-{helper}", "get"],
             input=server.encode(),
             capture_output=True,
@@ -77,7 +79,7 @@ def _run_helper(helper: str, server: str, environment: Mapping[str, str]) -> dic
             env=dict(environment),
             check=True,
         )
-        data = json.loads(ran.stdout)
+        data = json.loads(completed.stdout)
         name, secret = str(data["Username"]), str(data["Secret"])
     except subprocess.CalledProcessError as error:
         message = " ".join((error.stdout or error.stderr).decode(errors="replace").split())

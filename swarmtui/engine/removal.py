@@ -32,10 +32,12 @@ async def remove_containers(
     try:
         # A TASK label means that the container is from `swarmtui run`, so its anonymous volumes are removed too.
         remove_container = partial(engine.remove, with_volumes=TASK in labels)
-        listed = await engine.list_containers(labels)
-        found = [one["Id"] for one in listed if not (keep_stopped and one["State"] == "exited")]
+        containers = await engine.list_containers(labels)
+        container_ids = [
+            container["Id"] for container in containers if not (keep_stopped and container["State"] == "exited")
+        ]
         async with trio.open_nursery() as nursery:
-            for id in found:
+            for id in container_ids:
                 nursery.start_soon(remove, remove_container, id)
         networks = await engine.networks(labels) if with_networks else []
         async with trio.open_nursery() as nursery:
@@ -45,7 +47,7 @@ async def remove_containers(
         await engine.aclose()
     if errors:
         raise errors[0]
-    return len(found)
+    return len(container_ids)
 
 
 def main() -> int:

@@ -72,8 +72,8 @@ def describe_error(error: Exception) -> str:
 
 def read_link_target(response: httpcore.Response) -> str:
     """Return where the path of an archive request leads, or "" if it is no symbolic link."""
-    found = (value for name, value in response.headers if name.lower() == b"x-docker-container-path-stat")
-    return str(parse_json_object(base64.urlsafe_b64decode(next(found, b""))).get("linkTarget") or "")
+    stat_headers = (value for name, value in response.headers if name.lower() == b"x-docker-container-path-stat")
+    return str(parse_json_object(base64.urlsafe_b64decode(next(stat_headers, b""))).get("linkTarget") or "")
 
 
 async def read_chunks(response: httpcore.Response) -> AsyncIterator[bytes]:
@@ -102,8 +102,8 @@ async def read_body(response: httpcore.Response) -> bytes:
 async def read_lines(response: httpcore.Response) -> AsyncGenerator[bytes, None]:
     rest = b""
     async for chunk in read_chunks(response):
-        *whole, rest = (rest + chunk).split(b"\n")
-        for line in whole:
+        *whole_lines, rest = (rest + chunk).split(b"\n")
+        for line in whole_lines:
             yield line
         if len(rest) > LINE_BYTES_MAX:
             raise EngineAway("the response is too large")
@@ -113,17 +113,17 @@ async def read_lines(response: httpcore.Response) -> AsyncGenerator[bytes, None]
 
 async def demultiplex(chunks: AsyncIterator[bytes]) -> AsyncGenerator[tuple[int, bytes], None]:
     """Split multiplexed output into (stream, bytes) pairs, yielding data without waiting for the end of its frame."""
-    head, stream, left = b"", 0, 0
+    head, stream, remaining_bytes = b"", 0, 0
     async for chunk in chunks:
         while chunk:
-            if not left:
+            if not remaining_bytes:
                 missing = STREAM_HEAD_BYTES - len(head)
                 head, chunk = head + chunk[:missing], chunk[missing:]
                 if len(head) == STREAM_HEAD_BYTES:
-                    stream, left, head = head[0], int.from_bytes(head[4:], "big"), b""
+                    stream, remaining_bytes, head = head[0], int.from_bytes(head[4:], "big"), b""
                 continue
-            data, chunk = chunk[:left], chunk[left:]
-            left -= len(data)
+            data, chunk = chunk[:remaining_bytes], chunk[remaining_bytes:]
+            remaining_bytes -= len(data)
             yield stream, data
 
 
@@ -143,7 +143,7 @@ class Signals:
 
     async def read(self, timeout_s: float) -> list[str]:
         """Return the signals up to the container's exit, or those that arrive in time. Raises EngineAway."""
-        found = []
+        signals = []
         with trio.move_on_after(timeout_s):
             async with aclosing(read_lines(self._response)) as lines:
                 async for line in lines:
@@ -151,8 +151,8 @@ class Signals:
                     if event.get("Action") == "die":
                         break
                     if signal := ((event.get("Actor") or {}).get("Attributes") or {}).get("signal"):
-                        found.append(str(signal))
-        return found
+                        signals.append(str(signal))
+        return signals
 
     async def aclose(self) -> None:
         await self._response.aclose()

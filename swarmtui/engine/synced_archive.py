@@ -37,14 +37,14 @@ async def read_mount_points(engine: Engine, container: str) -> MountPoints:
 
     Raises EngineRefused and EngineAway.
     """
-    found = MountPoints([], [])
+    mounts = MountPoints([], [])
     for mount in (await engine.inspect(container))["Mounts"]:
         path = PurePosixPath(mount["Destination"])
-        found.paths.append(path)
+        mounts.paths.append(path)
         volume = (await engine.volume(mount["Name"]) if mount["Type"] == MountType.VOLUME else None) or {}
         if mount["Type"] == MountType.BIND or volume_bind_source(volume.get("Driver", ""), volume.get("Options") or {}):
-            found.binds.append(path)
-    return found
+            mounts.binds.append(path)
+    return mounts
 
 
 async def files_to_sync(engine: Engine, container: str, files: SyncedFiles, mounts: MountPoints) -> SyncedFiles:
@@ -54,9 +54,9 @@ async def files_to_sync(engine: Engine, container: str, files: SyncedFiles, moun
     """
     if not mounts.binds:  # A copy cannot empty a mount, so the engine need not be asked about each directory.
         return {place: path for place, path in files.items() if not mounts.protects(PurePosixPath(place))}
-    real = await _Links(engine, container, {}).resolve_mounts(mounts)
+    real_mounts = await _Links(engine, container, {}).resolve_mounts(mounts)
     links = _Links(engine, container, files)
-    return {place: path for place, path in files.items() if not real.protects(await links.resolve_parent(place))}
+    return {place: path for place, path in files.items() if not real_mounts.protects(await links.resolve_parent(place))}
 
 
 async def paths_to_delete(engine: Engine, container: str, places: Iterable[str], mounts: MountPoints) -> list[str]:
@@ -65,12 +65,12 @@ async def paths_to_delete(engine: Engine, container: str, places: Iterable[str],
     Raises EngineRefused and EngineAway.
     """
     links = _Links(engine, container, {})
-    real = await links.resolve_mounts(mounts)
-    found: set[PurePosixPath] = set()
+    real_mounts = await links.resolve_mounts(mounts)
+    outermost: set[PurePosixPath] = set()
     for path in sorted(map(PurePosixPath, places)):
-        if found.isdisjoint(path.parents) and not real.protects(await links.resolve_parent(str(path))):
-            found.add(path)
-    return sorted(map(str, found))
+        if outermost.isdisjoint(path.parents) and not real_mounts.protects(await links.resolve_parent(str(path))):
+            outermost.add(path)
+    return sorted(map(str, outermost))
 
 
 class _Links:
@@ -110,7 +110,7 @@ def pack_tar(files: SyncedFiles, archive: IO[bytes]) -> list[str]:
     """Write the files to a tar archive. Return the container paths of the missing files. Raises OSError."""
     import tarfile  # Import lazily, to keep the host process small.
 
-    gone = []
+    missing_places = []
     links = tuple(f"{path}/" for path in files.values() if os.path.islink(path))
     with tarfile.open(fileobj=archive, mode="w") as tar:
         for place, path in sorted(files.items()):
@@ -119,6 +119,6 @@ def pack_tar(files: SyncedFiles, archive: IO[bytes]) -> list[str]:
             try:
                 tar.add(path, place, recursive=False, filter=lambda entry: None if entry.isdir() else entry)
             except (FileNotFoundError, NotADirectoryError):
-                gone.append(place)
+                missing_places.append(place)
     archive.seek(0)
-    return gone
+    return missing_places

@@ -115,21 +115,21 @@ class Transport:
         `may_block` disables the read timeout, for responses that arrive only when something has finished. `minor` is
         the oldest API version that this request can use.
         """
-        content, length, kind = _encode_body(body)
+        content, length, content_type = _encode_body(body)
         minor = max(minor, self.minor)
         # Docker Desktop rejects `/version` under an old prefix without naming the oldest one that it accepts.
         prefix = "" if path == "/version" else f"/v1.{minor}"
         url = f"{self._base}{prefix}{quote(path, safe='/:@')}" + (f"?{urlencode(query)}" if query else "")
-        heads: list[tuple[bytes | str, bytes | str]] = [
+        all_headers: list[tuple[bytes | str, bytes | str]] = [
             ("Host", "engine"),
-            ("Content-Type", kind),
+            ("Content-Type", content_type),
             ("Content-Length", str(length)),
             *(headers or {}).items(),
         ]
-        limits = {"connect": CONNECT_LIMIT_S, "write": RESPONSE_TIMEOUT_S, "pool": RESPONSE_TIMEOUT_S}
+        timeouts = {"connect": CONNECT_LIMIT_S, "write": RESPONSE_TIMEOUT_S, "pool": RESPONSE_TIMEOUT_S}
         if not may_block:
-            limits["read"] = RESPONSE_TIMEOUT_S
-        request = httpcore.Request(method, url, headers=heads, content=content, extensions={"timeout": limits})
+            timeouts["read"] = RESPONSE_TIMEOUT_S
+        request = httpcore.Request(method, url, headers=all_headers, content=content, extensions={"timeout": timeouts})
         try:
             response = await self._pool.handle_async_request(request)
         except CONNECTION_ERRORS as error:

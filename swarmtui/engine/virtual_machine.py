@@ -53,9 +53,11 @@ def local_bridge_address(network: Mapping[str, Any]) -> str:
     address could then belong to a real network.
     """
     name = (network.get("Options") or {}).get("com.docker.network.bridge.name") or f"br-{str(network.get('Id'))[:12]}"
-    here = [one.address for one in psutil.net_if_addrs().get(name, ())]
+    local_addresses = [entry.address for entry in psutil.net_if_addrs().get(name, ())]
     for config in (network.get("IPAM") or {}).get("Config") or ():
-        for address in here:  # search our own addresses: the engine omits the gateway of a user-defined subnet
+        for (
+            address
+        ) in local_addresses:  # search our own addresses: the engine omits the gateway of a user-defined subnet
             with suppress(KeyError, ValueError):
                 subnet = ipaddress.IPv4Network(config["Subnet"], strict=False)
                 if ipaddress.IPv4Address(address) in subnet:
