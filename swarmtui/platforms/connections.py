@@ -42,29 +42,32 @@ def find_socket_owners(sockets: Collection[Ends], likely_pids: Sequence[int] = (
     if not _has_sock_diag():
         return _search_connections(set(sockets), likely_pids)
     owners = _search_descriptors(sockets, likely_pids)
-    if unsure := [ends for ends, pid in owners.items() if pid is None]:
+    if ownerless := [ends for ends, pid in owners.items() if pid is None]:
         time.sleep(CLOSING_S)
-        again = _search_descriptors(unsure, ())
-        owners = {ends: pid for ends, pid in owners.items() if pid is not None} | again
+        rechecked = _search_descriptors(ownerless, ())
+        owners = {ends: pid for ends, pid in owners.items() if pid is not None} | rechecked
     return {ends: pid or HIDDEN for ends, pid in owners.items()}
 
 
 def sockets_by_process(processes: Iterable[int]) -> dict[int, list[Ends] | None]:
     """Return each process's listening and connected sockets, or None for one that this user cannot inspect."""
     table = sock_diag.open_sockets() if _has_sock_diag() else None
-    by_name = {_fd_link(one): Ends(one.local, None if one.is_listening else one.remote) for one in table or ()}
-    found: dict[int, list[Ends] | None] = {}
+    by_name = {
+        _fd_link(tcp_socket): Ends(tcp_socket.local, None if tcp_socket.is_listening else tcp_socket.remote)
+        for tcp_socket in table or ()
+    }
+    sockets_by_pid: dict[int, list[Ends] | None] = {}
     for pid in processes:
         try:
             if table is None:
-                found[pid] = _connections(pid, (psutil.CONN_LISTEN, psutil.CONN_ESTABLISHED))
+                sockets_by_pid[pid] = _connections(pid, (psutil.CONN_LISTEN, psutil.CONN_ESTABLISHED))
             else:
-                found[pid] = [by_name[name] for name in linux_open_files(pid) if name in by_name]
+                sockets_by_pid[pid] = [by_name[name] for name in linux_open_files(pid) if name in by_name]
         except (PermissionError, psutil.AccessDenied):
-            found[pid] = None
+            sockets_by_pid[pid] = None
         except UNREADABLE:  # the process has exited
             continue
-    return found
+    return sockets_by_pid
 
 
 @cache
@@ -72,37 +75,37 @@ def _has_sock_diag() -> bool:
     """Whether sock_diag works. Some kernels accept the request but list no TCP sockets, so this tries a real one."""
     if sys.platform == "linux":
         with suppress(OSError), socket.create_server(("127.0.0.1", 0)) as listener:
-            return any(one.local == listener.getsockname() for one in sock_diag.open_sockets())
+            return any(tcp_socket.local == listener.getsockname() for tcp_socket in sock_diag.open_sockets())
     return False
 
 
 def _search_descriptors(sockets: Iterable[Ends], likely_pids: Sequence[int]) -> dict[Ends, int | None]:
     """Find the sockets' owners by inode. The owner is None if a socket is open but was found in no process."""
     owners: dict[Ends, int | None] = {}
-    wanted: dict[str, Ends] = {}
+    pending: dict[str, Ends] = {}
     for ends in sockets:
-        found = ends.remote and sock_diag.find(ends.local, ends.remote)
-        if found and found.inode and os.geteuid() not in (0, found.uid):
+        tcp_socket = ends.remote and sock_diag.find(ends.local, ends.remote)
+        if tcp_socket and tcp_socket.inode and os.geteuid() not in (0, tcp_socket.uid):
             owners[ends] = HIDDEN
-        elif found and found.inode:
-            wanted[_fd_link(found)] = ends
-    for pid in _search_order(likely_pids) if wanted else ():
+        elif tcp_socket and tcp_socket.inode:
+            pending[_fd_link(tcp_socket)] = ends
+    for pid in _search_order(likely_pids) if pending else ():
         with suppress(OSError):
-            owners |= {wanted.pop(name): pid for name in linux_open_files(pid) if name in wanted}
-        if not wanted:
+            owners |= {pending.pop(name): pid for name in linux_open_files(pid) if name in pending}
+        if not pending:
             break
-    for ends in wanted.values():
-        if (found := ends.remote and sock_diag.find(ends.local, ends.remote)) and found.inode:
+    for ends in pending.values():
+        if (tcp_socket := ends.remote and sock_diag.find(ends.local, ends.remote)) and tcp_socket.inode:
             owners[ends] = None
     return owners
 
 
-def _search_connections(wanted: set[Ends], likely_pids: Sequence[int]) -> dict[Ends, int]:
+def _search_connections(pending: set[Ends], likely_pids: Sequence[int]) -> dict[Ends, int]:
     owners: dict[Ends, int] = {}
     for pid in _search_order(likely_pids):
         with suppress(*UNREADABLE):
-            owners |= dict.fromkeys(wanted.intersection(_connections(pid)) - owners.keys(), pid)
-        if len(owners) == len(wanted):
+            owners |= dict.fromkeys(pending.intersection(_connections(pid)) - owners.keys(), pid)
+        if len(owners) == len(pending):
             break
     return owners
 

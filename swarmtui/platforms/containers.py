@@ -11,13 +11,13 @@ _HOSTNAME_MOUNT = re.compile(rb"/([0-9a-f]{64})/(?:userdata/)?hostname /etc/host
 
 def container_of_process(pid: int) -> str:
     """Return the ID of the process's container, or "" if it has none, or the same one as this process."""
-    found = _container_id(str(pid))
-    return "" if found == _container_id("self") else found
+    container_id = _container_id(str(pid))
+    return "" if container_id == _container_id("self") else container_id
 
 
 def _container_id(process: str) -> str:
     try:
-        found = _HOSTNAME_MOUNT.search(Path(f"/proc/{process}/mountinfo").read_bytes())
+        match = _HOSTNAME_MOUNT.search(Path(f"/proc/{process}/mountinfo").read_bytes())
     except OSError:
         return ""
-    return found[1].decode() if found else ""
+    return match[1].decode() if match else ""

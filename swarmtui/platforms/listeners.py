@@ -31,8 +31,12 @@ def linux_listeners() -> Iterator[ListeningPort]:
 def find_listener(port: int) -> psutil.Process | None:
     """Return the listening process with the lowest pid, or None if this user sees none. Raises one of UNREADABLE."""
     try:
-        listening = (one for one in psutil.net_connections("tcp") if one.status == psutil.CONN_LISTEN)
-        pids = [one.pid for one in listening if one.laddr and one.laddr.port == port and one.pid]
+        listening = (
+            connection for connection in psutil.net_connections("tcp") if connection.status == psutil.CONN_LISTEN
+        )
+        pids = [
+            listener.pid for listener in listening if listener.laddr and listener.laddr.port == port and listener.pid
+        ]
     except UNREADABLE:  # macOS lists all connections only for root
         pids = [pid for pid in psutil.pids() if _is_listening(pid, port)]
     return psutil.Process(min(pids)) if pids else None
@@ -40,10 +44,14 @@ def find_listener(port: int) -> psutil.Process | None:
 
 def bound_addresses(process: psutil.Process, port: int) -> set[str]:
     """Return the addresses at which this process listens on the port. Raises one of UNREADABLE."""
-    sockets = {f"socket:[{one.inode}]": one.address for one in linux_listeners() if one.port == port}
+    sockets = {
+        f"socket:[{listener.inode}]": listener.address for listener in linux_listeners() if listener.port == port
+    }
     if sockets and (own := {sockets[name] for name in linux_open_files(process.pid) if name in sockets}):
         return own
-    listening = (one.laddr for one in process.net_connections("tcp") if one.status == psutil.CONN_LISTEN)
+    listening = (
+        connection.laddr for connection in process.net_connections("tcp") if connection.status == psutil.CONN_LISTEN
+    )
     return {address.ip for address in listening if address.port == port}
 
 

@@ -31,13 +31,13 @@ def parse_address(column: str) -> Address:
 
 def open_connections(pid: int) -> list[tuple[Address, Address, bool]]:
     """Return each open connection's local and remote address, and whether a connect or data is waiting. Blocks."""
-    found = []
+    connections = []
     for row in (row for table in TABLES for row in read_rows(table, pid) if row[STATE] != LISTEN):
         eof_bytes = int(int(row[STATE], 16) in SENDING_EOF)
         is_waiting = row[STATE] == SYN_SENT or int(row[QUEUES].partition(":")[0], 16) > eof_bytes
         if is_waiting or row[STATE] == ESTABLISHED:
-            found.append((parse_address(row[LOCAL]), parse_address(row[REMOTE]), is_waiting))
-    return found
+            connections.append((parse_address(row[LOCAL]), parse_address(row[REMOTE]), is_waiting))
+    return connections
 
 
 def count_attempts(pid: int) -> int:

@@ -33,11 +33,11 @@ def with_descendants(roots: list[Process], table: ProcessTable) -> list[Process]
     children: dict[int, list[Process]] = {}
     for process in table.values():
         children.setdefault(process.parent, []).append(process)
-    found = {process.pid: process for process in roots}
-    pending = list(found)
+    by_pid = {process.pid: process for process in roots}
+    pending = list(by_pid)
     while pending:
         for child in children.get(pending.pop(), ()):
-            if child.pid not in found:
-                found[child.pid] = child
+            if child.pid not in by_pid:
+                by_pid[child.pid] = child
                 pending.append(child.pid)
-    return list(found.values())
+    return list(by_pid.values())

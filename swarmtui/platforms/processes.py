@@ -29,11 +29,11 @@ def scan() -> ProcessTable:
     """Read every process, the newest first."""
     table = ProcessTable()
     try:
-        listed = pids()
+        all_pids = pids()
     except OSError:  # out of file descriptors
         table.vanished = 1
         return table
-    for pid in listed:
+    for pid in all_pids:
         process = read_process(pid)
         if process is not None:
             table[pid] = process

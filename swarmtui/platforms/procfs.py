@@ -33,8 +33,8 @@ def thread_start_times(pid: int) -> list[int]:
 
 def read_variable(pid: int, name: str) -> str:
     """Return a variable from the environment that a process started with, or "" if it is unset or unreadable."""
-    _, found, rest = (b"\0" + _read(f"/proc/{pid}/environ")).rpartition(f"\0{name}=".encode())
-    return rest.partition(b"\0")[0].decode("utf-8", "replace") if found else ""
+    _, separator, rest = (b"\0" + _read(f"/proc/{pid}/environ")).rpartition(f"\0{name}=".encode())
+    return rest.partition(b"\0")[0].decode("utf-8", "replace") if separator else ""
 
 
 def is_same_user(pid: int) -> bool:

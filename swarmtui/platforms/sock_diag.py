@@ -46,23 +46,23 @@ def find(local: Address, remote: Address) -> Socket | None:
     family = socket.AF_INET6 if ":" in local[0] else socket.AF_INET
     ends = _ENDS.pack(local[1], remote[1], socket.inet_pton(family, local[0]), socket.inet_pton(family, remote[0]))
     try:
-        found = next(_query(family, ANY_STATE, ends, NLM_F_REQUEST), None)
+        tcp_socket = next(_query(family, ANY_STATE, ends, NLM_F_REQUEST), None)
     except FileNotFoundError:
         return None
-    return None if found is None or found.is_listening else found
+    return None if tcp_socket is None or tcp_socket.is_listening else tcp_socket
 
 
 def open_sockets() -> list[Socket]:
     """Return all listening and connected sockets."""
     states = 1 << TCP_ESTABLISHED | 1 << TCP_LISTEN
     families = (socket.AF_INET, socket.AF_INET6)
-    return [found for family in families for found in _query(family, states, b"", NLM_F_REQUEST | NLM_F_DUMP)]
+    return [tcp_socket for family in families for tcp_socket in _query(family, states, b"", NLM_F_REQUEST | NLM_F_DUMP)]
 
 
 def listening_ports() -> set[int]:
     families = (socket.AF_INET, socket.AF_INET6)
     flags = NLM_F_REQUEST | NLM_F_DUMP
-    return {found.local[1] for family in families for found in _query(family, 1 << TCP_LISTEN, b"", flags)}
+    return {tcp_socket.local[1] for family in families for tcp_socket in _query(family, 1 << TCP_LISTEN, b"", flags)}
 
 
 def _query(family: int, states: int, ends: bytes, flags: int) -> Iterator[Socket]:
