@@ -41,8 +41,8 @@ class _Record:
 
 def record_build(name: str, image_id: str, directory: Path) -> None:
     """Record that the project in `directory` has built this image. A failure is ignored, as the build succeeded."""
-    others = [one for one in _builders(name, image_id) if not one.is_at(directory)]
-    builders = (_Builder(str(directory.resolve()), directory_id(directory)), *others)
+    other_builders = [builder for builder in _builders(name, image_id) if not builder.is_at(directory)]
+    builders = (_Builder(str(directory.resolve()), directory_id(directory)), *other_builders)
     path = _record_path(name)
     with suppress(OSError):
         for parent in (state_directory(), path.parent):
@@ -53,7 +53,7 @@ def record_build(name: str, image_id: str, directory: Path) -> None:
 def other_builder(name: str, image_id: str, directory: Path) -> str:
     """Return the path of the project that built this image, or "" if the one in `directory` did or none is known."""
     builders = _builders(name, image_id)
-    return builders[0].path if builders and not any(one.is_at(directory) for one in builders) else ""
+    return builders[0].path if builders and not any(builder.is_at(directory) for builder in builders) else ""
 
 
 def _builders(name: str, image_id: str) -> tuple[_Builder, ...]:

@@ -46,18 +46,18 @@ def renew_certificates(layout: Layout, manifest: Manifest, now: float, on_error:
     A certificate that cannot be written is reported to `on_error` and skipped. Raises OSError or NotCertified if
     none can be issued.
     """
-    wanted = [(layout.certificate(role), role, "", "") for role in CLIENT_ROLES]
+    certificates = [(layout.certificate(role), role, "", "") for role in CLIENT_ROLES]
     for node in manifest.nodes:
-        own = layout.node(node.name)
-        if _is_directory(own.directory):
-            wanted.append((own.certificate, certificate_role(node), node.id, node.name))
-            wanted.append((own.task_certificate, PeerRole.TASK, node.id, node.name))
-    if not any(needs_renewal(path, now) for path, *_ in wanted):
+        node_layout = layout.node(node.name)
+        if _is_directory(node_layout.directory):
+            certificates.append((node_layout.certificate, certificate_role(node), node.id, node.name))
+            certificates.append((node_layout.task_certificate, PeerRole.TASK, node.id, node.name))
+    if not any(needs_renewal(path, now) for path, *_ in certificates):
         return []
     renewed = []
     with _renewal_lock(layout):
         authority = read_authority(layout)
-        for path, role, node_id, name in wanted:
+        for path, role, node_id, name in certificates:
             if not needs_renewal(path, now):  # another process may have renewed it meanwhile
                 continue
             holder = f"tasks of {name}" if role is PeerRole.TASK else name or role.value

@@ -147,17 +147,21 @@ def former_clusters(project: Path) -> list[ClusterRecord]:
 
     A `.swarmtui/` in the trash counts as deleted. One that has started elsewhere has recorded its new project.
     """
-    own, remainder = directory_id(project), read_remainder(project / DIRECTORY_NAME)
+    project_id, remainder = directory_id(project), read_remainder(project / DIRECTORY_NAME)
     records = _deleted_clusters() if has_manifest(project / DIRECTORY_NAME) else _read_records()
-    found = [record for record in records if record.project == own] if own is not None and own.is_proof else []
+    project_records = (
+        [record for record in records if record.project == project_id]
+        if project_id is not None and project_id.is_proof
+        else []
+    )
     if remainder is None:
-        return found
-    return [remainder, *(one for one in found if one.manifest.id != remainder.manifest.id)]
+        return project_records
+    return [remainder, *(record for record in project_records if record.manifest.id != remainder.manifest.id)]
 
 
 def abandoned_clusters() -> list[ClusterRecord]:
     """Return the clusters whose project directory has been deleted, or moved to another disk."""
-    return [one for one in _deleted_clusters() if directory_id(one.directory.parent) != one.project]
+    return [record for record in _deleted_clusters() if directory_id(record.directory.parent) != record.project]
 
 
 def _deleted_clusters() -> list[ClusterRecord]:

@@ -18,15 +18,15 @@ def load_role_credentials(directory: Path, role: str, *, now: float | None = Non
     """
     layout = Layout(directory)
     try:
-        found = load_credentials(layout.certificate(role), layout.authority_certificate)
-        if found.identity.until > (wall_time() if now is None else now):
-            return found
+        credentials = load_credentials(layout.certificate(role), layout.authority_certificate)
+        if credentials.identity.until > (wall_time() if now is None else now):
+            return credentials
     except (OSError, NotCertified):
         if not _can_issue_certificate(layout, role):
             raise
     else:
         if not _can_issue_certificate(layout, role):
-            return found  # the server will report that the certificate has expired
+            return credentials  # the server will report that the certificate has expired
     from swarmtui.datadir.certificates import reissue_credentials  # imported late, because `cryptography` is slow
 
     return reissue_credentials(layout, role, now)

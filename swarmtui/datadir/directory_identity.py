@@ -73,8 +73,8 @@ def read_origin_facts(directory: Path, manifest: Manifest, registered: Path | No
     homes = [Path(manifest.home)] if manifest.home else []
     is_recorded = _is_recorded(directory, manifest)
     neighbours = [] if is_recorded or not homes else _neighbours(homes[0])
-    known = [registered, *homes] if registered is not None else homes
-    rival = _find_rival(directory, manifest, [*known, *neighbours], registered) or _served_elsewhere(
+    known_places = [registered, *homes] if registered is not None else homes
+    rival = _find_rival(directory, manifest, [*known_places, *neighbours], registered) or _served_elsewhere(
         directory, manifest
     )
     if rival is not None or is_recorded:
@@ -82,7 +82,8 @@ def read_origin_facts(directory: Path, manifest: Manifest, registered: Path | No
     declarations = {COPIED_NAME: Origin.COPY, MOVED_NAME: Origin.ORIGINAL}
     return OriginFacts(
         declared=next((origin for name, origin in declarations.items() if (directory / name).exists()), None),
-        original_exists=_project_survives(directory, [*known, *neighbours]) or exists_elsewhere(manifest.id, directory),
+        original_exists=_project_survives(directory, [*known_places, *neighbours])
+        or exists_elsewhere(manifest.id, directory),
         coexisted_s=deleted_at(manifest.id) - (own.born_ns / 1e9 if (own := directory_id(directory)) else 0),
         has_recorded_name=not homes or homes[0].parent.name == directory.resolve().parent.name,
         has_engine_volumes=bool(volume_engines(directory)),
@@ -90,10 +91,12 @@ def read_origin_facts(directory: Path, manifest: Manifest, registered: Path | No
 
 
 def _is_recorded(directory: Path, manifest: Manifest) -> bool:
-    found = directory_id(directory)
+    current_id = directory_id(directory)
     if (home := read_home(directory)) is not None:
-        return home.cluster == found
-    return found is not None and abs(found.born_ns / 1e9 - manifest.created_at) < CREATION_S_MAX  # an earlier release
+        return home.cluster == current_id
+    return (
+        current_id is not None and abs(current_id.born_ns / 1e9 - manifest.created_at) < CREATION_S_MAX
+    )  # an earlier release
 
 
 def _neighbours(home: Path) -> list[Path]:
@@ -105,19 +108,19 @@ def _neighbours(home: Path) -> list[Path]:
 
 
 def _find_rival(directory: Path, manifest: Manifest, candidates: list[Path], registered: Path | None) -> Path | None:
-    def claim(holder: Path, its_manifest: Manifest) -> tuple[bool, bool, bool]:
-        is_at_home = bool(its_manifest.home) and is_same_directory(Path(its_manifest.home), holder)
+    def claim(holder: Path, holder_manifest: Manifest) -> tuple[bool, bool, bool]:
+        is_at_home = bool(holder_manifest.home) and is_same_directory(Path(holder_manifest.home), holder)
         is_registered = registered is not None and is_same_directory(registered, holder)
-        return _is_recorded(holder, its_manifest), is_at_home, is_registered
+        return _is_recorded(holder, holder_manifest), is_at_home, is_registered
 
     for other in (one for one in candidates if not is_same_directory(directory, one)):
         try:
-            theirs = _same_cluster_in(other, manifest)
+            other_manifest = _same_cluster_in(other, manifest)
         except PermissionError:
             if other in (registered, Path(manifest.home)):
                 return other  # assume that ours is the copy, because a copy deletes nothing of the original
             continue
-        if theirs is not None and claim(other, theirs) > claim(directory, manifest):
+        if other_manifest is not None and claim(other, other_manifest) > claim(directory, manifest):
             return other
     return None
 
@@ -137,10 +140,10 @@ def _served_elsewhere(directory: Path, manifest: Manifest) -> Path | None:
 def _same_cluster_in(other: Path, manifest: Manifest) -> Manifest | None:
     """Return the manifest in `other` if it is the same cluster's. Raises PermissionError."""
     try:
-        theirs = read_manifest(other) if Layout(other).nodes.is_dir() else None
+        other_manifest = read_manifest(other) if Layout(other).nodes.is_dir() else None
     except UnreadableCluster:
         return None
-    return theirs if theirs is not None and theirs.id == manifest.id else None
+    return other_manifest if other_manifest is not None and other_manifest.id == manifest.id else None
 
 
 def _project_survives(directory: Path, candidates: list[Path]) -> bool:
@@ -153,8 +156,8 @@ def _project_survives(directory: Path, candidates: list[Path]) -> bool:
 
 def is_writable_only_by_us(directory: Path) -> bool:
     """Whether this user owns the directory and no other user can write to it."""
-    found = directory.stat()
-    return found.st_uid == os.getuid() and not found.st_mode & (stat.S_IWGRP | stat.S_IWOTH)
+    status = directory.stat()
+    return status.st_uid == os.getuid() and not status.st_mode & (stat.S_IWGRP | stat.S_IWOTH)
 
 
 def user_name(uid: int) -> str:

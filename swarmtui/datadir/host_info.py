@@ -103,14 +103,14 @@ def served_directory(info: HostInfo) -> Path | None:
     if not arguments:
         return None
     served = parse_host_directory(arguments) or Path(arguments[-1])
-    seen = Path(f"/proc/{info.pid}/root{served}")
-    is_accessible = os.path.exists(seen)  # false if the host is in another user namespace
-    return seen if is_accessible and not is_same_directory(seen, served) else served
+    path_via_root = Path(f"/proc/{info.pid}/root{served}")
+    is_accessible = os.path.exists(path_via_root)  # false if the host is in another user namespace
+    return path_via_root if is_accessible and not is_same_directory(path_via_root, served) else served
 
 
-def is_same_directory(one: Path, other: Path) -> bool:
+def is_same_directory(first: Path, second: Path) -> bool:
     try:
-        return one.samefile(other)
+        return first.samefile(second)
     except OSError:
         return False
 

@@ -35,15 +35,15 @@ def read_manifest(directory: Path) -> Manifest:
         return _read_file(path)
     except FileNotFoundError:
         advice = "move it away and create a cluster with swarmtui up"
-        why = f"{directory} is not a cluster directory: it has no {path.name}; {advice}"
+        problem = f"{directory} is not a cluster directory: it has no {path.name}; {advice}"
     except OSError as error:
         raise UnreadableCluster(f"{path} cannot be read: {error.strerror or error}") from None
     except MalformedObject as error:
-        why = f"{path} cannot be read: {error}; restore it from a copy"
-    known = _rebuild_from_nodes(directory)
-    if known is None:
-        raise UnreadableCluster(why)
-    return known
+        problem = f"{path} cannot be read: {error}; restore it from a copy"
+    rebuilt = _rebuild_from_nodes(directory)
+    if rebuilt is None:
+        raise UnreadableCluster(problem)
+    return rebuilt
 
 
 def encode_manifest(manifest: Manifest) -> bytes:
@@ -55,10 +55,10 @@ def _read_file(path: Path) -> Manifest:
     """Read a manifest file. Raises OSError, MalformedObject, or UnreadableCluster for a newer format."""
     text = path.read_bytes()
     with suppress(ValueError, AttributeError):
-        found = json.loads(text).get("format", MANIFEST_FORMAT)
-        if isinstance(found, int) and found > MANIFEST_FORMAT:
+        file_format = json.loads(text).get("format", MANIFEST_FORMAT)
+        if isinstance(file_format, int) and file_format > MANIFEST_FORMAT:
             raise UnreadableCluster(
-                f"{path} has format {found}, this version reads {MANIFEST_FORMAT}; upgrade swarmtui"
+                f"{path} has format {file_format}, this version reads {MANIFEST_FORMAT}; upgrade swarmtui"
             )
     return decode_json(text, Manifest)
 
@@ -71,14 +71,14 @@ def _rebuild_from_nodes(directory: Path) -> Manifest | None:
             birth = decode_json(path.read_bytes(), NodeBirth)
         except (OSError, MalformedObject):
             continue  # the node reports its unreadable file when it starts
-        own = birth.manifest.node(birth.node_id)
-        if own is not None and own.name == path.parent.name:  # skip a misplaced or half-created node directory
-            births.append((birth.manifest, own))
+        node = birth.manifest.node(birth.node_id)
+        if node is not None and node.name == path.parent.name:  # skip a misplaced or half-created node directory
+            births.append((birth.manifest, node))
     if not births:
         return None
-    most, _ = Counter(manifest.id for manifest, _ in births).most_common(1)[0]
-    births = [birth for birth in births if birth[0].id == most]
-    known = attrs.evolve(births[0][0], nodes=(), home="")  # the recorded path may be out of date
-    for _, own in births:
-        known = known.with_node(own)
-    return known
+    majority_id, _ = Counter(manifest.id for manifest, _ in births).most_common(1)[0]
+    births = [birth for birth in births if birth[0].id == majority_id]
+    rebuilt = attrs.evolve(births[0][0], nodes=(), home="")  # the recorded path may be out of date
+    for _, node in births:
+        rebuilt = rebuilt.with_node(node)
+    return rebuilt

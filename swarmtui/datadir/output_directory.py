@@ -67,18 +67,18 @@ def claim_output(directory: Path) -> None:
 
 def journal_directory(directory: Path, node_name: str = "") -> Path:
     """Return the journal directory of this node or the host, after moving any journal from the old location."""
-    inside = Layout(directory).node(node_name).directory if node_name else directory
+    in_project = Layout(directory).node(node_name).directory if node_name else directory
     if (output := find_output(directory)) is None:
-        return inside
-    outside = output / node_name
+        return in_project
+    in_output = output / node_name
     try:
-        outside.mkdir(mode=PRIVATE_DIRECTORY, exist_ok=True)
+        in_output.mkdir(mode=PRIVATE_DIRECTORY, exist_ok=True)
     except OSError:
-        return inside
+        return in_project
     for name in (OLDER, NEWER):
         with suppress(OSError):
-            shutil.move(inside / name, outside / name)
-    return outside
+            shutil.move(in_project / name, in_output / name)
+    return in_output
 
 
 def remove_output(directory: Path, node_name: str = "") -> None:
@@ -103,10 +103,10 @@ def prune_orphans(now: float) -> None:
             with suppress(OSError):  # another cluster may be deleting the same output
                 if not _is_claimed(output):
                     orphans.append((*_last_use_and_size(output), output))
-    kept, kept_bytes = 0, 0
+    kept_count, kept_bytes = 0, 0
     for used_at, size, output in sorted(orphans, reverse=True):
-        if kept < ORPHANS_MAX and kept_bytes + size <= ORPHAN_BYTES_MAX and now - used_at <= ORPHAN_AGE_MAX_S:
-            kept, kept_bytes = kept + 1, kept_bytes + size
+        if kept_count < ORPHANS_MAX and kept_bytes + size <= ORPHAN_BYTES_MAX and now - used_at <= ORPHAN_AGE_MAX_S:
+            kept_count, kept_bytes = kept_count + 1, kept_bytes + size
         else:
             shutil.rmtree(output, ignore_errors=True)
 
@@ -118,13 +118,13 @@ def _output_root() -> Path:
 def _is_claimed(output: Path) -> bool:
     """Whether the cluster that owns this output directory still exists and still uses it."""
     owner = _read_path(output / OWNER_NAME)
-    named = None if owner is None else _read_path(Layout(owner).output_path)
-    return named is not None and is_same_directory(named, output)
+    owners_output = None if owner is None else _read_path(Layout(owner).output_path)
+    return owners_output is not None and is_same_directory(owners_output, output)
 
 
 def _last_use_and_size(output: Path) -> tuple[float, int]:
-    found = [path.lstat() for path in (output, *output.rglob("*"))]
-    return max(one.st_mtime for one in found), sum(one.st_size for one in found)
+    statuses = [path.lstat() for path in (output, *output.rglob("*"))]
+    return max(status.st_mtime for status in statuses), sum(status.st_size for status in statuses)
 
 
 def _read_path(file: Path) -> Path | None:

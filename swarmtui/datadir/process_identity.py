@@ -56,8 +56,12 @@ class ProcessName:
         if name.start_ticks or boot != boot_id():
             return name
         # An older version recorded only the wall-clock time, and the clock may have been set since.
-        now = cls.of(pid)
-        return now if now is not None and now.start_ticks and _command_line_mentions(pid, cluster_directory) else name
+        current = cls.of(pid)
+        return (
+            current
+            if current is not None and current.start_ticks and _command_line_mentions(pid, cluster_directory)
+            else name
+        )
 
     @property
     def start_sort_key(self) -> float:

@@ -31,8 +31,8 @@ def remove_cluster_directory(directory: Path, record: ClusterRecord | None, volu
     if record is not None:
         write_remainder(directory, record)
     # The files that identify the cluster go last, so that an interrupted command can be repeated.
-    last = (Layout(directory).manifest, directory / REMAINDER_NAME)
-    for path in sorted(set(directory.iterdir()) - spared, key=lambda path: path in last):
+    identifying_files = (Layout(directory).manifest, directory / REMAINDER_NAME)
+    for path in sorted(set(directory.iterdir()) - spared, key=lambda path: path in identifying_files):
         remove_tree(path)
     if record is None:
         directory.rmdir()

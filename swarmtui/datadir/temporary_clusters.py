@@ -42,12 +42,12 @@ def is_test_of(project: Path, *directories: Path) -> bool:
 
     It does if either directory contains the other, because files for tests or development often have a subdirectory.
     """
-    return any(_contains(project, one) or _contains(one, project) for one in directories)
+    return any(_contains(project, directory) or _contains(directory, project) for directory in directories)
 
 
 def _contains(outer: Path, inner: Path) -> bool:
     real = Path(os.path.realpath(inner))
-    return any(is_same_directory(outer, one) for one in (real, *real.parents))
+    return any(is_same_directory(outer, path) for path in (real, *real.parents))
 
 
 def running_temporary_clusters(root: Path, project: Path) -> list[TemporaryCluster]:
@@ -56,15 +56,15 @@ def running_temporary_clusters(root: Path, project: Path) -> list[TemporaryClust
         bases = [entry.path for entry in os.scandir(root) if entry.is_dir()]
     except OSError:
         return []
-    found = []
+    clusters = []
     for directory in (Path(base, DIRECTORY_NAME) for base in bases):
         with suppress(UnreadableCluster, OSError):  # It is being deleted.
             manifest = read_manifest(directory) if running_host(directory) else None
             if manifest is not None and is_test_of(
                 project, project_directory(directory, manifest), *_origin(directory)
             ):
-                found.append(TemporaryCluster(manifest.id, manifest.name, directory))
-    return found
+                clusters.append(TemporaryCluster(manifest.id, manifest.name, directory))
+    return clusters
 
 
 def _origin(directory: Path) -> list[Path]:

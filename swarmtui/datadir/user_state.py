@@ -14,10 +14,10 @@ NOWHERE = Path(os.devnull) / "no-home-directory"  # a path that cannot exist or 
 def state_directory() -> Path:
     """Return the per-user state directory, or NOWHERE if the user has no home directory."""
     try:
-        found = platformdirs.user_state_path("swarmtui")
+        directory = platformdirs.user_state_path("swarmtui")
     except RuntimeError:  # older platformdirs versions return a path that starts with ~ instead
         return NOWHERE
-    return found if found.is_absolute() else NOWHERE
+    return directory if directory.is_absolute() else NOWHERE
 
 
 def registry_directory() -> Path:

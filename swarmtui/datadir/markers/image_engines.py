@@ -15,5 +15,5 @@ def image_engines(directory: Path) -> list[str]:
 
 def record_image_engine(directory: Path, address: str) -> None:
     """Record that the engine at `address` is about to get a tag. Raises OSError."""
-    if address not in (known := image_engines(directory)):
-        lines_marker(directory / IMAGE_ENGINES_NAME).write([*known, address], durable=False)
+    if address not in (addresses := image_engines(directory)):
+        lines_marker(directory / IMAGE_ENGINES_NAME).write([*addresses, address], durable=False)

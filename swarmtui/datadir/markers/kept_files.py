@@ -26,8 +26,8 @@ class KeptFiles:
 
 
 def read_kept_files(directory: Path, manifest: Manifest) -> KeptFiles:
-    first = (manifest.cluster_file, *manifest.later_files) if manifest.cluster_file else ()
-    return record_marker(directory / FILE_NAME, KeptFiles).read() or KeptFiles(first)
+    initial_names = (manifest.cluster_file, *manifest.later_files) if manifest.cluster_file else ()
+    return record_marker(directory / FILE_NAME, KeptFiles).read() or KeptFiles(initial_names)
 
 
 def write_kept_files(directory: Path, files: KeptFiles) -> None:

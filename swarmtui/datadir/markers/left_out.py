@@ -54,23 +54,29 @@ def transactions_to_hold(directory: Path, services: Collection[Service]) -> list
     """Return the writes after which no service starts a task: the unwanted ones are stopped, and the others held."""
     if not are_holds_pending(directory):
         return []
-    unwanted = {one.id for one in _unwanted_services(directory, services)}
-    held = (one for one in services if one.run_state is RunState.RUNNING and one.id not in unwanted)
-    holds = (Transaction((Update(with_hold(one), version=one.version),)) for one in held)
+    unwanted_ids = {service.id for service in _unwanted_services(directory, services)}
+    services_to_hold = (
+        service for service in services if service.run_state is RunState.RUNNING and service.id not in unwanted_ids
+    )
+    holds = (Transaction((Update(with_hold(service), version=service.version),)) for service in services_to_hold)
     return [*transactions_to_stop(directory, services), *holds]
 
 
 def _unwanted_services(directory: Path, services: Collection[Service]) -> list[Service]:
     """Return the services that must stay stopped: those that `up` did not select or that left the project's files."""
     left_out = lines_marker(directory / LEFT_OUT_NAME).read() or ()
-    names = {*left_out, *(one.name for one in removed_services(directory, services))}
+    names = {*left_out, *(service.name for service in removed_services(directory, services))}
     return [service for service in services if service.name in names]
 
 
 def removed_services(directory: Path, services: Iterable[Service]) -> list[Service]:
     """Return the project's services that were no longer in its files when `up` started the cluster."""
     names = lines_marker(directory / IN_PROJECT_NAME).read()
-    return [] if names is None else [one for one in services if is_from_project(one) and one.name not in names]
+    return (
+        []
+        if names is None
+        else [service for service in services if is_from_project(service) and service.name not in names]
+    )
 
 
 def mark_left_out(service: Service) -> Service:

@@ -30,8 +30,8 @@ def record_shared_volumes(directory: Path, shared: SharedVolumes, stack: str = "
 
 def read_shared_volumes(directory: Path) -> SharedVolumes:
     paths = (directory / DIRECTORY_NAME).glob("*.json")
-    found = [record_marker(path, SharedVolumes).read() or SharedVolumes() for path in paths]
+    records = [record_marker(path, SharedVolumes).read() or SharedVolumes() for path in paths]
     return SharedVolumes(
-        tuple(name for one in found for name in one.allowed),
-        tuple(path for one in found for path in one.build_contexts),
+        tuple(name for record in records for name in record.allowed),
+        tuple(path for record in records for path in record.build_contexts),
     )

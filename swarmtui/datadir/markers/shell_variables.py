@@ -30,17 +30,17 @@ def save_shell_variables(directory: Path, environment: Mapping[str, str]) -> Non
 
 def with_saved_shell(directory: Path, environment: Mapping[str, str]) -> dict[str, str]:
     """Return `environment` with the saved variables applied, or unchanged if they cannot be read."""
-    found = dict(environment)
+    variables = dict(environment)
     saved = json_marker(directory / FILE_NAME).read()
     if not isinstance(saved, dict) or not saved.keys() >= {*NAMES}:
-        return found
+        return variables
     for name in NAMES:
         value = saved[name]
         if isinstance(value, str):
-            found[name] = value
+            variables[name] = value
         else:
-            found.pop(name, None)
-    return found
+            variables.pop(name, None)
+    return variables
 
 
 def record_withheld_names(directory: Path, names: Collection[str], file: Path, stack: str = "") -> None:
