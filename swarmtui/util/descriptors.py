@@ -35,13 +35,13 @@ def raise_limit() -> None:
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     if _original_limit is None:
         _original_limit = soft
-    for wanted in (WANTED, WANTED_AT_LEAST):
+    for limit in (WANTED, WANTED_AT_LEAST):
         if hard != resource.RLIM_INFINITY:
-            wanted = min(wanted, hard)
-        if soft == resource.RLIM_INFINITY or soft >= wanted:
+            limit = min(limit, hard)
+        if soft == resource.RLIM_INFINITY or soft >= limit:
             return
         try:
-            resource.setrlimit(resource.RLIMIT_NOFILE, (wanted, hard))
+            resource.setrlimit(resource.RLIMIT_NOFILE, (limit, hard))
             return
         except (OSError, ValueError):
             continue  # the system allows less than the hard limit that it reports
@@ -54,8 +54,8 @@ def original_limit() -> int:
 
 def with_original_limit(command: Sequence[str]) -> list[str]:
     """Wrap a command so that it runs with the original limit. The wrapper execs it, so the pid stays the same."""
-    now = resource.getrlimit(resource.RLIMIT_NOFILE)[0]
-    if now == original_limit():
+    current_limit = resource.getrlimit(resource.RLIMIT_NOFILE)[0]
+    if current_limit == original_limit():
         return [*command]
     return [sys.executable, "-I", "-S", "-c", _LOWERED, str(original_limit()), *command]
 

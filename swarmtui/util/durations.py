@@ -34,15 +34,15 @@ def clock_text(moment: float, now: float, *, milliseconds: bool = False, utc: bo
 
     An earlier or later day reads `Dec 28 12:01:07`, and one of another year `Dec 28 2025 12:01:07`.
     """
-    split = time.gmtime if utc else time.localtime
-    then = split(moment)
-    today = split(now)
-    if then.tm_year != today.tm_year:
-        text = time.strftime("%b %d %Y %H:%M:%S", then)
-    elif then.tm_yday != today.tm_yday:
-        text = time.strftime("%b %d %H:%M:%S", then)
+    to_calendar = time.gmtime if utc else time.localtime
+    date = to_calendar(moment)
+    today = to_calendar(now)
+    if date.tm_year != today.tm_year:
+        text = time.strftime("%b %d %Y %H:%M:%S", date)
+    elif date.tm_yday != today.tm_yday:
+        text = time.strftime("%b %d %H:%M:%S", date)
     else:
-        text = time.strftime("%H:%M:%S", then)
+        text = time.strftime("%H:%M:%S", date)
     if not milliseconds:
         return text
     return f"{text}.{int(moment * 1000) % 1000:03}"

@@ -22,7 +22,7 @@ def place_in_repository(directory: Path) -> str:
 
 def in_main_worktree(directory: Path) -> Path | None:
     """Return the same directory in the repository's main worktree, or None unless this is a linked worktree."""
-    root = next((one for one in (directory, *directory.parents) if os.path.lexists(one / ".git")), None)
+    root = next((path for path in (directory, *directory.parents) if os.path.lexists(path / ".git")), None)
     if root is None or not (root / ".git").is_file():
         return None
     common = Path(root, _ask(root, "rev-parse", "--git-common-dir").strip())
@@ -34,9 +34,9 @@ def _ask(directory: Path, *arguments: str) -> str:
     environment = {key: value for key, value in os.environ.items() if not key.startswith("GIT_")}
     command = ["git", "-c", "core.fsmonitor=false", "-C", str(directory), *arguments]
     try:
-        done = subprocess.run(
+        completed = subprocess.run(
             command, stdin=subprocess.DEVNULL, capture_output=True, env=environment, timeout=TIMEOUT_S, check=True
         )
     except (OSError, subprocess.SubprocessError):
         return ""
-    return os.fsdecode(done.stdout)
+    return os.fsdecode(completed.stdout)

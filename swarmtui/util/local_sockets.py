@@ -154,13 +154,13 @@ def _file_stamps(root: str) -> Iterator[str]:
     directories = [root]
     for directory in directories:
         yield directory
-        opened = os.open(directory, os.O_RDONLY | os.O_DIRECTORY)  # avoids resolving the full path for each file
+        descriptor = os.open(directory, os.O_RDONLY | os.O_DIRECTORY)  # avoids resolving the full path for each file
         try:
-            for entry in list(os.scandir(opened)):
+            for entry in list(os.scandir(descriptor)):
                 if entry.is_file():  # skips dangling links, such as an editor's lock
                     status = entry.stat()
                     yield f"{entry.name} {status.st_size} {status.st_mtime_ns}"
                 elif entry.is_dir() and entry.name != "__pycache__":
                     directories.append(f"{directory}/{entry.name}")
         finally:
-            os.close(opened)
+            os.close(descriptor)

@@ -50,6 +50,6 @@ def _sanitize_line(line: str) -> str:
     line = line.rstrip("\r")
     if "\r" in line:
         line = next((state for state in reversed(line.split("\r")) if one_line(state).strip()), "")
-    line = _UNSAFE.sub(lambda found: found[1] or "", line)
+    line = _UNSAFE.sub(lambda match: match[1] or "", line)
     colours = _COLOURS.findall(line)
     return line + _RESET if colours and colours[-1] not in _RESETS else line
