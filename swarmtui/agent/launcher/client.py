@@ -20,7 +20,15 @@ from msgspec import Struct, field
 
 from swarmtui.agent.launcher.bundle import launcher_program
 from swarmtui.agent.launcher.cgroups import Limits
-from swarmtui.agent.launcher.frames import BadLauncherFrame, Frame, LauncherFrameReader, pack, to_bytes, to_text
+from swarmtui.agent.launcher.frames import (
+    BadLauncherFrame,
+    ExitNotification,
+    Frame,
+    LauncherFrameReader,
+    pack,
+    to_bytes,
+    to_text,
+)
 from swarmtui.agent.launcher.trees import kill
 from swarmtui.platforms.parenthood import become_subreaper
 from swarmtui.platforms.process_table import with_descendants
@@ -47,7 +55,8 @@ class LauncherRefused(Exception):
 
     def __init__(self, text: str, step: str = "", number: int = 0) -> None:
         super().__init__(text)
-        self.step, self.number = step, number
+        self.step = step
+        self.number = number
 
 
 class ProcessExit(Struct, frozen=True):
@@ -62,6 +71,15 @@ class ProcessExit(Struct, frozen=True):
     lost: bool = False
     reason: str = ""
     exceeded_limit: str = ""
+
+
+def _process_exit(notification: ExitNotification) -> ProcessExit:
+    return ProcessExit(
+        notification.status,
+        notification.last_error_line,
+        reason=notification.reason,
+        exceeded_limit=notification.exceeded_limit,
+    )
 
 
 class ProcessContext(Struct, frozen=True):
@@ -222,10 +240,7 @@ class LauncherLink:
         if isinstance(task, str):
             child = self._children.pop(task, None)
             if child is not None:
-                reason, limit = str(frame["reason"]), str(frame.get("limit", ""))
-                child.set_exit(
-                    ProcessExit(int(frame["status"]), str(frame["last"]), reason=reason, exceeded_limit=limit)
-                )
+                child.set_exit(_process_exit(ExitNotification(frame)))
             return
         pending = self._pending.pop(frame.get("n") or 0, None)
         if pending is not None:
@@ -239,7 +254,7 @@ class LauncherLink:
         self._stream = self._connection = None
         await self._wait_for_exit()
         with trio.move_on_after(ADOPTED_LIMIT_S):
-            while not await run_in_thread(_kill_adopted_orphans):  # noqa: ASYNC110  (nor do strangers)
+            while not await run_in_thread(_kill_adopted_orphans):  # noqa: ASYNC110  (their exit sets no event)
                 await trio.sleep(ADOPTED_PAUSE_S)
         await on_lost()
         for pending in self._pending.values():
@@ -251,9 +266,10 @@ class LauncherLink:
 
     def close(self) -> None:
         """Close the connection, which makes the launcher kill all remaining tasks and exit."""
-        for resource in (self._stream.socket if self._stream else None, self._connection):
-            if resource is not None:
-                resource.close()
+        if self._stream is not None:
+            self._stream.socket.close()
+        if self._connection is not None:
+            self._connection.close()
         self._stream = self._connection = None
 
     # ---- requests ----
@@ -330,7 +346,8 @@ class LauncherLink:
         """Return the new lines of JSON that could not be written to the task's output file, and `output_failure`."""
         if failure := self.output_failure(task_id):
             with contextlib.suppress(LauncherRefused, LauncherLost):
-                return (await self._request({"do": "unstored", "task": task_id}))["lines"].splitlines(), failure
+                response = await self._request({"do": "unstored", "task": task_id})
+                return response["lines"].splitlines(), failure
         return [], failure
 
     async def set_cleanup_command(self, argv: list[str]) -> None:
@@ -382,7 +399,8 @@ class LauncherLink:
                     with trio.CancelScope(shield=True):  # A partly sent frame would corrupt the connection.
                         if descriptors:
                             rights = (socket.SOL_SOCKET, socket.SCM_RIGHTS, array.array("i", descriptors))
-                            data = data[await self._stream.socket.sendmsg([data], [rights]) :]
+                            sent_bytes = await self._stream.socket.sendmsg([data], [rights])
+                            data = data[sent_bytes:]
                         await self._stream.send_all(data)
                 await pending.event.wait()
         except (trio.BrokenResourceError, trio.ClosedResourceError, trio.TooSlowError) as error:

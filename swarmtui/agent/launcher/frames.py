@@ -76,12 +76,57 @@ def pack(frame: Frame) -> bytes:
     return _LENGTH.pack(len(data)) + data
 
 
+def exit_frame(
+    task_id: str, status: int | None, last_error_line: str, survivor_count: int, reason: str, exceeded_limit: str
+) -> Frame:
+    """Build the `exit` notification that `ExitNotification` reads."""
+    return {
+        "exit": task_id,
+        "status": status,
+        "last": last_error_line,
+        "left": survivor_count,
+        "reason": reason,
+        "limit": exceeded_limit,
+    }
+
+
+class ExitNotification:
+    """Reads the fields of an `exit` notification."""
+
+    def __init__(self, frame: Frame) -> None:
+        self._frame = frame
+
+    @property
+    def status(self) -> int:
+        """The exit code of the main process, or minus the signal that killed it."""
+        return int(self._frame["status"])
+
+    @property
+    def last_error_line(self) -> str:
+        return str(self._frame["last"])
+
+    @property
+    def survivor_count(self) -> int:
+        """How many of the task's processes were killed, but had not exited when the launcher stopped waiting."""
+        return int(self._frame["left"])
+
+    @property
+    def reason(self) -> str:
+        """Why the launcher killed the task, or which processes it could not kill, or ""."""
+        return str(self._frame["reason"])
+
+    @property
+    def exceeded_limit(self) -> str:
+        """A message about the resource limit that the task exceeded, or ""."""
+        return str(self._frame.get("limit", ""))
+
+
 class LauncherFrameReader:
     def __init__(self) -> None:
         self._buffer = bytearray()
 
     def feed(self, data: bytes) -> list[Frame | None]:
-        """Buffer `data` and return the complete frames (None if invalid). Raises BadFrame for an oversized one."""
+        """Buffer `data` and return the complete frames (None if invalid). Raises BadLauncherFrame if one is too big."""
         self._buffer += data
         frames: list[Frame | None] = []
         while len(self._buffer) >= _LENGTH.size:

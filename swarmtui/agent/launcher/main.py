@@ -20,6 +20,7 @@ from functools import partial
 
 from swarmtui.agent.launcher import frames, trees
 from swarmtui.agent.launcher.attach import Attachments, TooManyClients
+from swarmtui.agent.launcher.cgroups import Limits
 from swarmtui.agent.launcher.frames import Frame, to_bytes
 from swarmtui.agent.launcher.limits import Limiter
 from swarmtui.agent.launcher.output import OutputRecorder
@@ -48,15 +49,98 @@ class BadRequest(Exception):
     """An invalid request. The error message is sent back to the node."""
 
 
+class LauncherRequest:
+    """Reads the fields of a request from the node. `frames` lists the fields that each action has.
+
+    A field is checked when it is read. One that is required but missing, or has the wrong type, raises BadRequest.
+    """
+
+    def __init__(self, frame: Frame) -> None:
+        self._frame = frame
+
+    @property
+    def number(self) -> object:
+        """The value that the response repeats, so that the node can match the two."""
+        return self._frame.get("n")
+
+    @property
+    def action(self) -> object:
+        return self._frame.get("do")
+
+    @property
+    def task_id(self) -> str:
+        return self._require("task", str)
+
+    @property
+    def signal_number(self) -> int:
+        return self._require("signal", int)
+
+    @property
+    def grace_s(self) -> float:
+        """How long the task's other processes may outlive a main process that the signal has killed."""
+        return self._require("patience", float)
+
+    @property
+    def output_directory(self) -> str:
+        """Where to store the task's output, or "" to store none."""
+        return self._require("output", str)
+
+    @property
+    def working_directory(self) -> str:
+        return self._require("cwd", str)
+
+    @property
+    def argv(self) -> list[str]:
+        """A command line. The types of its items are not checked here."""
+        return self._require("argv", list)
+
+    @property
+    def environment(self) -> dict[str, str]:
+        """The task's variables. The types of their values are not checked here."""
+        return self._require("env", dict)
+
+    @property
+    def stdin_kind(self) -> object:
+        """One of the kinds that `streams` lists. Any other value means no input."""
+        return self._frame.get("input")
+
+    @property
+    def limits(self) -> Limits:
+        if not self._frame.get("limits"):
+            return {}
+        limits = self._require("limits", dict)
+        if not all(isinstance(amount, int) for amount in limits.values()):
+            raise BadRequest("limits must be integers")
+        return limits
+
+    @property
+    def owner_uid(self) -> int:
+        """The user who should own the task's standard streams, or 0 to leave them as they are."""
+        return self._require("owner", int) if self._frame.get("owner") else 0
+
+    @property
+    def wants_attach_socket(self) -> bool:
+        return bool(self._frame.get("attach"))
+
+    def _require(self, key: str, kind: type[T]) -> T:
+        value = self._frame.get(key)
+        if not isinstance(value, kind):
+            raise BadRequest(f"{key} is missing or not of type {kind.__name__}")
+        return value
+
+
 class Recording:
     """The output of a container task, which has no process under the launcher."""
 
     def __init__(self, task: str, recorder: OutputRecorder) -> None:
-        self.task, self.recorder = task, recorder
+        self.task = task
+        self.recorder = recorder
         self.output_lost = False
 
 
 class Launcher:
+    """Serves the node at the other end of the socket `node`: runs its tasks and reports their output and exits."""
+
     def __init__(self, node: socket.socket) -> None:
         self._node = node
         self._frames = frames.LauncherFrameReader()
@@ -126,7 +210,9 @@ class Launcher:
             waits += [due - now for due in self._pipes[descriptor].recorder.flush_at.values()]
         if is_any_throttled:
             waits.append(THROTTLE_PAUSE_S)
-        return max(0.0, min(waits)) * 1000 + 1 if waits else None
+        if not waits:
+            return None
+        return max(0.0, min(waits)) * 1000 + 1
 
     def _update_polled_pipes(self, now: float) -> bool:
         """Poll only the pipes of tasks that are not throttled. Return True if any task is throttled."""
@@ -177,35 +263,33 @@ class Launcher:
         self._node.sendall(frames.pack(frame))
 
     def _handle_request(self, frame: Frame | None) -> Frame:
+        """Carry out a request, and return the response."""
         if frame is None:
             return {"n": None, "error": "not a JSON object"}
-        number = frame.get("n")
+        request = LauncherRequest(frame)
+        number = request.number
         try:
-            match frame.get("do"):
+            match request.action:
                 case "spawn":
-                    return {"n": number, "pid": self._spawn(frame)}
+                    return {"n": number, "pid": self._spawn(request)}
                 case "signal":
-                    signum, grace_s = _require_field(frame, "signal", int), _require_field(frame, "patience", float)
-                    self._tasks.stop(self._find_task(frame), signum, grace_s)
+                    signal_number = request.signal_number
+                    grace_s = request.grace_s
+                    self._tasks.stop(self._find_task(request), signal_number, grace_s)
                 case "kill":
-                    self._tasks.kill(self._find_task(frame, allow_exited=True))
+                    self._tasks.kill(self._find_task(request, allow_exited=True))
                 case "freeze":
-                    self._tasks.freeze(self._find_task(frame))
+                    self._tasks.freeze(self._find_task(request))
                 case "thaw":
-                    self._tasks.thaw(self._find_task(frame))
+                    self._tasks.thaw(self._find_task(request))
                 case "record":
-                    self._record_output(_require_field(frame, "task", str), _require_field(frame, "output", str))
+                    self._record_output(request.task_id, request.output_directory)
                 case "unstored":
-                    task = _require_field(frame, "task", str)
-                    recorders = {one.recorder for one in self._pipes.values() if one.task == task}
-                    return {"n": number, "lines": "".join(one.take_unstored() for one in recorders)}
+                    return {"n": number, "lines": self._take_unstored_output(request.task_id)}
                 case "finally":
-                    self._cleanup_argv = _require_field(frame, "argv", list)
+                    self._cleanup_argv = request.argv
                 case "enter":
-                    running = self._find_task(frame)
-                    attach = {"socket": self._attachments.open_socket(running)} if frame.get("attach") else {}
-                    reads = {"terminal": running.has_terminal, "reads": running.input >= 0}
-                    return {"n": number, **running.context, **attach, **reads}
+                    return {"n": number, **self._enter(request)}
                 case other:
                     raise BadRequest(f"unknown request {other!r}")
         except SpawnFailed as error:
@@ -218,18 +302,35 @@ class Launcher:
             return {"n": number, "error": str(error)}
         return {"n": number}
 
-    def _find_task(self, frame: Frame, *, allow_exited: bool = False) -> RunningTask:
+    def _take_unstored_output(self, task: str) -> str:
+        recorders = {running.recorder for running in self._pipes.values() if running.task == task}
+        return "".join(recorder.take_unstored() for recorder in recorders)
+
+    def _enter(self, request: LauncherRequest) -> Frame:
+        """Return what a client needs to run a command in the task or, if it asks for a socket, to attach to it."""
+        running = self._find_task(request)
+        response = dict(running.context)
+        if request.wants_attach_socket:
+            response["socket"] = self._attachments.open_socket(running)
+        response["terminal"] = running.has_terminal
+        response["reads"] = running.input >= 0
+        return response
+
+    def _find_task(self, request: LauncherRequest, *, allow_exited: bool = False) -> RunningTask:
         """Return the task that the request names. With `allow_exited`, its main process may have exited."""
-        task = _require_field(frame, "task", str)
+        task = request.task_id
         running = self._tasks.by_name.get(task)
         if running is None or (running.status is not None and not allow_exited):
             raise BadRequest(f"task {task} is not running")
         return running
 
-    def _spawn(self, frame: Frame) -> int:
+    def _spawn(self, request: LauncherRequest) -> int:
         """Validate a spawn request, start the task's process and begin recording its output. Return the PID."""
-        task, output, cwd = (_require_field(frame, key, str) for key in ("task", "output", "cwd"))
-        argv, env = _require_field(frame, "argv", list), _require_field(frame, "env", dict)
+        task = request.task_id
+        output = request.output_directory
+        cwd = request.working_directory
+        argv = request.argv
+        env = request.environment
         texts = [*argv, *env, *env.values()]
         mark = env.get(trees.MARK, "")
         if task in self._tasks.by_name:
@@ -240,15 +341,11 @@ class Launcher:
             raise BadRequest("argv and env must contain strings, and argv must not be empty")
         arguments = [to_bytes(text) for text in argv]
         variables = {to_bytes(key): to_bytes(value) for key, value in env.items()}
-        limits = _require_field(frame, "limits", dict) if frame.get("limits") else {}
-        if not all(isinstance(amount, int) for amount in limits.values()):
-            raise BadRequest("limits must be integers")
-        owner = _require_field(frame, "owner", int) if frame.get("owner") else 0
+        limits = request.limits
+        owner_uid = request.owner_uid
         limiter = Limiter(mark, limits, time.monotonic()) if limits else None
-        with (
-            Streams(frame.get("input"), owner) as streams,
-            limiter.apply_during_spawn() if limiter else contextlib.nullcontext() as add_to_cgroup,
-        ):
+        applying_limits = limiter.apply_during_spawn() if limiter else contextlib.nullcontext()
+        with Streams(request.stdin_kind, owner_uid) as streams, applying_limits as add_to_cgroup:
             pid = spawn(
                 arguments,
                 variables,
@@ -259,8 +356,8 @@ class Launcher:
                 before_exec=add_to_cgroup,
             )
             output_streams, stdin = streams.take_launcher_ends()
-        row = read_process(pid)
-        root = trees.RootProcess(pid, mark, row.start if row else 0)
+        process = read_process(pid)
+        root = trees.RootProcess(pid, mark, process.start if process else 0)
         recorder = OutputRecorder(os.fsdecode(to_bytes(output)), output_streams, is_terminal=streams.is_terminal)
         running = RunningTask(task, root, recorder, {"env": env, "cwd": cwd}, stdin, limiter)
         recorder.on_output = partial(self._attachments.send_output, running)
@@ -299,20 +396,14 @@ class Launcher:
         status: int | None,
         survivor_count: int,
         reason: str = "",
-        limit: str = "",
+        exceeded_limit: str = "",
     ) -> None:
         running.recorder.finish()
         self._report_lost_output(running)
-        how = {"status": status, "last": running.recorder.last_error_line, "left": survivor_count}
+        last_error_line = running.recorder.last_error_line
+        frame = frames.exit_frame(running.task, status, last_error_line, survivor_count, reason, exceeded_limit)
         with contextlib.suppress(OSError):  # The node has just died, which the next iteration detects.
-            self._send({"exit": running.task, **how, "reason": reason, "limit": limit})
-
-
-def _require_field(frame: Frame, key: str, kind: type[T]) -> T:
-    value = frame.get(key)
-    if not isinstance(value, kind):
-        raise BadRequest(f"{key} is missing or not of type {kind.__name__}")
-    return value
+            self._send(frame)
 
 
 def main() -> None:
