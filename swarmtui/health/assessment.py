@@ -62,9 +62,10 @@ def assess_quorum(
     """
     by_id = {report.node_id: report for report in reports if report.raft_role}
     leader_report = _find_leader_report(by_id, {*off, *refusing})
-    latest_report = leader_report or max(
-        (report for report in by_id.values() if report.voters), key=lambda report: report.last, default=None
-    )
+    latest_report = leader_report  # the best source for the list of voters
+    if latest_report is None:
+        reports_with_voters = (report for report in by_id.values() if report.voters)
+        latest_report = max(reports_with_voters, key=lambda report: report.last, default=None)
     voters = {id for id, _ in latest_report.voters} if latest_report is not None else set(managers)
     needed = majority(len(voters))
     if leader_report is not None and not leader_report.holds_quorum and len(voters - set(off)) < needed:
@@ -74,16 +75,16 @@ def assess_quorum(
         return {voter for voter in voters if frozenset((voter, node)) not in cuts}
 
     def reachable_from(report: NodeReport) -> frozenset[str]:
-        return frozenset((set(report.heard) & not_cut_from(report.node_id)) - (set(off) - {report.node_id}))
+        voters_heard = set(report.heard) & not_cut_from(report.node_id)
+        others_off = set(off) - {report.node_id}
+        return frozenset(voters_heard - others_off)
 
-    if (
-        leader_report is not None
-        and len(not_cut_from(leader_report.node_id if leader_report.holds_quorum else leader_report.leader_id)) < needed
-    ):
-        connected_count = largest_side_size(voters - {*off, *refusing}, cuts)
-        return QuorumAssessment(
-            Quorum(len(voters), needed, connected_count, False), "", leader_report.term, frozenset()
-        )
+    if leader_report is not None:
+        leader = leader_report.node_id if leader_report.holds_quorum else leader_report.leader_id
+        if len(not_cut_from(leader)) < needed:
+            connected_count = largest_side_size(voters - {*off, *refusing}, cuts)
+            quorum = Quorum(len(voters), needed, connected_count, False)
+            return QuorumAssessment(quorum, "", leader_report.term, frozenset())
 
     term = leader_report.term if leader_report else max((report.term for report in by_id.values()), default=0)
     if leader_report is None:
@@ -106,10 +107,9 @@ def _find_leader_report(by_id: Mapping[str, NodeReport], off: Collection[str]) -
     """Return the report that identifies the leader: its own, or a follower's if the leader did not answer."""
 
     def reports_a_leader(report: NodeReport) -> bool:
-        return report.holds_quorum or bool(
-            report.leader_id and report.leader_id not in by_id and report.leader_id not in off
-        )
+        if report.holds_quorum:
+            return True
+        return bool(report.leader_id) and report.leader_id not in by_id and report.leader_id not in off
 
-    return max(
-        filter(reports_a_leader, by_id.values()), key=lambda report: (report.term, report.holds_quorum), default=None
-    )
+    candidates = filter(reports_a_leader, by_id.values())
+    return max(candidates, key=lambda report: (report.term, report.holds_quorum), default=None)

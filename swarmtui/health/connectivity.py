@@ -47,9 +47,9 @@ class Connectivity(Struct, frozen=True):
 
     def reached_by(self, name: str) -> frozenset[str]:
         """Return the live voters that this one reaches, including itself, or none if it is not live."""
-        return frozenset(
-            voter for voter in self.live if name in self.live and frozenset((name, voter)) not in self.cuts
-        )
+        if name not in self.live:
+            return frozenset()
+        return frozenset(voter for voter in self.live if frozenset((name, voter)) not in self.cuts)
 
     @property
     def has_cuts(self) -> bool:
@@ -77,11 +77,10 @@ class Connectivity(Struct, frozen=True):
 
     @property
     def needs_every_voter(self) -> bool:
-        """Whether writes stop if any voter fails that is part of some majority."""
+        """Whether the failure of any one voter that belongs to a majority stops writes."""
         majorities = [reached for reached in map(self.reached_by, self.live) if len(reached) >= self.needed]
-        return all(
-            self.without([name]).writes is WriteAvailability.STOP for name in frozenset[str]().union(*majorities)
-        )
+        members = frozenset[str]().union(*majorities)
+        return all(self.without([name]).writes is WriteAvailability.STOP for name in members)
 
     def _has_group(self, size: int) -> bool:
         """Whether there is a group of voters in which each reaches `size` members, including itself."""
@@ -91,6 +90,7 @@ class Connectivity(Struct, frozen=True):
         return bool(group.live)
 
     def survives(self, failures: int) -> bool:
+        """Whether writes are sure to continue after this many voters fail, whichever they are."""
         if self._has_group(self.needed + failures):  # saves trying thousands of combinations
             return True
         return all(

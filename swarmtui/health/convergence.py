@@ -71,12 +71,13 @@ class Convergence(Struct, frozen=True):
 
         In the second case, each missing slot is unplaceable, has ended for good, or waits behind an unplaceable slot.
         """
-        accounted_count = self.running + self.unplaceable + self.ended + (self.outdated if self.unplaceable else 0)
+        waiting_count = self.outdated if self.unplaceable else 0
+        accounted_count = self.running + self.unplaceable + self.ended + waiting_count
         return self.is_converged or (not self.surplus and accounted_count + self.queued >= self.wanted)
 
     @property
     def no_node_note(self) -> str:
-        """Say why a global service has no tasks, or return "". That is no trouble: it is also how one is turned off."""
+        """Why a global service has no tasks, or "". This is not a trouble, since it is a way to turn a service off."""
         return f"{self.service} has no tasks: {self.why_no_node}" if self.why_no_node else ""
 
     @property
@@ -112,14 +113,11 @@ def compute_convergence(
     ended_slots = [slot for slot in counted_slots if slot.has_ended and (slot.failure or not slot.runnable)]
     failed_slots = [slot for slot in ended_slots if slot.failure]
     running_count = sum(slot.is_updated for slot in counted_slots)
-    outdated_slots = [
-        slot for slot in counted_slots if _serves_old_version(slot) and not slot.failure and not why_unplaced(slot)
-    ]
-    stuck_reasons = [why for slot in counted_slots if (why := why_unplaced(slot))]
+    outdated_slots = [slot for slot in counted_slots if _awaits_replacement(slot)]
+    stuck_reasons = list(filter(None, map(why_unplaced, counted_slots)))
     skipped_slots = [slot for slot in outdated_slots if _is_on_paused_node(slot)]
-    if running_count + len(ended_slots) + len(stuck_reasons) + len(skipped_slots) == len(
-        counted_slots
-    ):  # the update has nothing else left to do
+    if running_count + len(ended_slots) + len(stuck_reasons) + len(skipped_slots) == len(counted_slots):
+        # The update has nothing else left to do.
         stuck_reasons += [paused_node_text(slot.name) for slot in skipped_slots]
         outdated_slots = [slot for slot in outdated_slots if not _is_on_paused_node(slot)]
 
@@ -163,6 +161,11 @@ def _serves_old_version(slot: SlotAccount) -> bool:
     return slot.serving is not None and not slot.is_updated
 
 
+def _awaits_replacement(slot: SlotAccount) -> bool:
+    """Whether the slot runs an old task, and its new one has neither failed for good nor been found unplaceable."""
+    return _serves_old_version(slot) and not slot.failure and not why_unplaced(slot)
+
+
 def _is_on_paused_node(slot: SlotAccount) -> bool:
     """Whether this is a global service's slot that updates leave alone."""
     is_paused = slot.node is not None and slot.node.spec.availability is Availability.PAUSE
@@ -187,6 +190,7 @@ def paused_node_text(node_name: str) -> str:
 
 
 def _is_lost_attempt(task: Task, job: Service) -> bool:
+    """Whether the task belongs to the job's latest run and was ended by a restart of its node."""
     is_latest_run = job.job_status is not None and task.job_iteration == job.job_status.iteration
     return task.service_id == job.id and is_latest_run and was_lost_in_restart(task.status)
 
@@ -197,11 +201,12 @@ def _job_convergence(
     """Compute the convergence of a job, which counts as settled as soon as it has started."""
     run = run_progress(service, tasks)
     wanted_count = run.total if run.is_over else max(1, run.total)  # a global job has no slots at first
-    running_count, ended_count = (
-        sum(map(is_running, run.active)),
-        wanted_count if run.is_over else run.completed + run.failed,
-    )
+    running_count = sum(map(is_running, run.active))
+    ended_count = wanted_count if run.is_over else run.completed + run.failed
     accounted_count = running_count + ended_count + len(run.scheduling_errors)
+    why_no_node = ""
+    if isinstance(service.mode, GlobalJobMode) and not wanted_count:
+        why_no_node = explain_no_node(service, nodes)
     return Convergence(
         service.name,
         slots=(),
@@ -214,8 +219,6 @@ def _job_convergence(
         failures=(run.error,) * run.failed,
         lost_in_restart=bool(run.failed) and any(_is_lost_attempt(task, service) for task in tasks),
         queued=wanted_count - accounted_count if accounted_count else 0,
-        why_no_node=explain_no_node(service, nodes)
-        if isinstance(service.mode, GlobalJobMode) and not wanted_count
-        else "",
+        why_no_node=why_no_node,
         accounts=accounts,
     )

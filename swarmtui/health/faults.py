@@ -48,9 +48,9 @@ class ActiveFault(Struct, frozen=True):
         if self.kind != "cut" or self.traffic is None or self.traffic.healed:
             return self.text
         source, target = (" ".join(map(str, side)) for side in self.traffic.sides)
-        return (
-            f"no link from {source} to {target}" if self.traffic.one_way else f"no link between {source} and {target}"
-        )
+        if self.traffic.one_way:
+            return f"no link from {source} to {target}"
+        return f"no link between {source} and {target}"
 
 
 def list_faults(
@@ -78,14 +78,16 @@ def list_faults(
         if is_paused(task) and task.node_id not in dead
     }
     names = sorted(paused_at, key=natural_sort_key)
-    return (*host_faults, *(ActiveFault(0, PAUSE, f"{PAUSE} {name}", paused_at[name], task=name) for name in names))
+    task_faults = (ActiveFault(0, PAUSE, f"{PAUSE} {name}", paused_at[name], task=name) for name in names)
+    return (*host_faults, *task_faults)
 
 
 def faults_of_poll(host: HostReport | None, tasks: Iterable[Task], nodes: Iterable[Node]) -> tuple[ActiveFault, ...]:
     """Like `list_faults`, from one report of the host, if it answered, and one read of the records."""
     host_nodes = host.nodes if host is not None else ()
     dead = {node.node_id for node in host_nodes if node.power not in (Power.RUNNING, Power.PAUSED)}
-    return list_faults(host.faults if host is not None else (), tasks, {node.id: node.name for node in nodes}, dead)
+    reports = host.faults if host is not None else ()
+    return list_faults(reports, tasks, {node.id: node.name for node in nodes}, dead)
 
 
 def paused_tasks(faults: Iterable[ActiveFault]) -> list[str]:
@@ -94,5 +96,6 @@ def paused_tasks(faults: Iterable[ActiveFault]) -> list[str]:
 
 def resume_advice(names: Sequence[str]) -> str:
     """Say that these tasks stay paused, and name the command that resumes them."""
-    stays, them = ("stays", "it") if len(names) == 1 else ("stay", "them")
-    return f"{', '.join(names)} {stays} paused; resume {them} with: swarmtui resume {' '.join(names)}"
+    if len(names) == 1:
+        return f"{names[0]} stays paused; resume it with: swarmtui resume {names[0]}"
+    return f"{', '.join(names)} stay paused; resume them with: swarmtui resume {' '.join(names)}"

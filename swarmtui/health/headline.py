@@ -59,12 +59,17 @@ def headline(
         names = {trouble.service for trouble in troubles if trouble.kind is kind}
         cause = HeadlineCause.PAUSED_TASK if kind is TroubleKind.TASK_PAUSED else HeadlineCause.TROUBLE
         return Headline(cause, kind.value.upper(), _name_or_count(names))
-    if quorum.health is QuorumHealth.HEALTHY and (short := [one for one in replicas if one.lacks_tasks]):
-        word = f"{short[0].running}/{short[0].wanted}" if len(short) == 1 else "INCOMPLETE"
-        return Headline(HeadlineCause.MISSING_TASKS, word, _name_or_count([one.service for one in short]))
-    if quorum.health is QuorumHealth.HEALTHY and faults:
-        return _fault_headline(faults)
+    if quorum.health is QuorumHealth.HEALTHY:
+        if incomplete := [counts for counts in replicas if counts.lacks_tasks]:
+            return _missing_tasks_headline(incomplete)
+        if faults:
+            return _fault_headline(faults)
     return Headline(HeadlineCause.QUORUM, quorum.health_label)
+
+
+def _missing_tasks_headline(incomplete: Sequence[Replicas]) -> Headline:
+    word = f"{incomplete[0].running}/{incomplete[0].wanted}" if len(incomplete) == 1 else "INCOMPLETE"
+    return Headline(HeadlineCause.MISSING_TASKS, word, _name_or_count([counts.service for counts in incomplete]))
 
 
 def _fault_headline(faults: Sequence[ActiveFault]) -> Headline:

@@ -46,9 +46,8 @@ def find_obstacle(service: Service, view: ObstacleRecords, now: float) -> Obstac
 def is_coming_up(service: Service, view: ObstacleRecords, now: float) -> bool:
     """Whether some of the service's tasks are not ready yet, and only need more time."""
     service_tasks = [task for task in view.tasks if task.service_id == service.id]
-    if not any(
-        task.desired_state <= TaskState.RUNNING and task.status.state < TaskState.RUNNING for task in service_tasks
-    ):
+    desired_tasks = (task for task in service_tasks if task.desired_state <= TaskState.RUNNING)
+    if not any(task.status.state < TaskState.RUNNING for task in desired_tasks):
         return False
     return not (judge_service(service, service_tasks, view.nodes).trouble(now) or find_obstacle(service, view, now))
 
@@ -68,6 +67,7 @@ def unmet_services(service: Service, lookup: RecordLookup) -> list[Service]:
     services = [service]
     for dependent in services:  # the list grows during the loop
         for dependency in unmet_dependencies(dependent.awaited, lookup):
-            if (other := lookup.service(dependency.service)) is not None and other not in services:
-                services.append(other)
+            awaited_service = lookup.service(dependency.service)
+            if awaited_service is not None and awaited_service not in services:
+                services.append(awaited_service)
     return services[1:]

@@ -22,7 +22,8 @@ def cut_pairs(
     A link that loses every message counts as cut between two of the named `managers`. Only Raft's messages are lost
     for good, so a worker stays in touch.
     """
-    manager_names, cuts = set(managers), set()
+    manager_names = set(managers)
+    cuts = set()
     for id, faults in links.items():
         for fault in faults:
             pair = frozenset(names.get(end, end) for end in (id, fault.peer_id))
@@ -57,12 +58,13 @@ def main_side_first(sides: Iterable[frozenset[str]], voters: Collection[str]) ->
 def largest_side_size(alive: Iterable[str], cuts: Cuts) -> int:
     """Return the largest number of live voters that any one of them can reach, including itself."""
     voters = list(alive)
-    return max((sum(1 for other in voters if frozenset((one, other)) not in cuts) for one in voters), default=0)
+    reach_counts = (sum(1 for peer in voters if frozenset((voter, peer)) not in cuts) for voter in voters)
+    return max(reach_counts, default=0)
 
 
 def cuts_between(sides: Iterable[Iterable[str]]) -> frozenset[frozenset[str]]:
     """Return the links that a partition into these sides cuts."""
-    return frozenset(frozenset(pair) for one, other in combinations(sides, 2) for pair in product(one, other))
+    return frozenset(frozenset(pair) for first, second in combinations(sides, 2) for pair in product(first, second))
 
 
 def sorted_pairs(cuts: Cuts) -> tuple[tuple[str, ...], ...]:

@@ -14,7 +14,7 @@ from msgspec import Struct
 from swarmtui.health.connectivity import Connectivity
 from swarmtui.objects.membership import majority
 
-PRE_VOTE = "pre-vote"  # the one name of the state that Raft's core calls `pre-candidate`
+PRE_VOTE = "pre-vote"  # how every display names the state that Raft's core calls `pre-candidate`
 
 
 class QuorumHealth(enum.Enum):
@@ -73,7 +73,7 @@ class QuorumState(Struct, frozen=True):
             return ""
         connectivity = self.connectivity
         is_sure = connectivity is None or not connectivity.has_cuts or connectivity.needs_every_voter
-        return f"one more failure {'stops' if is_sure else 'may stop'} writes"
+        return "one more failure stops writes" if is_sure else "one more failure may stop writes"
 
     @property
     def tolerance(self) -> str:
@@ -99,9 +99,9 @@ class QuorumState(Struct, frozen=True):
     def description(self) -> str:
         """A description such as `5 of 5 up, 3 needed: 2 may fail`."""
         if self.health is QuorumHealth.UNKNOWN:
-            return (
-                f"{self.up} of {self.voters} answer, {self.needed} needed: not known" if self.up else "no node answers"
-            )
+            if not self.up:
+                return "no node answers"
+            return f"{self.up} of {self.voters} answer, {self.needed} needed: not known"
         counts = f"{self.up} of {self.voters} up, {self.needed} needed: "
         if self.health.stops_writes:
             return counts + "no writes"

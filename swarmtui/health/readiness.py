@@ -2,7 +2,7 @@
 
             who                                 ready when                                   gives up early
     UP      `up`, and `swarmtui.start`          the new tasks run, or can get no further     on any lasting failure
-    CHANGE  `scale`, updates, restarts, deploy  that, with all placed and the old ones gone  unless an update decides
+    CHANGE  `scale`, updates, restarts, deploy  as UP, with all placed and old tasks gone    unless an update decides
     TEST    `wait_healthy`, the pytest reset    every replica is healthy or has completed    never
 
 A replica is healthy when its node runs, it is not paused, and it passes its health check. Without a check it must have
@@ -27,6 +27,8 @@ from swarmtui.objects.updates import active_update_config, current_update
 
 
 class Policy(Struct, frozen=True, kw_only=True):
+    """What a command requires of a service before it stops waiting."""
+
     needs_health: bool
     needs_convergence: bool
     trusts_updates: bool  # a failure is left to an open update, and an unhealthy task to its replacement
@@ -85,12 +87,16 @@ def _has_failed_attempt(slot: SlotAccount) -> bool:
 
 
 def describe_progress(verdict: ServiceVerdict, waits_for: str = "", *, must_complete: bool = False) -> str:
+    """Say how far the service has got. `waits_for` replaces the reason that its tasks give for the delay."""
     convergence = verdict.convergence
     if must_complete and convergence.running:
         return f"{convergence.service} has not completed yet"
     text = f"{convergence.service} has {convergence.running} of {convergence.wanted} tasks running"
     if convergence.updating:
-        text = f"{convergence.service}: {convergence.running} of {convergence.wanted} tasks updated, {convergence.serving_count} serving"
+        text = (
+            f"{convergence.service}: {convergence.running} of {convergence.wanted} tasks updated, "
+            f"{convergence.serving_count} serving"
+        )
     return _with_reason(text, waits_for or explain_delay(verdict.service, convergence))
 
 
@@ -111,10 +117,13 @@ def _why_unhealthy(verdict: ServiceVerdict, now: float, must_complete: bool) -> 
         return _with_reason(f"{name} has {healthy_count} of {wanted_count} healthy tasks", reason)
     if trouble is not None:
         return trouble.text
-    if not must_complete and (exited := why_server_exited(verdict)):
-        return exited
-    if wanted_count and (loop := find_crash_loop(verdict.slots, now)):  # the tasks keep exiting with code 0
-        return f"{name} is {loop.text(now)}"
+    if not must_complete:
+        exit_text = why_server_exited(verdict)
+        if exit_text:
+            return exit_text
+    crash_loop = find_crash_loop(verdict.slots, now) if wanted_count else None
+    if crash_loop:  # the tasks keep exiting with code 0
+        return f"{name} is {crash_loop.text(now)}"
     running_count = sum(task.status.state is TaskState.RUNNING for task in verdict.tasks)
     return f"{name} has tasks that are still stopping" if running_count > wanted_count else ""
 
@@ -124,12 +133,14 @@ def why_server_exited(verdict: ServiceVerdict) -> str:
     service = verdict.service
     if service.is_job or not service.spec.endpoint_spec.ports or not verdict.completed_tasks:
         return ""
-    exited = f"{service.name} exited with code 0 and will not be restarted"
-    return f"{exited}, but it publishes a port; a server must stay in the foreground"
+    return (
+        f"{service.name} exited with code 0 and will not be restarted, but it publishes a port; "
+        "a server must stay in the foreground"
+    )
 
 
 def has_exited_before_healthy(verdict: ServiceVerdict) -> bool:
-    """Whether it exited with code 0 without passing its health check, which a script may only have inherited."""
+    """Whether a task exited with code 0 before it passed its health check. A script may have inherited that check."""
     if verdict.service.is_job or enabled_health_check(verdict.service.spec.task_template.container_spec) is None:
         return False
     return any(not task.status.healthy_s for task in verdict.completed_tasks)
@@ -141,7 +152,7 @@ def _is_steady(task: Task, now: float) -> bool:
 
 
 def describe_replaced_script(verdict: ServiceVerdict, since: float) -> str:
-    """Say so if tasks were running until the epoch time `since`, and the ones that replaced them have all ended."""
+    """Describe a service whose tasks ran until the epoch time `since` and whose new ones have exited, or return ""."""
     if verdict.service.is_job or not verdict.has_completed:
         return ""
     stopped_statuses = (task.status for task in verdict.tasks if task.status.state is TaskState.SHUTDOWN)

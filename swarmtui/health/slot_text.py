@@ -1,4 +1,4 @@
-"""Words the account of a slot for the progress display of a waiting command."""
+"""Describes a slot's progress in words, for the display of a waiting command."""
 
 from __future__ import annotations
 

@@ -98,14 +98,18 @@ def quorum_from_status(status: ClusterStatus) -> quorum.QuorumState:
 
 
 def connectivity_from_status(status: ClusterStatus) -> Connectivity:
-    """Return the voters to count on. One that the leader misses without a cut, as on a lossy link, is left out."""
+    """Return the connectivity of the working voters.
+
+    A voter that the leader cannot reach although no link is cut, as on a lossy link, is left out.
+    """
     live_managers = [node for node in status.nodes if node.role == "manager" and node.state in LIVE_MANAGER_STATES]
-    names, cuts = frozenset(node.name for node in live_managers), frozenset(map(frozenset, status.cuts))
+    names = frozenset(node.name for node in live_managers)
+    cuts = frozenset(map(frozenset, status.cuts))
     connectivity = Connectivity(names, status.quorum.needed, cuts, status.leader or "")
     uncut_voters = connectivity.reached_by(connectivity.leader)
-    # The status says only how many the leader misses. Those that ask for votes have not heard from it.
-    suspects = sorted(
-        (node for node in live_managers if node.name in uncut_voters - {connectivity.leader}),
-        key=lambda node: node.state != "candidate",
-    )
-    return connectivity.without([node.name for node in suspects[: max(0, len(uncut_voters) - status.quorum.reachable)]])
+    # The status says only how many voters the leader cannot reach. Candidates come first: they have not heard from it.
+    unreached_count = max(0, len(uncut_voters) - status.quorum.reachable)
+    uncut_peers = uncut_voters - {connectivity.leader}
+    suspects = [node for node in live_managers if node.name in uncut_peers]
+    suspects.sort(key=lambda node: node.state != "candidate")
+    return connectivity.without([node.name for node in suspects[:unreached_count]])

@@ -69,7 +69,8 @@ def diagnose_service(service: Service, tasks: Sequence[Task], convergence: Conve
     name = service.name
     if service.stopped:
         return None
-    if (update := current_update(service)) is not None and update.state.is_paused and not service.wants_none:
+    update = current_update(service)
+    if update is not None and update.state.is_paused and not service.wants_none:
         return paused_update_trouble(service, update.message, convergence)
     loop = find_crash_loop(convergence.accounts, now) if convergence.wanted else None
     if loop is not None and loop.last.failed:
@@ -89,11 +90,10 @@ def diagnose_service(service: Service, tasks: Sequence[Task], convergence: Conve
             advice = failure_hint(service, convergence.accounts)
         return Trouble(name, TroubleKind.FAILED, f"{name}: {convergence.failure_summary}", advice)
     if paused_tasks := [task for task in tasks if is_paused(task)]:
-        text = (
-            f"{name} is paused"
-            if len(paused_tasks) >= convergence.wanted
-            else f"{name}: {len(paused_tasks)} of {convergence.wanted} paused"
-        )
+        if len(paused_tasks) >= convergence.wanted:
+            text = f"{name} is paused"
+        else:
+            text = f"{name}: {len(paused_tasks)} of {convergence.wanted} paused"
         return Trouble(name, TroubleKind.TASK_PAUSED, text, f"resume it with: swarmtui resume {name}")
     return None
 
@@ -156,17 +156,20 @@ def explain_delay(service: Service, convergence: Convergence) -> str:
 
 def port_trouble_text(port: PublishedPort) -> str:
     """Format a port's problem, as in `port 8080 of web is not listening: Address already in use`."""
-    return f"port {port.port} of {port.service}{'' if port.listening else ' is not listening'}: {port.trouble}"
+    if port.listening:
+        return f"port {port.port} of {port.service}: {port.trouble}"
+    return f"port {port.port} of {port.service} is not listening: {port.trouble}"
 
 
 def port_troubles(report: HostReport, services: Iterable[Service]) -> list[Trouble]:
     """Return a problem for each published TCP port that cannot be bound. Other protocols are not forwarded."""
     published = ((service.name, port) for service in services for port in service.spec.endpoint_spec.ports)
     forwarded = {(name, port.published_port) for name, port in published if port.protocol == "tcp"}
+    unbound_ports = (port for port in report.published if port.trouble and not port.listening)
     return [
         Trouble(port.service, TroubleKind.UNREACHABLE, port_trouble_text(port), "free it, or publish another one")
-        for port in report.published
-        if port.trouble and not port.listening and (port.service, port.port) in forwarded
+        for port in unbound_ports
+        if (port.service, port.port) in forwarded
     ]
 
 

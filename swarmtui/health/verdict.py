@@ -19,6 +19,8 @@ from swarmtui.wire.host_calls import HostReport
 
 
 class ServiceVerdict(Struct, frozen=True):
+    """A service with its tasks and its convergence. `frozen` has the tasks that another program has paused."""
+
     service: Service
     tasks: Sequence[Task]
     nodes: Sequence[Node]
@@ -40,13 +42,13 @@ class ServiceVerdict(Struct, frozen=True):
 
     @property
     def has_ended(self) -> bool:
-        """Whether all its tasks have ended for good, or some have failed for good and the rest just go on."""
+        """Whether all its tasks have ended for good, or some have failed for good and the others keep running."""
         convergence = self.convergence
         if self.service.schedule or not convergence.ended:
             return False
-        return convergence.ended >= convergence.wanted or (
-            convergence.is_over and bool(convergence.failures) and not self.service.is_job
-        )
+        if convergence.ended >= convergence.wanted:
+            return True
+        return convergence.is_over and bool(convergence.failures) and not self.service.is_job
 
     @property
     def has_completed(self) -> bool:
@@ -82,9 +84,8 @@ def judge_service(
     service_tasks = [task for task in tasks if task.service_id == service.id]
     convergence = compute_convergence(service, service_tasks, nodes, off)
     service_tasks = [task for task in service_tasks if task.node_id not in off or task.status.state.is_terminal]
-    return ServiceVerdict(
-        service, service_tasks, nodes, convergence, [task for task in service_tasks if task.id in frozen]
-    )
+    frozen_tasks = [task for task in service_tasks if task.id in frozen]
+    return ServiceVerdict(service, service_tasks, nodes, convergence, frozen_tasks)
 
 
 def judge_services(services: Iterable[Service], tasks: Iterable[Task], nodes: Sequence[Node]) -> list[ServiceVerdict]:
@@ -96,7 +97,7 @@ def judge_services(services: Iterable[Service], tasks: Iterable[Task], nodes: Se
 
 def find_troubles(verdicts: Sequence[ServiceVerdict], host: HostReport | None, now: float) -> tuple[Trouble, ...]:
     """Return the troubles of all services, worst first. Those of their ports need the `host`."""
-    troubles = [trouble for verdict in verdicts if (trouble := verdict.trouble(now))]
+    troubles = list(filter(None, (verdict.trouble(now) for verdict in verdicts)))
     if host is not None:
         troubles += port_troubles(host, (verdict.service for verdict in verdicts))
     return worst_first(troubles)
