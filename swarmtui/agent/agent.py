@@ -48,7 +48,8 @@ TASKS_MAX = 1000  # live tasks per node
 WARNINGS_MAX = 1000  # the most distinct warnings that are logged between restarts of a node
 
 WRITE_BEHIND_S = 1.0  # delay before the last assignment's index is saved; a new term is saved at once
-HOLDS_TIMEOUT_S, HOLDS_POLL_S = 30.0, 0.01
+HOLDS_TIMEOUT_S = 30.0
+HOLDS_POLL_S = 0.01
 LAST_REPORT_S = 1.0  # how long a stopping node, or a call that pauses a task, waits for its report to be stored
 LAST_REMOVAL_S = 1.0  # how long a stopping node waits for its containers to be removed
 
@@ -80,9 +81,12 @@ class Agent:
         launcher: LauncherLink | None = None,
         description: NodeDescription | None = None,
     ) -> None:
-        self._node, self._cluster_id = node, cluster_id
-        self._directory, self._tasks_directory = directory, directory / "tasks"
-        self._executor, self._launcher = executor, launcher
+        self._node = node
+        self._cluster_id = cluster_id
+        self._directory = directory
+        self._tasks_directory = directory / "tasks"
+        self._executor = executor
+        self._launcher = launcher
         self._narrate = narrate
         self._fence = AssignmentFence(directory / "agent.json")
         self._reports = StatusReports()
@@ -228,9 +232,11 @@ class Agent:
     async def _remove_containers(self) -> None:
         """Remove this node's containers now. Leaving that to the launcher's cleanup program would be slower."""
         with trio.move_on_after(LAST_REMOVAL_S), contextlib.suppress(LauncherLost, LauncherRefused):
-            is_done = keeps_stopped_containers(self._directory.parent.parent) or await remove_node_containers(
-                self._directory, self._cluster_id, self._node.id, lambda text: None
-            )
+            is_done = keeps_stopped_containers(self._directory.parent.parent)
+            if not is_done:
+                is_done = await remove_node_containers(
+                    self._directory, self._cluster_id, self._node.id, lambda text: None
+                )
             if is_done and self._launcher is not None:
                 await self._launcher.set_cleanup_command([])
 
@@ -254,11 +260,10 @@ class Agent:
 
     async def _kill_leftovers(self) -> None:
         killed_pids = await kill_marked(self._cluster_id, self._node.id)
-        if killed_pids:
-            self._log_cleanup(
-                f"killed {len(killed_pids)} process{'' if len(killed_pids) == 1 else 'es'} left by earlier tasks",
-                killed_pids,
-            )
+        if len(killed_pids) == 1:
+            self._log_cleanup("killed 1 process left by earlier tasks", killed_pids)
+        elif killed_pids:
+            self._log_cleanup(f"killed {len(killed_pids)} processes left by earlier tasks", killed_pids)
 
     def _log_cleanup(self, text: str, pids: Sequence[int] = ()) -> None:
         self._narrate("task", text, object=self._node.id, data={"pids": list(pids)})
@@ -292,8 +297,10 @@ class Agent:
         """Start, stop and drop tasks as the leader's assignment says, unless the assignment is stale."""
         if self._fence.is_stale(assignment.term, assignment.index):
             term, index = self.last_applied
-            stale = f"term {assignment.term} index {assignment.index}"
-            text = f"ignored stale assignment ({stale}): already applied term {term} index {index}"
+            text = (
+                f"ignored stale assignment (term {assignment.term} index {assignment.index}): "
+                f"already applied term {term} index {index}"
+            )
             self._narrate("refused", text, object=self._node.id)
             return
         try:
@@ -378,18 +385,20 @@ class Agent:
     # ---- reports ----
 
     def _report(self, task: Task, status: TaskStatus) -> None:
+        """Queue the status for the leader, and log it if the task has started, has ended or is blocked."""
         previous = self._reports.statuses.get(task.id, status)
         self._reports.put(task.id, status)
         self._leader_session.wake()
-        is_amended = (status.passed_monitor, status.paused_at) != (previous.passed_monitor, previous.paused_at)
-        is_amended |= status.passed_trial != previous.passed_trial
-        is_amended |= status.cause == TaskCause.NODE_STOPPING
+        is_amended = (  # The state is the same as before, so it has been logged already.
+            status.passed_monitor != previous.passed_monitor
+            or status.paused_at != previous.paused_at
+            or status.passed_trial != previous.passed_trial
+            or status.cause == TaskCause.NODE_STOPPING
+        )
         if status.state is TaskState.READY and status.error:
             self._narrate("task", f"{self._display_name(task)} on {self._node.name} {status.error}", object=task.id)
         if (status.state is TaskState.RUNNING and not is_amended) or status.state.is_terminal:
-            where = f" (pid {status.pid}{f', port {status.port}' if status.port else ''})"
-            detail = f": {status.error}" if status.error else where if status.state is TaskState.RUNNING else ""
-            text = f"{self._display_name(task)} {status.message} on {self._node.name}{detail}"
+            text = f"{self._display_name(task)} {status.message} on {self._node.name}{_status_suffix(status)}"
             data = {"state": status.state.name.lower(), "pid": status.pid, "exit_code": status.exit_code}
             if status.error and status.state.is_terminal:  # for consoles, which may have no leader to tell them
                 data |= {"error": status.error, "end_cause": status.cause, "detail": status.detail}
@@ -415,6 +424,17 @@ class Agent:
         except (OSError, ValueError) as error:  # The disk is full. After a restart the task is reported as failed.
             reason = getattr(error, "strerror", None) or error
             self._narrate("task", f"the state of {name} could not be saved: {reason}", object=task_id)
+
+
+def _status_suffix(status: TaskStatus) -> str:
+    """Return the end of a status's log line: the error, or a running task's PID and port, or ""."""
+    if status.error:
+        return f": {status.error}"
+    if status.state is not TaskState.RUNNING:
+        return ""
+    if status.port:
+        return f" (pid {status.pid}, port {status.port})"
+    return f" (pid {status.pid})"
 
 
 def _new_status(state: TaskState, error: str) -> TaskStatus:

@@ -45,7 +45,8 @@ class TaskHealth:
         if now - began > self._timing.timeout_s + LATE_S:
             self.extend_start_period(now - began, now)
         elif not failure:
-            self.state, self._failures = HealthState.HEALTHY, 0
+            self.state = HealthState.HEALTHY
+            self._failures = 0
             self.next_probe_at = now + self._timing.interval_s
         elif self.state is HealthState.STARTING:
             self.failure = failure

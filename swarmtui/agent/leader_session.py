@@ -46,6 +46,8 @@ HEARTBEAT_S_MIN = 0.05
 
 
 class LeaderSession:
+    """The agent's side of the session. It sends the statuses in `reports`, and passes on each assignment."""
+
     def __init__(
         self,
         node: NodeEntry,
@@ -55,12 +57,15 @@ class LeaderSession:
         on_assignment: Callable[[Assignment], Awaitable[None]],
         narrate: Narrate,
     ) -> None:
-        self._node, self._description = node, description
-        self._connect, self._reports = connect, reports
-        self._on_assignment, self._narrate = on_assignment, narrate
+        self._node = node
+        self._description = description
+        self._connect = connect
+        self._reports = reports
+        self._on_assignment = on_assignment
+        self._narrate = narrate
         self._woken = trio.Event()
         self._settled = trio.Event()
-        self._leaving = ""
+        self._leaving = ""  # why the node is leaving, once `leave` has been called
         self._left = trio.Event()
         self._answered_at = 0.0  # when the leader last showed that it hears this node
         self._silence_max_s = 0.0  # how long the leader may be silent; known once the node has registered

@@ -63,7 +63,8 @@ class StatusReports:
 
     def expire(self, now: float) -> None:
         """Queue the statuses of unacknowledged reports again once they time out, unless they were superseded."""
-        for serial in [serial for serial, report in self._in_flight.items() if report.sent_at + RESEND_S <= now]:
+        expired_serials = [serial for serial, report in self._in_flight.items() if report.sent_at + RESEND_S <= now]
+        for serial in expired_serials:
             for task_id, status in self._in_flight.pop(serial).statuses.items():
                 if self.statuses.get(task_id) is status:
                     self._unsent[task_id] = None

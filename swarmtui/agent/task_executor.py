@@ -18,7 +18,8 @@ class TaskExecutor:
     """The `Executor` of a node, which runs both kinds of task."""
 
     def __init__(self, env: TaskEnvironment, launcher: LauncherLink) -> None:
-        self._env, self._launcher = env, launcher
+        self._env = env
+        self._launcher = launcher
         self._ports = Ports(*env.manifest.task_ports)
         self._processes = ProcessExecutor(env, launcher, self._ports)
 

@@ -84,8 +84,11 @@ class TaskRunner:
         self.status = TaskStatus()
         self._desired = task.desired_state
         self._changed = trio.Event()
-        self._executor, self._addresses = executor, addresses
-        self._report, self._persist, self._warn = report, persist, warn
+        self._executor = executor
+        self._addresses = addresses
+        self._report = report
+        self._persist = persist
+        self._warn = warn
         self._has_leader = has_leader
         self._secrets = secrets
         self._drain = drain
@@ -113,7 +116,7 @@ class TaskRunner:
             self._wake()
 
     def stop_with_node(self) -> None:
-        """Stop the task, and first report that it will end. The leader still wants it, so cannot tell otherwise."""
+        """Stop the task because its node is stopping. Report that first, since the leader still expects it to run."""
         if TaskState.STARTING <= self.status.state <= TaskState.RUNNING and not self.status.error:
             self._amend_status(cause=TaskCause.NODE_STOPPING.value, detail="")
         self.set_desired_state(TaskState.SHUTDOWN)
@@ -254,7 +257,8 @@ class TaskRunner:
                 paused_at = trio.current_time()
                 await self._wait_until(lambda: not self._paused)
                 health.extend_start_period(trio.current_time() - paused_at, trio.current_time())
-            began, failure = trio.current_time(), f"the health check timed out after {timing.timeout_s:g} s"
+            began = trio.current_time()
+            failure = f"the health check timed out after {timing.timeout_s:g} s"
             with trio.move_on_after(timing.timeout_s):
                 failure = await workload.probe()
             now = trio.current_time()
@@ -266,7 +270,8 @@ class TaskRunner:
                 health.record_probe(began, now, failure)
                 self._probe_failed = bool(failure)
                 if not failure:
-                    self._last_passed_at, self._healthy_from = now, min(now, self._healthy_from)
+                    self._last_passed_at = now
+                    self._healthy_from = min(now, self._healthy_from)
                 self._report_health(health)
                 if health.state is HealthState.UNHEALTHY and not self._would_be_replaced():
                     await workload.set_healthy(False)  # The next probe repeats this if it fails.
@@ -299,9 +304,9 @@ class TaskRunner:
                 healthy_steps += 1
 
     def _is_healthy(self) -> bool:
-        return self.status.state is TaskState.RUNNING and not (
-            self._probe_failed or self._paused or self._should_stop()
-        )
+        if self.status.state is not TaskState.RUNNING:
+            return False
+        return not (self._probe_failed or self._paused or self._should_stop())
 
     def _would_be_replaced(self) -> bool:
         if is_compose_container(self.task.spec):
@@ -310,7 +315,8 @@ class TaskRunner:
 
     def _report_health(self, health: TaskHealth) -> None:
         """Report a change of health. While the task starts, also report changed probe failures, at a limited rate."""
-        state, pid = self.status.state, self.status.pid
+        state = self.status.state
+        pid = self.status.pid
         self.status = attrs.evolve(self.status, health=health.state.value)
         if health.state is HealthState.HEALTHY:
             if state is TaskState.STARTING or self.status.error:
@@ -319,18 +325,22 @@ class TaskRunner:
             if not self.status.error:
                 error = f"{UNHEALTHY}{health.failure}"
                 self._set_state(state, CHECK_FAILED, pid=pid, error=error, cause=TaskCause.CHECK_FAILED)
-        elif time.time() - self.status.timestamp >= HEALTH_REPORT_INTERVAL_S and self._mask_secrets(
-            health.failure
-        ) not in ("", self.status.detail):
+        elif self._should_report_probe_failure(health.failure):
             message = f"not healthy yet: {health.failure}"
             self._set_state(state, message, pid=pid, cause=TaskCause.AWAITS_HEALTH, detail=health.failure)
+
+    def _should_report_probe_failure(self, failure: str) -> bool:
+        """Whether the failure differs from the reported one, and the last report is old enough."""
+        is_due = time.time() - self.status.timestamp >= HEALTH_REPORT_INTERVAL_S
+        return is_due and self._mask_secrets(failure) not in ("", self.status.detail)
 
     def _on_progress(self, text: str, trouble: str = "", pull: str = "") -> None:
         """Report an executor's progress. Health checks pause while `trouble`, such as an engine outage, is set."""
         if self.status.state.is_terminal:
             return
         self._set_paused(bool(trouble))
-        state, pid = self.status.state, self.status.pid
+        state = self.status.state
+        pid = self.status.pid
         if trouble:
             self._set_state(state, text, pid=pid, error=f"{UNHEALTHY}{trouble}", cause=TaskCause.OUTAGE)
         else:
@@ -389,11 +399,15 @@ class TaskRunner:
             await self._finish(TaskState.SHUTDOWN, exit_code=outcome.code, error=error, cause=TaskCause.CHECK_FAILED)
         elif self._should_stop():
             await self._finish(TaskState.SHUTDOWN, exit_code=outcome.code)
+        elif outcome.code == 0:
+            await self._finish_as_reported(TaskState.COMPLETE, outcome)
         else:
-            await self._finish_as_reported(TaskState.COMPLETE if outcome.code == 0 else TaskState.FAILED, outcome)
+            await self._finish_as_reported(TaskState.FAILED, outcome)
 
     async def _finish_as_reported(self, state: TaskState, outcome: Exit) -> None:
-        cause, detail = (TaskCause.EXITED, outcome.detail) if outcome.is_non_zero else (TaskCause.NONE, "")
+        """Enter a terminal state, with the error that the exit itself gives."""
+        cause = TaskCause.EXITED if outcome.is_non_zero else TaskCause.NONE
+        detail = outcome.detail if outcome.is_non_zero else ""
         await self._finish(state, exit_code=outcome.code, error=outcome.error, cause=cause, detail=detail)
 
     async def _finish(
@@ -446,7 +460,8 @@ class TaskRunner:
     ) -> None:
         port = self.status.port if port is None else port
         ports = self.status.ports if ports is None else ports
-        message, error = self._mask_secrets(message), self._mask_secrets(error)
+        message = self._mask_secrets(message)
+        error = self._mask_secrets(error)
         self.status = attrs.evolve(
             self.status,
             state=state,

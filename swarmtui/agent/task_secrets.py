@@ -30,7 +30,8 @@ class TaskSecrets:
     """The secrets of one node's tasks. The leader's responses to `request` must be passed to `on_response`."""
 
     def __init__(self, tasks: Path, request: Callable[[str, str], Awaitable[None]]) -> None:
-        self._tasks, self._request = tasks, request
+        self._tasks = tasks
+        self._request = request
         self._lock = trio.Lock()
         self._deliver, self._responses = trio.open_memory_channel[ValueGiven](1)
         self._wanted = ""
@@ -50,9 +51,8 @@ class TaskSecrets:
             await run_in_thread(directory.make)
             await run_in_thread(write_files, directory.path / SECRETS_NAME, files)
         except (OSError, ValueError) as error:
-            raise TaskRejected(
-                f"cannot write the task's secrets: {getattr(error, 'strerror', None) or error}"
-            ) from None
+            reason = getattr(error, "strerror", None) or error
+            raise TaskRejected(f"cannot write the task's secrets: {reason}") from None
 
     async def remove(self, task: Task) -> None:
         if self._lines.pop(task.id, None) is not None:
@@ -61,10 +61,16 @@ class TaskSecrets:
     def mask(self, task: Task, text: str) -> str:
         """Mask the task's secrets in a status text, because statuses may quote output and are replicated."""
         # Find all of them first: replacing one could break up another that overlaps it.
-        hidden = {at for line in self._lines.get(task.id, ()) for place in _find_secret(text, line) for at in place}
-        return "".join(
-            letter if at not in hidden else "" if at - 1 in hidden else MASK for at, letter in enumerate(text)
-        )
+        hidden_indexes: set[int] = set()
+        for line in self._lines.get(task.id, ()):
+            hidden_indexes.update(*_find_secret(text, line))
+        pieces = []
+        for index, letter in enumerate(text):
+            if index not in hidden_indexes:
+                pieces.append(letter)
+            elif index - 1 not in hidden_indexes:  # One mask stands for a whole run of hidden letters.
+                pieces.append(MASK)
+        return "".join(pieces)
 
     def on_response(self, response: ValueGiven) -> None:
         if response.id == self._wanted and not self._responses.statistics().current_buffer_used:
@@ -86,8 +92,9 @@ class TaskSecrets:
 
 
 def _find_secret(text: str, line: str) -> Iterator[range]:
-    """Yield the places of a secret `line` in `text`, including a beginning of it at which the text was cut."""
-    end, start = len(text.rstrip("….")), -1
+    """Yield the index ranges of a secret `line` in `text`, including a part of it at the end of a shortened text."""
+    end = len(text.rstrip("…."))
+    start = -1
     while (start := text.find(line[:MASKED_LENGTH_MIN], start + 1)) >= 0:
         if text.startswith(line, start):
             yield range(start, start + len(line))

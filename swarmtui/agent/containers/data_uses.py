@@ -60,6 +60,8 @@ class _Place(Struct, frozen=True):
 
 
 class _Wanted(Struct, frozen=True):
+    """A writable mount of the container that is about to start, and where its data is."""
+
     mount: Mount
     image: str
     place: _Place
@@ -67,7 +69,7 @@ class _Wanted(Struct, frozen=True):
 
 
 class _Overlap(Struct, frozen=True):
-    """Another container's mount, at `target`, of data that we want."""
+    """Another container's mount, at `target`, of the data behind one of our mounts."""
 
     own: _Wanted
     container: Json
@@ -80,7 +82,9 @@ class _Overlap(Struct, frozen=True):
 def run_labels(manifest: Manifest, directory: Path) -> dict[str, str]:
     """Return the labels by which other runs of the project recognise a container of this `.swarmtui/`."""
     labels = {PROJECT: manifest.project_name, DIRECTORY: os.path.realpath(project_directory(directory, manifest))}
-    return labels | ({TEMPORARY: "true"} if manifest.is_temporary else {})
+    if manifest.is_temporary:
+        labels[TEMPORARY] = "true"
+    return labels
 
 
 async def find_data_uses(
@@ -88,19 +92,27 @@ async def find_data_uses(
 ) -> list[DataUse]:
     """Return the uses of these containers' data from outside the cluster. Raises EngineAway and EngineRefused."""
     mounts = [(mount, spec.image) for spec in specs for mount in spec.mounts if _is_own_data(mount)]
-    containers = await engine.list_containers({}) if mounts else []
-    others = [one for one in containers if _labels(one).get(CLUSTER) != env.manifest.id and _writable_mounts(one)]
-    if not others:
+    if not mounts:
+        return []
+    containers = await engine.list_containers({})
+    other_writers = [
+        container
+        for container in containers
+        if _labels(container).get(CLUSTER) != env.manifest.id and _writable_mounts(container)
+    ]
+    if not other_writers:
         return []
     own_mounts = [await _locate(engine, mount, image, env) for mount, image in mounts]
-    volumes = await engine.list_volumes({}) if any(own_mount.place.path for own_mount in own_mounts) else []
-    devices = {volume["Name"]: volume_bind_source(volume["Driver"], volume.get("Options") or {}) for volume in volumes}
-    overlaps = await run_in_thread(lambda: list(_find_overlaps(own_mounts, others, devices, env, shared)))
+    devices = {}  # the directory that each volume is bound to, or ""
+    if any(own_mount.place.path for own_mount in own_mounts):
+        for volume in await engine.list_volumes({}):
+            devices[volume["Name"]] = volume_bind_source(volume["Driver"], volume.get("Options") or {})
+    overlaps = await run_in_thread(lambda: list(_find_overlaps(own_mounts, other_writers, devices, env, shared)))
     return [await _describe_use(engine, overlap) for overlap in overlaps]
 
 
 async def read_mount_point(engine: Engine, image: str, target: str) -> MountPoint:
-    """Raises EngineAway. An image that is missing declares no volume."""
+    """Return the target with the volumes that the image declares, or none if it is missing. Raises EngineAway."""
     with suppress(EngineRefused):
         return MountPoint(target, declared_volumes(await engine.image(image)))
     return MountPoint(target)
@@ -114,14 +126,17 @@ async def find_volume_files(engine: Engine, name: str) -> Path | None:
 
 
 def _is_own_data(mount: Mount) -> bool:
-    """Whether the container writes to it. An `external` volume exists to be shared."""
-    return not (mount.read_only or mount.must_exist) and (mount.type is MountType.BIND or is_named_volume(mount))
+    """Whether the mount is a directory or named volume that the container writes to and does not mean to share."""
+    if mount.read_only or mount.must_exist:  # An `external` volume exists to be shared.
+        return False
+    return mount.type is MountType.BIND or is_named_volume(mount)
 
 
 async def _locate(engine: Engine, mount: Mount, image: str, env: TaskEnvironment) -> _Wanted:
     if mount.type is MountType.BIND:
         return _Wanted(mount, image, _Place(path=real_path(mount.source, env)))
-    volume, device = await find_volume(engine, mount, env.manifest), volume_bind_source(mount.driver, mount.driver_opts)
+    volume = await find_volume(engine, mount, env.manifest)
+    device = volume_bind_source(mount.driver, mount.driver_opts)
     place = _Place(volume.name, real_path(device, env) if device else None)
     return _Wanted(mount, image, place, volume.owner is Owner.COMPOSE and not mount.external)
 
@@ -145,15 +160,14 @@ def _find_overlaps(
             for mount in _writable_mounts(container)
         }
         for own_mount, (target, place) in product(own_mounts, places.items()):
-            if not own_mount.place.overlaps(place) or {own_mount.mount.source, own_mount.place.volume} & {
-                *shared.allowed
-            }:
+            if not own_mount.place.overlaps(place):
                 continue
-            # A mount of a whole project contains its data directories, but is not how a database gets them.
+            if own_mount.mount.source in shared.allowed or own_mount.place.volume in shared.allowed:
+                continue
+            # Check the outer path too: a mount of a whole project contains its data, but is not a database's mount.
             paths = sorted(filter(None, (own_mount.place.path, place.path)))
-            if own_mount.place.path and any(
-                is_shared(path, other_run.directory) for path in (own_mount.place.path, paths[0])
-            ):
+            own_path = own_mount.place.path
+            if own_path and any(is_shared(path, other_run.directory) for path in (own_path, paths[0])):
                 continue
             relation = relation_between(our_run, other_run)
             if relation is Relation.UNRELATED:
@@ -182,18 +196,25 @@ async def _describe_use(engine: Engine, overlap: _Overlap) -> DataUse:
 
 
 def _may_write(container: Json) -> bool:
-    """Whether the container runs, or is a task's and about to. Of two that start at once, one must see the other."""
+    """Whether the container runs, or belongs to a task and is about to start."""
+    # Created containers count so that, of two tasks that start at once, at least one sees the other.
     return container["State"] in _LIVE_STATES or (container["State"] == "created" and TASK in _labels(container))
 
 
 def _read_run(labels: Mapping[str, str]) -> ProjectRun:
+    """Return the run of a project that a container with these labels belongs to."""
     if CLUSTER in labels:
-        if DIRECTORY not in labels and (home := registered_directory(labels[CLUSTER])):  # from before 0.8.0
-            with suppress(UnreadableCluster):
-                labels = {**labels, **run_labels(read_manifest(home), home)}
-        has_no_cluster = labels[CLUSTER] in ("", labels.get(TASK))
-        runner = Runner.ONE_OFF if has_no_cluster else Runner.CLUSTER
-        runner = Runner.TEMPORARY_CLUSTER if TEMPORARY in labels else runner
+        if DIRECTORY not in labels:  # from before 0.8.0
+            home = registered_directory(labels[CLUSTER])
+            if home:
+                with suppress(UnreadableCluster):
+                    labels = {**labels, **run_labels(read_manifest(home), home)}
+        if TEMPORARY in labels:
+            runner = Runner.TEMPORARY_CLUSTER
+        elif labels[CLUSTER] in ("", labels.get(TASK)):  # it has no cluster
+            runner = Runner.ONE_OFF
+        else:
+            runner = Runner.CLUSTER
         return ProjectRun(runner, labels[CLUSTER], labels.get(PROJECT, ""), labels.get(DIRECTORY, ""))
     # The project label alone proves nothing: every container inherits it from an image that Compose built.
     if COMPOSE_HASHES.intersection(labels):
@@ -215,7 +236,8 @@ def _place_of(container: Json, mount: Json, devices: Mapping[str, str], own_path
 
 
 def _writable_mounts(container: Json) -> list[Json]:
-    return [one for one in container.get("Mounts") or () if one.get("RW") and one.get("Type") in ("bind", "volume")]
+    mounts = container.get("Mounts") or ()
+    return [mount for mount in mounts if mount.get("RW") and mount.get("Type") in ("bind", "volume")]
 
 
 def _labels(container: Json) -> Mapping[str, str]:

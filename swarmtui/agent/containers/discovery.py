@@ -56,6 +56,7 @@ def with_same_addresses(settings: Json, inspected: Json) -> Json:
 
 
 def starts_with_names(plan: ContainerPlan) -> bool:
+    """Whether the container has its service's names from the start, because it has no health check to pass first."""
     return plan.check is None
 
 
@@ -65,7 +66,10 @@ class Discovery:
     def __init__(
         self, engine: Engine, env: TaskEnvironment, plan: ContainerPlan, endpoints: Mapping[str, NamedEndpoint]
     ) -> None:
-        self._engine, self._env, self._plan, self._endpoints = engine, env, plan, endpoints
+        self._engine = engine
+        self._env = env
+        self._plan = plan
+        self._endpoints = endpoints
         self._is_wanted = starts_with_names(plan)
         self._is_settled = True  # whether the engine is known to agree with `_is_wanted`
         self._was_reconnected = False
@@ -78,7 +82,8 @@ class Discovery:
             if self._was_reconnected:  # The engine has restarted, and others may have the addresses that it asked for.
                 connected = await self._inspect_networks(container)
                 await self._reconnect(container, list(self._endpoints), connected, keeps_addresses=False)
-                self._was_reconnected, self._is_settled = False, True
+                self._was_reconnected = False
+                self._is_settled = True
         async with address_lock(self._env, AddressUse.TAKE):
             await self._engine.start(container)
 
@@ -89,7 +94,9 @@ class Discovery:
                 if not self._has_left:
                     await self._set_names(container, is_healthy)
         except (EngineAway, EngineRefused, OSError) as error:
-            return f"cannot {'join' if is_healthy else 'leave'} the names of {self._plan.task.service_name}: {error}"
+            if is_healthy:
+                return f"cannot join the names of {self._plan.task.service_name}: {error}"
+            return f"cannot leave the names of {self._plan.task.service_name}: {error}"
         return ""
 
     async def leave(self, container: str) -> None:
@@ -99,7 +106,8 @@ class Discovery:
             return  # Reconnecting would close the connections to a port that the engine publishes.
         with trio.move_on_after(LEAVE_LIMIT_S), suppress(EngineAway, EngineRefused, OSError):  # It stops in any case.
             async with self._lock:
-                had_names, self._has_left = self._is_wanted, True
+                had_names = self._is_wanted
+                self._has_left = True
                 await self._set_names(container, False)
             labels = {CLUSTER: self._env.manifest.id, SERVICE: task.service_name}
             if had_names and len(await self._engine.list_containers(labels, status=["running"])) > 1:
@@ -108,7 +116,8 @@ class Discovery:
     async def _set_names(self, container: str, should_have_names: bool) -> None:
         if not self._endpoints or (self._is_settled and should_have_names == self._is_wanted):
             return
-        self._is_wanted, self._is_settled = should_have_names, False
+        self._is_wanted = should_have_names
+        self._is_settled = False
         async with address_lock(self._env, AddressUse.KEEP):
             connected = await self._inspect_networks(container)
             outdated_networks = [
@@ -129,14 +138,16 @@ class Discovery:
         for network in networks:
             endpoint = self._endpoints[network]
             settings = endpoint.with_names() if self._is_wanted else endpoint.without_names(self._plan.name)
-            same = with_same_addresses(settings, connected.get(network, {})) if keeps_addresses else settings
+            requested_settings = settings
+            if keeps_addresses:
+                requested_settings = with_same_addresses(settings, connected.get(network, {}))
             # A cancellation between the two requests would leave the container without this network.
             with trio.move_on_after(RECONNECT_LIMIT_S) as limit:
                 limit.shield = True
                 if network in connected:
                     await self._engine.disconnect_network(network, container)
                 try:
-                    await self._engine.connect_network(network, container, same)
+                    await self._engine.connect_network(network, container, requested_settings)
                 except EngineRefused:  # A container that no node started has just taken the address.
                     await self._engine.connect_network(network, container, settings)
             if limit.cancelled_caught:

@@ -41,7 +41,9 @@ class ContainerExecutor:
     """The `Executor` for containers. `ports` is the allocator that all tasks of the node share."""
 
     def __init__(self, env: TaskEnvironment, launcher: LauncherLink, ports: Ports) -> None:
-        self._env, self._launcher, self._ports = env, launcher, ports
+        self._env = env
+        self._launcher = launcher
+        self._ports = ports
         self._run = secrets.token_hex(8)
         self._tasks = env.directory / "tasks"
         self._engine: Engine | None = None
@@ -50,7 +52,8 @@ class ContainerExecutor:
     async def prepare(self, task: Task, addresses: Mapping[str, str], on_progress: OnProgress) -> ContainerWorkload:
         engine = self._find_engine()
         check = self._expand_health_check(task)
-        declared_spec, task = task.spec.container_spec, with_expanded_mounts(task, self._env)
+        declared_spec = task.spec.container_spec
+        task = with_expanded_mounts(task, self._env)
         directory = TaskDirectory(self._tasks, task.id)
         try:
             output = await run_in_thread(directory.make_with_output)
@@ -91,15 +94,16 @@ class ContainerExecutor:
         pinned one, the reference is the pinned ID. Raises TaskRejected and EngineAway.
         """
         spec = task.spec.container_spec
-        if (
-            task.image_id
-            and await _find_image_id(engine, spec.image) != task.image_id
-            and await _find_image_id(engine, task.image_id)
-        ):
-            spec = attrs.evolve(spec, image=task.image_id)
+        if task.image_id:
+            has_name_moved = await _find_image_id(engine, spec.image) != task.image_id
+            if has_name_moved and await _find_image_id(engine, task.image_id):
+                spec = attrs.evolve(spec, image=task.image_id)
         image = await ensure_images(engine, spec, self._env.shell_variables, on_progress)
-        # The ID that containerd reports for one platform of an image is unusable, so look up the ID by name.
-        image_id = await _find_image_id(engine, spec.image) if spec.platform else str(image.get("Id", ""))
+        if spec.platform:
+            # The ID that containerd reports for one platform of an image is unusable, so look up the ID by name.
+            image_id = await _find_image_id(engine, spec.image)
+        else:
+            image_id = str(image.get("Id", ""))
         if task.needs_pin and image_id != task.image_id:  # checked last, because a pull may have brought it back
             raise TaskRejected(describe_lost_image(task.spec.container_spec.image, task.image_id))
         return spec.image, image_id, image
@@ -126,7 +130,8 @@ class ContainerExecutor:
         try:
             for port in task.ports:
                 if port.publish_mode is not PublishMode.HOST and port.target_port not in bindings:
-                    number = self._ports.allocate(f"{task.id}{len(bindings)}", 0 if bindings else task.port_hint)
+                    hint = 0 if bindings else task.port_hint  # The hint is for the first port only.
+                    number = self._ports.allocate(f"{task.id}{len(bindings)}", hint)
                     bindings[port.target_port] = PortConfig(number, port.target_port, publish_mode=PublishMode.HOST)
         except BaseException:
             self._release_ports(bindings.values())
@@ -170,7 +175,8 @@ async def _ensure_image(
 ) -> dict[str, Any]:
     name = spec.image
     try:
-        if (image := await engine.image(name, spec.platform)) is not None and is_for_platform(image, spec.platform):
+        image = await engine.image(name, spec.platform)
+        if image is not None and is_for_platform(image, spec.platform):
             return image
     except EngineRefused as error:
         raise TaskRejected(f"the engine rejected image {name!r}: {error}") from None

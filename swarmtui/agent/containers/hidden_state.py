@@ -40,10 +40,14 @@ async def with_state_hidden(engine: Engine, body: Json, mounts: Sequence[Json], 
 
     `mounts` are all of the container's mounts, as entries of `HostConfig.Mounts`. Raises EngineAway and EngineRefused.
     """
-    binds = [bind for mount in mounts if (bind := await _resolve_bind_mount(engine, mount))]
+    resolved_mounts = [await _resolve_bind_mount(engine, mount) for mount in mounts]
+    binds = [bind for bind in resolved_mounts if bind is not None]
+    if not binds:
+        return body
     tmpfs = body["HostConfig"]["Tmpfs"]
-    targets = [_container_path(target) for target in (*tmpfs, *(mount["Target"] for mount in mounts))]
-    hidden = await run_in_thread(_directories_to_hide, binds, targets, state_directory) if binds else {}
+    targets = [_container_path(target) for target in tmpfs]
+    targets += [_container_path(mount["Target"]) for mount in mounts]
+    hidden = await run_in_thread(_directories_to_hide, binds, targets, state_directory)
     if not hidden:
         return body
     covers = dict.fromkeys(hidden, _tmpfs_options(is_podman=await engine.is_podman()))
@@ -58,11 +62,14 @@ def hidden_directories_exist(container: Json) -> bool:
 
 async def _resolve_bind_mount(engine: Engine, mount: Json) -> _Bind | None:
     """Return the host directory that the mount exposes. Return None if it has none, or if hiding there is unsafe."""
-    options, source = mount.get("BindOptions", {}), mount["Source"]
+    options = mount.get("BindOptions", {})
+    source = mount["Source"]
     if options.get("Propagation") in ("shared", "rshared"):
         return None  # The tmpfs would propagate to the host and hide the directory from the cluster too.
     if mount["Type"] == "volume":
-        source = await _bound_directory(engine, mount) if source else ""
+        if not source:
+            return None
+        source = await _bound_directory(engine, mount)
     elif mount["Type"] != "bind":
         return None
     elif source == "/" and await has_other_kernel(engine):
@@ -72,6 +79,7 @@ async def _resolve_bind_mount(engine: Engine, mount: Json) -> _Bind | None:
 
 
 async def _bound_directory(engine: Engine, mount: Json) -> str:
+    """Return the host directory that a mount's volume is bound to, or "" if it is an ordinary volume."""
     options = mount.get("VolumeOptions", {})
     if volume := await engine.volume(mount["Source"]):
         device = volume_bind_source(volume.get("Driver", ""), volume.get("Options") or {})
@@ -86,6 +94,7 @@ def _container_path(target: str) -> PurePosixPath:
 
 
 def _directories_to_hide(binds: Sequence[_Bind], targets: Sequence[PurePosixPath], state_dir: Path) -> dict[str, str]:
+    """Return the state directories that the binds expose, keyed by their path in the container."""
     hidden = {}
     for bind in binds:
         source = Path(os.path.realpath(bind.source))
@@ -114,7 +123,8 @@ def _find_state_directories(source: Path, name: str) -> Iterator[Path]:
     """
     if Path(os.path.expanduser("~")).is_relative_to(source):
         return
-    queue, entries_left = deque([(source, 0)]), SEARCH_ENTRIES_MAX
+    queue = deque([(source, 0)])
+    entries_left = SEARCH_ENTRIES_MAX
     while queue:
         directory, depth = queue.popleft()
         if os.path.isdir(directory / name):
@@ -132,5 +142,6 @@ def _tmpfs_options(*, is_podman: bool) -> str:
     if is_podman:
         return f"{options},notmpcopyup"  # By default Podman would copy the hidden files into the tmpfs.
     # Make this user own the tmpfs, so that a container with the same UID can `chmod -R` the mount.
-    user, group = os.getuid(), os.getgid()
+    user = os.getuid()
+    group = os.getgid()
     return f"{options},uid={user},gid={group}" if max(user, group) <= MAPPED_ID_MAX else options

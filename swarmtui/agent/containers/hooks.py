@@ -33,7 +33,8 @@ class PostStart:
     """A container's `post_start` hooks. They stay due until they succeed, so an engine outage cannot skip them."""
 
     def __init__(self, engine: Engine, hooks: tuple[Hook, ...]) -> None:
-        self._engine, self._hooks = engine, hooks
+        self._engine = engine
+        self._hooks = hooks
         self.is_due = True
         self.succeeded = trio.Event()
         self._failure = ""
@@ -41,14 +42,16 @@ class PostStart:
 
     async def run(self, container: str) -> str:
         """Run the hooks if they are due. Return why they failed, or ""."""
-        run = partial(run_hooks, self._engine, container, "post_start", self._hooks if self.is_due else ())
+        due_hooks = self._hooks if self.is_due else ()
+        run = partial(run_hooks, self._engine, container, "post_start", due_hooks)
         async with self._running:
             try:
                 await retry_while_engine_down(self._engine, ignore_progress, run)  # The workload reports the outage.
             except EngineRefused as error:
                 self._failure = str(error)
             else:
-                self.is_due, self._failure = False, ""
+                self.is_due = False
+                self._failure = ""
                 self.succeeded.set()
         return self._failure
 

@@ -73,8 +73,12 @@ class ContainerWorkload:
         release: Callable[[], None],
         stopped: StoppedContainers,
     ) -> None:
-        self._plan, self._engine, self._launcher, self._env = plan, engine, launcher, env
-        self._on_progress, self._release = on_progress, release
+        self._plan = plan
+        self._engine = engine
+        self._launcher = launcher
+        self._env = env
+        self._on_progress = on_progress
+        self._release = release
         self._stopped = stopped
         self._reused: ReusedContainer | None = None
         self._id = ""
@@ -152,16 +156,17 @@ class ContainerWorkload:
 
     async def _start_recording(self) -> Child:
         """Create the output pipes and pass their read ends to the launcher."""
-        ends = [*os.pipe(), *os.pipe()]
+        out_read, out_write = os.pipe()
+        err_read, err_write = os.pipe()
         try:
-            child = await self._launcher.record(self._plan.task.id, str(self._plan.output), (ends[0], ends[2]))
+            child = await self._launcher.record(self._plan.task.id, str(self._plan.output), (out_read, err_read))
         except BaseException:
-            for descriptor in ends:
+            for descriptor in (out_read, out_write, err_read, err_write):
                 os.close(descriptor)
             raise
-        os.close(ends[0])
-        os.close(ends[2])
-        self._pipes = {1: trio.lowlevel.FdStream(ends[1]), 2: trio.lowlevel.FdStream(ends[3])}
+        os.close(out_read)
+        os.close(err_read)
+        self._pipes = {1: trio.lowlevel.FdStream(out_write), 2: trio.lowlevel.FdStream(err_write)}
         return child
 
     async def _create_and_start(self) -> None:
@@ -197,8 +202,10 @@ class ContainerWorkload:
     async def _note_interruption(self) -> None:
         """Check whether an engine that has become unreachable sent the stop signal first."""
         with contextlib.suppress(EngineAway):
-            sent = await self._signals.read(LAST_EVENTS_LIMIT_S) if self._signals is not None else []
-            self._interrupted |= signal_number(self._plan.config["StopSignal"]) in sent
+            sent_signals = []
+            if self._signals is not None:
+                sent_signals = await self._signals.read(LAST_EVENTS_LIMIT_S)
+            self._interrupted |= signal_number(self._plan.config["StopSignal"]) in sent_signals
 
     async def _has_finished(self, state: dict[str, Any] | None) -> bool:
         """Whether the container exited by itself while the engine was unreachable, and so must not be started again.
@@ -239,14 +246,17 @@ class ContainerWorkload:
         self._networking = await prepare_networking(self._engine, self._env, self._plan)
         if self._reused is not None:
             return self._reused.id
-        config, spec = self._networking.add_to(self._plan.config), self._plan.task.spec
+        config = self._networking.add_to(self._plan.config)
+        spec = self._plan.task.spec
         try:
             return await create_container(self._engine, self._plan.name, config, spec, self._env)
         except EngineRefused as error:
-            earlier = await self._engine.containers({TASK: self._plan.task.id}) if error.status == 409 else []
-            if not earlier:
+            if error.status != 409:
                 raise
-            await self._engine.remove(earlier[0])  # An earlier request succeeded, but its response was lost.
+            duplicates = await self._engine.containers({TASK: self._plan.task.id})
+            if not duplicates:
+                raise
+            await self._engine.remove(duplicates[0])  # An earlier request succeeded, but its response was lost.
             return await create_container(self._engine, self._plan.name, config, spec, self._env)
 
     # ---- running ----
@@ -298,7 +308,8 @@ class ContainerWorkload:
 
     async def _wait_for_exit(self) -> Exit | _Restarted:
         """Wait until the container has exited and all its output is copied. Raises EngineAway."""
-        copied, exited = trio.Event(), trio.Event()
+        copied = trio.Event()
+        exited = trio.Event()
         async with trio.open_nursery() as nursery:
             nursery.start_soon(self._copy_output, copied)
             nursery.start_soon(self._kill_if_launcher_dies)
@@ -327,10 +338,14 @@ class ContainerWorkload:
             return Exit(code, lost=True)
         if self._failure:
             return Exit(code or CANNOT_RUN, reason=self._failure)
-        if code == 0 and not self._stop_requested and (failure := await self._post_start.wait_for_failure()):
-            return Exit(CANNOT_RUN, reason=failure)
+        if code == 0 and not self._stop_requested:
+            hook_failure = await self._post_start.wait_for_failure()
+            if hook_failure:
+                return Exit(CANNOT_RUN, reason=hook_failure)
         limit = self._plan.task.spec.resources.limits.memory_bytes
-        return Exit(code, cause=out_of_memory_text(limit) if await self._ran_out_of_memory(code, state) else "")
+        if await self._ran_out_of_memory(code, state):
+            return Exit(code, cause=out_of_memory_text(limit))
+        return Exit(code)
 
     async def _ran_out_of_memory(self, code: int, state: dict[str, Any]) -> bool:
         """Whether the kernel killed the container for its memory use.
@@ -352,18 +367,24 @@ class ContainerWorkload:
         engine that is shutting down; in that case, EngineAway is raised once the engine is gone.
         """
         if state and not state.get("Running") and not self._stop_requested:
-            sent = await self._engine.received_signals(self._id, state.get("StartedAt", ""))
-            self._interrupted = signal_number(self._plan.config["StopSignal"]) in sent
-            limit_s = SHUTDOWN_LIMIT_S if self._interrupted else RESTART_LIMIT_S if sent else 0.0
-            deadline, started_at = trio.current_time() + limit_s, state.get("StartedAt")
+            sent_signals = await self._engine.received_signals(self._id, state.get("StartedAt", ""))
+            self._interrupted = signal_number(self._plan.config["StopSignal"]) in sent_signals
+            if not sent_signals:
+                return None
+            limit_s = SHUTDOWN_LIMIT_S if self._interrupted else RESTART_LIMIT_S
+            deadline = trio.current_time() + limit_s
+            started_at = state.get("StartedAt")
             if self._interrupted:
                 self._on_progress("waits for its container to start again", "its container was stopped from outside")
                 self._is_reported_stopped = True
-            while sent and (state := await self._inspect_state() or {}).get("StartedAt") == started_at:
+            while True:
+                state = await self._inspect_state() or {}
+                if state.get("StartedAt") != started_at:
+                    break
                 if self._stop_requested or trio.current_time() >= deadline:
                     return None
                 await trio.sleep(RESTART_POLL_S)
-            is_restarted = bool(sent and state)
+            is_restarted = bool(state)
         else:
             is_restarted = bool(state.get("Running"))
         self._interrupted = False
@@ -421,12 +442,16 @@ class ContainerWorkload:
         """Close the output pipes and return the last line of standard error."""
         for pipe in self._pipes.values():
             await pipe.aclose()
-        return (await self._recording.wait()).last_line if self._recording is not None else ""
+        if self._recording is None:
+            return ""
+        recording_exit = await self._recording.wait()
+        return recording_exit.last_line
 
     async def _remove(self, *, may_keep: bool) -> None:
         """Remove the container or keep it for reuse. If that fails, the node's next start removes it."""
         with trio.move_on_after(REMOVE_LIMIT_S), contextlib.suppress(EngineAway, EngineRefused):
-            if container := self._reused.id if self._reused else self._id:
+            container = self._reused.id if self._reused else self._id
+            if container:
                 await self._stopped.keep_or_remove(self._engine, self._plan, container, may_keep=may_keep)
 
     # ---- stopping and signals ----

@@ -119,14 +119,17 @@ async def prepare_networking(
         return Networking(spec.network_mode)
     if not cluster_runs:
         return await _external_networking(engine, plan)
-    endpoints, named, bridge = {}, {}, ""
+    endpoints = {}
+    named = {}
+    bridge = ""
     has_swarm_rules = not is_compose_container(plan.task.spec)
     async with cluster_lock(env):
         for attachment in spec.attachments:
             network = await ensure_network(
                 engine, attachment.network, env.manifest, plan.stack, fix_subnet=has_swarm_rules
             )
-            name, settings = network["Name"], _endpoint_settings(attachment, plan)
+            name = network["Name"]
+            settings = _endpoint_settings(attachment, plan)
             if as_service:
                 endpoint = _service_endpoint(attachment, plan, env)
                 settings = endpoint.with_names()
@@ -139,7 +142,9 @@ async def prepare_networking(
                 bridge = bridge or local_bridge_address(network)
         if bridge:
             _register_bridge(bridge, env.state_directory, plan.stack)
-    hosts = await _create_hosts_file(bridge, env, plan) if bridge else None
+    hosts = None
+    if bridge:
+        hosts = await _create_hosts_file(bridge, env, plan)
     return Networking(next(iter(endpoints)), endpoints, hosts, named=named)
 
 
@@ -156,11 +161,10 @@ async def _can_reconnect(
 async def _external_networking(engine: Engine, plan: ContainerPlan) -> Networking:
     """Return settings that join only external networks. No cluster is running, so new ones would be left behind."""
     attachments = plan.task.spec.container_spec.attachments
-    endpoints = {
-        network["Name"]: _endpoint_settings(attachment, plan)
-        for attachment in attachments
-        if (network := await find_network(engine, attachment.network, None, plan.stack))
-    }
+    endpoints = {}
+    for attachment in attachments:
+        if network := await find_network(engine, attachment.network, None, plan.stack):
+            endpoints[network["Name"]] = _endpoint_settings(attachment, plan)
     fallback = "none" if all(attachment.network.internal for attachment in attachments) else "default"
     return Networking(next(iter(endpoints), fallback), endpoints)
 
@@ -210,7 +214,8 @@ async def _create_hosts_file(bridge: str, env: TaskEnvironment, plan: ContainerP
     gateway = bridge.partition("/")[0]
     await wait_for_bridge_listener(env.state_directory, gateway, plan.stack)
     links = plan.task.spec.container_spec.links
-    hostname, domain = plan.config.get("Hostname", ""), plan.config.get("Domainname")
+    hostname = plan.config.get("Hostname", "")
+    domain = plan.config.get("Domainname")
     own_name = f"{hostname}.{domain}" if hostname and domain else hostname
     hosts = HostsFile(plan.directory / "hosts", env.state_directory, gateway, plan.stack, links, own_name)
     hosts.make(plan.config["HostConfig"].get("ExtraHosts") or ())
@@ -229,9 +234,10 @@ async def _wait_for_peer(engine: Engine, service: str, cluster_id: str) -> Names
 async def _running_peers(engine: Engine, service: str, cluster_id: str) -> list[NamespaceOwner]:
     containers = await engine.list_containers({CLUSTER: cluster_id, SERVICE: service}, status=("running", "paused"))
     peers = []
-    for id in (
-        one["Id"] for one in containers if one["Labels"].get(NODE)
-    ):  # Those of `swarmtui run` have no node label.
+    for container in containers:
+        if not container["Labels"].get(NODE):  # Those of `swarmtui run` have no node label.
+            continue
+        id = container["Id"]
         try:
             peers.append(NamespaceOwner(service, cluster_id, id, (await engine.inspect(id))["State"]["StartedAt"]))
         except EngineRefused as error:

@@ -22,7 +22,11 @@ from swarmtui.objects.states import MountType
 
 RESERVATION_BYTES_MIN = 6 * 1024 * 1024  # the engine's minimum
 # The minor API version that introduced each feature. Older versions ignore the feature silently.
-ANNOTATIONS_MINOR, RECURSIVE_MINOR, SUBPATH_MINOR, IMAGE_MOUNT_MINOR, GW_PRIORITY_MINOR = 43, 44, 45, 48, 48
+ANNOTATIONS_MINOR = 43
+RECURSIVE_MINOR = 44
+SUBPATH_MINOR = 45
+IMAGE_MOUNT_MINOR = 48
+GW_PRIORITY_MINOR = 48
 _PROXY_KINDS = ("http", "https", "ftp", "no", "all")
 
 
@@ -53,7 +57,8 @@ async def create_container(
 
 
 def _memory_reservation_option(task: TaskSpec) -> Json:
-    reserved, limit = task.resources.reservations.memory_bytes, task.resources.limits.memory_bytes
+    reserved = task.resources.reservations.memory_bytes
+    limit = task.resources.limits.memory_bytes
     is_valid = RESERVATION_BYTES_MIN <= reserved <= (limit or reserved)
     return {"HostConfig.MemoryReservation": reserved} if is_valid else {}
 
@@ -67,9 +72,10 @@ def _needs_binds(mount: Mount, source: str) -> bool:
 async def _with_mounts(
     engine: Engine, config: Mapping[str, Any], all_entries: list[Json], mounts: tuple[Mount, ...]
 ) -> Json:
-    """Return `config` with the `wanted` mounts and the tmpfs mounts added, each to the right `HostConfig` field."""
+    """Return `config` with `all_entries` and the tmpfs mounts added, each to the right `HostConfig` field."""
     by_target = {mount.target: mount for mount in mounts}
-    entries, binds = [], []
+    entries = []
+    binds = []
     for entry in all_entries:
         mount = by_target.get(entry["Target"])
         if mount is not None and _needs_binds(mount, entry["Source"]):
@@ -114,10 +120,12 @@ def with_proxies(env: Sequence[str], address: str, environment: Mapping[str, str
     """Add the proxy variables that config.json sets for this engine, as `docker run` does. Those in `env` win."""
     proxies = read_docker_config(environment).get("proxies")
     settings = proxies.get(docker_host(address), proxies.get("default")) if isinstance(proxies, dict) else None
-    entries, defined_names = list(env), {entry.partition("=")[0] for entry in env}
+    entries = list(env)
+    if not isinstance(settings, dict):
+        return entries
+    defined_names = {entry.partition("=")[0] for entry in env}
     for kind in _PROXY_KINDS:
-        if isinstance(settings, dict) and (value := settings.get(f"{kind}Proxy")):
-            entries += [
-                f"{name}={value}" for name in (f"{kind.upper()}_PROXY", f"{kind}_proxy") if name not in defined_names
-            ]
+        if value := settings.get(f"{kind}Proxy"):
+            names = (f"{kind.upper()}_PROXY", f"{kind}_proxy")
+            entries += [f"{name}={value}" for name in names if name not in defined_names]
     return entries

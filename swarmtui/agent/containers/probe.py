@@ -15,6 +15,7 @@ from swarmtui.agent.processes.probes import Probe, make_builtin_probe
 from swarmtui.agent.task.port_probes import NotConnected, NothingListens
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.objects.health import CheckKind
+from swarmtui.objects.specs import PortConfig
 from swarmtui.objects.states import PublishMode
 from swarmtui.util import loopback
 
@@ -43,14 +44,15 @@ def make_container_probe(
     plan: ContainerPlan, engine: Engine, container: Callable[[], str], launcher: LauncherLink
 ) -> Probe:
     """Return the function that runs the container's health check. `container` returns the container's ID."""
-    match plan.check.test if plan.check is not None else ():
+    test = plan.check.test if plan.check is not None else ()
+    match test:
         case ():
             return _always_pass
         case (CheckKind.SHELL, line):
             return _ContainerProbe(engine, container, (SHELL, "-c", line)).run
         case (CheckKind.COMMAND, *argv):
             return _ContainerProbe(engine, container, tuple(argv)).run
-        case test:
+        case _:
             take_unstored = partial(launcher.take_unstored_output, plan.task.id)
             return make_builtin_probe(test, partial(_connect, plan), plan.output, take_unstored, loopback.HANG_UP_S)
 
@@ -60,18 +62,27 @@ async def _connect(plan: ContainerPlan, check_port: int) -> tuple[trio.SocketStr
 
     `check_port` is the port that the health check names. It is matched against container ports, then published ports.
     """
-    published = [one for one in plan.task.ports if one.protocol == "tcp"]
-    bound = [*plan.ports, *(one for one in published if one.publish_mode is PublishMode.HOST)]
-    targets = [check_port, *(one.target_port for one in published if one.published_port == check_port)]
-    binding = next((one for target in targets for one in bound if target in (0, one.target_port)), None)
+    binding = _find_binding(plan, check_port)
     if binding is None:
-        what = f"container port {check_port}" if check_port else "the container's TCP port"
-        raise NotConnected(f"{what} is not published; add it to `ports`")
-    if stream := await loopback.connect(
-        binding.published_port, loopback.addresses_to_dial(binding.address or loopback.IPV4)
-    ):
+        if check_port:
+            raise NotConnected(f"container port {check_port} is not published; add it to `ports`")
+        raise NotConnected("the container's TCP port is not published; add it to `ports`")
+    addresses = loopback.addresses_to_dial(binding.address or loopback.IPV4)
+    if stream := await loopback.connect(binding.published_port, addresses):
         return stream, binding.published_port
     raise NothingListens(binding.published_port)
+
+
+def _find_binding(plan: ContainerPlan, check_port: int) -> PortConfig | None:
+    """Return the host binding that leads to `check_port`, or the first binding if that is 0."""
+    tcp_ports = [port for port in plan.task.ports if port.protocol == "tcp"]
+    host_mode_ports = [port for port in tcp_ports if port.publish_mode is PublishMode.HOST]
+    published_targets = [port.target_port for port in tcp_ports if port.published_port == check_port]
+    for target in (check_port, *published_targets):
+        for binding in (*plan.ports, *host_mode_ports):
+            if target in (0, binding.target_port):
+                return binding
+    return None
 
 
 async def _always_pass() -> str:
@@ -86,12 +97,14 @@ class _ContainerProbe:
     """
 
     def __init__(self, engine: Engine, container: Callable[[], str], argv: tuple[str, ...]) -> None:
-        self._engine, self._container, self._argv = engine, container, argv
+        self._engine = engine
+        self._container = container
+        self._argv = argv
         self._unfinished: dict[str, str] = {}  # the mark of each run that was cancelled, by exec ID
 
     async def run(self) -> str:
         try:
-            self._unfinished = {id: mark for id, mark in self._unfinished.items() if await self._is_running(id)}
+            await self._forget_finished_runs()
         except (EngineAway, EngineRefused) as error:
             return str(error)
         failure = f"{HUNG_CHECKS_MAX} earlier health checks still hang, and could not be killed"
@@ -112,7 +125,17 @@ class _ContainerProbe:
         except (EngineAway, EngineRefused) as error:
             return str(error)
         del self._unfinished[id]
-        return "" if code == 0 else last_line or f"the health check exited with code {code}"
+        if code == 0:
+            return ""
+        return last_line or f"the health check exited with code {code}"
+
+    async def _forget_finished_runs(self) -> None:
+        still_running = {}
+        for id, mark in self._unfinished.items():
+            is_running = await self._is_running(id)
+            if is_running:
+                still_running[id] = mark
+        self._unfinished = still_running
 
     async def _is_running(self, id: str) -> bool:
         try:

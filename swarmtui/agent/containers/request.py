@@ -65,23 +65,29 @@ def make_config(
     def expand(text: str) -> str:
         return expand_templates(text, task, env.node, 0, lambda name: name_with_id(name, env.manifest))
 
+    def expand_variable(entry: str) -> str:
+        name, equals, value = entry.partition("=")
+        return name + equals + expand(value)
+
     bindings: dict[str, list[dict[str, str]]] = {}
-    for port in (*ports, *(port for port in task.ports if port.publish_mode is PublishMode.HOST)):
+    host_mode_ports = [port for port in task.ports if port.publish_mode is PublishMode.HOST]
+    for port in (*ports, *host_mode_ports):
         binding = {"HostIp": port.address or LOOPBACK, "HostPort": str(port.published_port)}
         bindings.setdefault(f"{port.target_port}/{port.protocol}", []).append(binding)
     limits = task.spec.resources.limits
     mounts = [mount for mount in spec.mounts if mount.type is not MountType.TMPFS]
+    # Compose's containers have no Swarm labels, and a container of `run` is no task.
+    is_swarm_task = bool(task.node_id) and not is_compose_container(task.spec)
     config: dict[str, Any] = {
         "Image": spec.image,
-        "Env": [key + equals + expand(value) for key, equals, value in (entry.partition("=") for entry in spec.env)],
+        "Env": [expand_variable(entry) for entry in spec.env],
         "Hostname": spec.labels.get(HOSTNAME_LABEL, ""),
         "User": spec.user,
         "WorkingDir": expand(spec.dir),
         "Labels": {
             **_default_name_label(task, env),
             **spec.labels,
-            # Compose's containers have no such labels, and a container of `run` is no task.
-            **(swarm_labels(task, env.node.id) if task.node_id and not is_compose_container(task.spec) else {}),
+            **(swarm_labels(task, env.node.id) if is_swarm_task else {}),
             **run_labels(env.manifest, env.state_directory),
             CLUSTER: env.manifest.id,
             NODE: env.node.id,

@@ -67,33 +67,32 @@ class StoppedContainers:
         """
         if not may_reuse_container(plan.task):
             return plan, None
-        settings, containers = self._reuse_settings(plan), await self._list_slot_containers(engine, plan.task)
+        settings = self._reuse_settings(plan)
+        containers = await self._list_slot_containers(engine, plan.task)
         kept_by_id = {started.stopped: started for started in self._started.values()}
         slot_container = kept_by_id.get(containers[0]["Id"]) if containers else None
-        reused = (
-            await _inspect_for_reuse(engine, slot_container)
-            if slot_container and slot_container.settings == settings
-            else None
-        )
-        for container in containers[1:] if reused else containers:
+        reused = None
+        if slot_container and slot_container.settings == settings:
+            reused = await _inspect_for_reuse(engine, slot_container)
+        other_containers = containers[1:] if reused else containers
+        for container in other_containers:
             # Also remove a kept container that the user restarted with `docker start`: it belongs to no task.
             if container["State"] == "exited" or container["Id"] in kept_by_id:
                 await engine.remove(container["Id"])
-        if (
-            slot_container and reused and slot_container.stopped and slot_container in self._started.values()
-        ):  # It may have been taken meanwhile.
+        if slot_container and reused and self._is_still_kept(slot_container):
             refill_files(slot_container.emptied_secrets, plan.directory / SECRETS_NAME)
-            slot_container.plan = attrs.evolve(
-                _mount_through_symlink(plan, slot_container.plan.directory), ports=slot_container.plan.ports
-            )
+            linked_plan = _mount_through_symlink(plan, slot_container.plan.directory)
+            slot_container.plan = attrs.evolve(linked_plan, ports=slot_container.plan.ports)
             slot_container.stopped = ""
         else:
-            reused, slot_container = (
-                None,
-                _StartedContainer(_mount_through_symlink(plan, self._links / plan.task.id), settings),
-            )
+            reused = None
+            slot_container = _StartedContainer(_mount_through_symlink(plan, self._links / plan.task.id), settings)
         self._started[plan.task.id] = slot_container
         return slot_container.plan, reused
+
+    def _is_still_kept(self, container: _StartedContainer) -> bool:
+        """Whether no other task has taken or discarded the container while the engine was being asked about it."""
+        return bool(container.stopped) and container in self._started.values()
 
     async def keep_or_remove(self, engine: Engine, plan: ContainerPlan, container: str, *, may_keep: bool) -> None:
         """Keep or remove the container of a finished task. Raises EngineAway and EngineRefused.
@@ -101,19 +100,22 @@ class StoppedContainers:
         The container is not kept while another one runs in its slot, as in a start-first update.
         """
         started = self._started.get(plan.task.id)
-        in_slot = await self._list_slot_containers(engine, plan.task) if started else []
+        in_slot = []
+        if started:
+            in_slot = await self._list_slot_containers(engine, plan.task)
         running = [other for other in in_slot if other["State"] in ("running", "paused") and other["Id"] != container]
         if started and may_keep and not running:
             set_aside_emptied(plan.directory / SECRETS_NAME, started.emptied_secrets)
             started.stopped = container
             return
         await engine.remove(container)
-        for survivor in running[:1]:  # After a failed update, the old container gets its name back.
-            await rename_container(engine, survivor["Id"], survivor["Labels"])
+        if running:  # After a failed update, the old container gets its name back.
+            await rename_container(engine, running[0]["Id"], running[0]["Labels"])
 
     async def discard(self, engine: Engine, task_id: str) -> None:
-        """Remove a kept container and its link with the last of its tasks. If the engine is away, `down` does that."""
-        if (started := self._started.pop(task_id, None)) and started not in self._started.values():
+        """Remove a kept container and its link once its last task is deleted. If the engine is away, `down` will."""
+        started = self._started.pop(task_id, None)
+        if started and started not in self._started.values():
             with contextlib.suppress(EngineAway, EngineRefused, OSError):
                 shutil.rmtree(started.emptied_secrets, ignore_errors=True)
                 started.plan.directory.unlink(missing_ok=True)
@@ -145,25 +147,26 @@ async def _inspect_for_reuse(engine: Engine, stopped_container: _StartedContaine
             mode, _, peer = (inspected["HostConfig"].get(field) or "").partition(":")
             if mode == "container" and await _is_superseded(engine, peer):
                 return None
-        if await has_outdated_mounts(
-            engine, inspected, stopped_container.plan.config, stopped_container.plan.task.spec.container_spec
-        ):
+        plan = stopped_container.plan
+        if await has_outdated_mounts(engine, inspected, plan.config, plan.task.spec.container_spec):
             return None
         endpoints = inspected["NetworkSettings"].get("Networks") or {}
         # Check the networks, which `docker compose down` may have removed. Skip `bridge`, whose ID is not stable.
-        ids = [one["NetworkID"] for name, one in endpoints.items() if one.get("NetworkID") and name != "bridge"]
-        has_networks = all([await engine.network(id) for id in ids])
+        network_ids = [endpoint.get("NetworkID") for name, endpoint in endpoints.items() if name != "bridge"]
+        networks = [await engine.network(id) for id in network_ids if id]
     except EngineRefused as error:
         if error.status == 404:
             return None
         raise
-    if not (has_networks and hidden_directories_exist(inspected)):
+    if not (all(networks) and hidden_directories_exist(inspected)):
         return None
-    for port in () if inspected["State"]["Running"] else stopped_container.plan.ports:
+    ports_to_bind = () if inspected["State"]["Running"] else stopped_container.plan.ports
+    for port in ports_to_bind:
         if not await wait_for_release(engine, partial(is_free, port.published_port)):
+            service_name = stopped_container.plan.task.service_name
             raise OSError(
                 f"its stopped container needs port {port.published_port}, which is in use; free the port, or replace "
-                f"the container and lose its own files: swarmtui up --force-recreate {stopped_container.plan.task.service_name}"
+                f"the container and lose its own files: swarmtui up --force-recreate {service_name}"
             )
     return ReusedContainer(inspected["Id"], inspected["State"]["StartedAt"])
 
@@ -183,12 +186,13 @@ def _mount_through_symlink(plan: ContainerPlan, link: Path) -> ContainerPlan:
     link.parent.mkdir(exist_ok=True)
     link.unlink(missing_ok=True)
     link.symlink_to(plan.directory)
-    mounts = [
-        {**mount, "Source": str(link / source.relative_to(plan.directory))}
-        if (source := Path(mount["Source"])).is_relative_to(plan.directory)
-        else mount
-        for mount in plan.config["HostConfig"]["Mounts"]
-    ]
+    mounts = []
+    for mount in plan.config["HostConfig"]["Mounts"]:
+        source = Path(mount["Source"])
+        if source.is_relative_to(plan.directory):
+            mounts.append({**mount, "Source": str(link / source.relative_to(plan.directory))})
+        else:
+            mounts.append(mount)
     labels = {**plan.config["Labels"], SLOT: slot_key(plan.task)}
     config = {**plan.config, "Labels": labels, "HostConfig": {**plan.config["HostConfig"], "Mounts": mounts}}
     return attrs.evolve(plan, directory=link, config=config)

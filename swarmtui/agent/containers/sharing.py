@@ -38,6 +38,7 @@ async def wait_for_container(engine: Engine, service: str, labels: Mapping[str, 
 
 
 async def _find_container(engine: Engine, service: str, labels: Mapping[str, str], states: tuple[str, ...]) -> str:
+    """Return the ID of the service's newest task container in one of `states`, or "" if there is none."""
     service_labels = {CLUSTER: labels[CLUSTER], SERVICE: prefix_of(stack_of(labels)) + service}
     containers = await engine.list_containers(service_labels, status=states)
     # Skip containers of `swarmtui run`, which have no node label.
@@ -46,10 +47,12 @@ async def _find_container(engine: Engine, service: str, labels: Mapping[str, str
 
 async def with_volumes_from(engine: Engine, body: Json, spec: ContainerSpec) -> tuple[Json, list[Json]]:
     """Return `body` with `volumes_from` resolved, and the inherited mounts as entries of `HostConfig.Mounts`."""
-    owners = {
-        await wait_for_container(engine, name, body["Labels"], _STARTED) if is_service else name: access
-        for is_service, name, access in parse_volumes_from(spec.engine_options)
-    }
+    owners = {}  # the access suffix, such as ":ro", keyed by container
+    for is_service, name, access in parse_volumes_from(spec.engine_options):
+        owner = name
+        if is_service:
+            owner = await wait_for_container(engine, name, body["Labels"], _STARTED)
+        owners[owner] = access
     inherited = await _inherited_mounts(engine, list(owners), body, spec)
     # Drop this slot's anonymous volumes where they would hide an inherited mount.
     mounts = [
@@ -64,7 +67,7 @@ async def with_volumes_from(engine: Engine, body: Json, spec: ContainerSpec) -> 
 
 
 async def has_outdated_mounts(engine: Engine, container: Json, config: Mapping[str, Any], spec: ContainerSpec) -> bool:
-    """Whether a new container would inherit other mounts than this one. It would not if an owner has no container."""
+    """Whether a new container would inherit other mounts than this one has. False if an owner has no container."""
     inherited = await find_inherited_mounts(engine, config, spec)
     recorded_sources = json.loads(container["Config"]["Labels"].get(INHERITED, "{}"))
     return inherited is not None and _sources(inherited) != recorded_sources
@@ -74,12 +77,16 @@ async def find_inherited_mounts(
     engine: Engine, config: Mapping[str, Any], spec: ContainerSpec
 ) -> dict[str, Json] | None:
     """Return the mounts that a container would inherit now, keyed by target, or None if an owner has no container."""
-    owners = [
-        await _find_container(engine, name, config["Labels"], _STARTED) if is_service else name
-        for is_service, name, _ in parse_volumes_from(spec.engine_options)
-    ]
+    owners = []
+    for is_service, name, _ in parse_volumes_from(spec.engine_options):
+        owner = name
+        if is_service:
+            owner = await _find_container(engine, name, config["Labels"], _STARTED)
+        owners.append(owner)
+    if not all(owners):
+        return None
     try:
-        return await _inherited_mounts(engine, owners, config, spec) if all(owners) else None
+        return await _inherited_mounts(engine, owners, config, spec)
     except EngineRefused as error:
         if error.status == 404:
             return None
@@ -89,14 +96,15 @@ async def find_inherited_mounts(
 async def _inherited_mounts(
     engine: Engine, owners: Sequence[str], config: Mapping[str, Any], spec: ContainerSpec
 ) -> dict[str, Json]:
+    """Return the owners' mounts, keyed by target, except those at which the container has a mount of its own."""
     inherited: dict[str, Json] = {}
     for owner in owners:
         container = await engine.inspect(owner)
         inherited |= {mount["Destination"]: _mount_entry(container, mount) for mount in container["Mounts"]}
-    binds = (
-        mount["Target"] for mount in config["HostConfig"]["Mounts"] if mount["Type"] == "bind"
-    )  # secrets among them
-    own_targets = {posixpath.normpath(target) for target in (*binds, *(mount.target for mount in spec.mounts))}
+    entries = config["HostConfig"]["Mounts"]
+    bind_targets = [entry["Target"] for entry in entries if entry["Type"] == "bind"]  # includes the secrets
+    declared_targets = [mount.target for mount in spec.mounts]
+    own_targets = {posixpath.normpath(target) for target in bind_targets + declared_targets}
     return {target: mount for target, mount in inherited.items() if target not in own_targets}
 
 

@@ -116,11 +116,10 @@ def _make_directory(path: str) -> None:
 def add_slot_volumes(config: Json, task: Task, env: TaskEnvironment, image: Mapping[str, Any]) -> None:
     """Replace the container's anonymous volumes with the slot's volumes. Raises TaskRejected."""
     mounts = config["HostConfig"]["Mounts"]
-    taken = {
-        normalize_target(target) for target in (*config["HostConfig"]["Tmpfs"], *(one["Target"] for one in mounts))
-    }
-    of_image = {normalize_target(target) for target in (image.get("Config") or {}).get("Volumes") or ()}
-    mounts += [{"Type": "volume", "Source": "", "Target": target} for target in sorted(of_image - taken)]
+    used_targets = {normalize_target(target) for target in config["HostConfig"]["Tmpfs"]}
+    used_targets |= {normalize_target(mount["Target"]) for mount in mounts}
+    image_targets = {normalize_target(target) for target in (image.get("Config") or {}).get("Volumes") or ()}
+    mounts += [{"Type": "volume", "Source": "", "Target": target} for target in sorted(image_targets - used_targets)]
     anonymous = [mount for mount in mounts if not mount["Source"]]
     token = volumes_token(env.state_directory, task)
     for mount in anonymous:
@@ -139,19 +138,21 @@ def writable_volumes(spec: ContainerSpec, config: Mapping[str, Any]) -> tuple[Wr
     All inherited volumes count as one, because their owners may have no containers yet.
     """
     names = {mount.target: mount.source for mount in spec.mounts if is_named_volume(mount)}
-    own = tuple(
-        WritableVolume(
-            entry["Source"],
-            names.get(target, target),
-            target not in names
+    volumes = []
+    for entry in config["HostConfig"]["Mounts"]:
+        if entry["Type"] != MountType.VOLUME or entry.get("ReadOnly") or not entry["Target"]:
+            continue
+        target = entry["Target"]
+        is_per_slot = (
+            target not in names  # an anonymous volume
             or ".Task.Slot" in names[target]
-            or has_path_per_slot(spec, rf"(?<![\w/]){re.escape(normalize_target(target))}"),
+            or has_path_per_slot(spec, rf"(?<![\w/]){re.escape(normalize_target(target))}")
         )
-        for entry in config["HostConfig"]["Mounts"]
-        if entry["Type"] == MountType.VOLUME and not entry.get("ReadOnly") and (target := entry["Target"])
-    )
+        volumes.append(WritableVolume(entry["Source"], names.get(target, target), is_per_slot))
     owners = " and ".join(name for _, name, access in parse_volumes_from(spec.engine_options) if access != ":ro")
-    return (*own, WritableVolume(VOLUMES_FROM, f"from {owners}", has_path_per_slot(spec, ""))) if owners else own
+    if owners:
+        volumes.append(WritableVolume(VOLUMES_FROM, f"from {owners}", has_path_per_slot(spec, "")))
+    return tuple(volumes)
 
 
 async def kill_abandoned_writers(engine: Engine, task: Task, config: Mapping[str, Any], env: TaskEnvironment) -> None:
@@ -175,7 +176,8 @@ async def kill_abandoned_writers(engine: Engine, task: Task, config: Mapping[str
     live_node_ids = {env.node.id, *(claim.node_id for claim in claims)}
     for container in containers:
         # Skip containers of `swarmtui run`, which have no node label.
-        if (node_id := container["Labels"].get(NODE)) and node_id not in live_node_ids:
+        node_id = container["Labels"].get(NODE)
+        if node_id and node_id not in live_node_ids:
             with contextlib.suppress(EngineRefused):  # The container has just exited.
                 await engine.signal(container["Id"], "SIGKILL")
                 await engine.wait(container["Id"])
@@ -272,7 +274,9 @@ async def create_volume(engine: Engine, mount: Mount, entry: Json, env: TaskEnvi
 
 async def _remove_if_outdated(engine: Engine, name: str, entry: Json, manifest: Manifest) -> bool:
     """Remove a volume that points to an old path, as after moving the project. Return whether that was tried."""
-    volume = await engine.volume(name) if "VolumeOptions" in entry else None
+    if "VolumeOptions" not in entry:
+        return False
+    volume = await engine.volume(name)
     if not (volume and has_other_driver(volume, entry) and can_recreate(volume, manifest.id)):
         return False
     try:

@@ -41,7 +41,9 @@ class AttachedClient:
     """One client. `stream` is the listening socket at `path` until the client connects, and then the connection."""
 
     def __init__(self, running: RunningTask, stream: socket.socket, path: str) -> None:
-        self.running, self.stream, self.path = running, stream, path
+        self.running = running
+        self.stream = stream
+        self.path = path
         self.frames = frames.LauncherFrameReader()
         self.unsent = b""
         self.read_at = time.monotonic()
@@ -183,7 +185,9 @@ class Attachments:
 
     def _update_poll(self, attachment: AttachedClient) -> None:
         has_room = bool(attachment.path) or len(attachment.running.pending_input) < INPUT_BYTES_MAX
-        events = (select.POLLIN if has_room else select.POLLHUP) | (select.POLLOUT if attachment.unsent else 0)
+        events = select.POLLIN if has_room else select.POLLHUP
+        if attachment.unsent:
+            events |= select.POLLOUT
         self._poll.modify(attachment.stream, events)
 
     def _receive(self, attachment: AttachedClient) -> None:
@@ -193,11 +197,13 @@ class Attachments:
         for frame in attachment.frames.feed(data):
             if frame is None:
                 raise frames.BadLauncherFrame("not a JSON object")
-            if isinstance(text := frame.get("type"), str):
+            text = frame.get("type")
+            size = frame.get("size")
+            if isinstance(text, str):
                 self._write_input(attachment.running, text.encode("latin-1", "replace"))
             elif "eof" in frame:
                 self._end_input(attachment.running)
-            elif isinstance(size := frame.get("size"), list) and len(size) == 2:
+            elif isinstance(size, list) and len(size) == 2:
                 set_terminal_size(attachment.running.input, size[0], size[1])
 
     def _write_input(self, running: RunningTask, data: bytes) -> None:

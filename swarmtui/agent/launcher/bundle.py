@@ -15,6 +15,7 @@ import tempfile
 from collections.abc import Iterator
 from functools import cache
 from importlib.machinery import SourceFileLoader
+from typing import IO
 
 from swarmtui.paths import PACKAGE_PARENT
 from swarmtui.platforms.processes import LIBRARY_PATH
@@ -78,8 +79,14 @@ def launcher_program() -> Iterator[tuple[list[str], tuple[int, ...]]]:
 
 @contextlib.contextmanager
 def _open_anonymous_file(data: bytes) -> Iterator[int]:
-    with open(os.memfd_create("launcher"), "r+b") if hasattr(os, "memfd_create") else tempfile.TemporaryFile() as file:
+    with _new_anonymous_file() as file:
         file.write(data)
         file.flush()
         os.lseek(file.fileno(), 0, os.SEEK_SET)
         yield file.fileno()
+
+
+def _new_anonymous_file() -> IO[bytes]:
+    if hasattr(os, "memfd_create"):
+        return open(os.memfd_create("launcher"), "r+b")
+    return tempfile.TemporaryFile()

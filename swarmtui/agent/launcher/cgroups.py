@@ -9,7 +9,10 @@ from __future__ import annotations
 import contextlib
 import os
 
-MEMORY, CPU, PIDS = RESOURCES = ("memory", "cpu", "pids")  # the kernel's controller names
+MEMORY = "memory"  # the kernel's controller names
+CPU = "cpu"
+PIDS = "pids"
+RESOURCES = (MEMORY, CPU, PIDS)
 WATCHING = "watching"
 SWITCH = "SWARMTUI_CGROUPS"  # environment variable; "off" disables cgroups
 PERIOD_US = 100_000
@@ -105,7 +108,8 @@ class Cgroup:
         if resource == PIDS:
             _write(f"{directory}/pids.max", amount)
         elif resource == MEMORY:
-            _write(f"{directory}/{'memory.max' if version == 2 else 'memory.limit_in_bytes'}", amount)
+            limit_file = "memory.max" if version == 2 else "memory.limit_in_bytes"
+            _write(f"{directory}/{limit_file}", amount)
             # Disable swap if possible. Otherwise a task over its limit would swap instead of being killed.
             no_swap = {"swap.max": 0} if version == 2 else {"memsw.limit_in_bytes": amount, "swappiness": 0}
             for name, value in no_swap.items():
@@ -123,7 +127,8 @@ class Cgroup:
     def ran_out_of_memory(self) -> bool:
         """Whether the kernel's OOM killer has killed a process in this cgroup."""
         version, directory = self._places[MEMORY]
-        lines = read(f"{directory}/{'memory.events' if version == 2 else 'memory.oom_control'}").splitlines()
+        events_file = "memory.events" if version == 2 else "memory.oom_control"
+        lines = read(f"{directory}/{events_file}").splitlines()
         return any(line.startswith("oom_kill ") and line != "oom_kill 0" for line in lines)
 
     def remove(self) -> None:

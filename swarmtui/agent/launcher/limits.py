@@ -26,8 +26,11 @@ class CpuBudget:
     """A token bucket of processor time."""
 
     def __init__(self, cpus: float, now: float, machine_cpus: int) -> None:
-        self._cpus, self._machine_cpus = cpus, machine_cpus
-        self._at, self._used_s, self._left_s = now, 0.0, 0.0
+        self._cpus = cpus
+        self._machine_cpus = machine_cpus
+        self._at = now
+        self._used_s = 0.0
+        self._left_s = 0.0
 
     def is_exceeded(self, used_s: float, now: float) -> bool:
         """Subtract the CPU time used since the last call from the budget, and return whether it is exceeded.
@@ -37,7 +40,8 @@ class CpuBudget:
         passed_s = now - self._at
         spent_s = min(max(used_s - self._used_s, 0.0), passed_s * self._machine_cpus)
         self._left_s = min(self._left_s + passed_s * self._cpus - spent_s, POLL_INTERVAL_S * self._cpus)
-        self._at, self._used_s = now, used_s
+        self._at = now
+        self._used_s = used_s
         return self._left_s < 0
 
 
@@ -45,7 +49,8 @@ class Limiter:
     """Enforces one task's limits. Use `apply_during_spawn`, then `exceeded_limit` and `throttle` at each poll."""
 
     def __init__(self, mark: str, limits: Limits, now: float) -> None:
-        self._mark, self._limits = mark, limits
+        self._mark = mark
+        self._limits = limits
         parents = find_parent_cgroups()
         self._cgroup = Cgroup(mark, parents)
         self.polled = limits.keys() - parents.keys()

@@ -87,7 +87,8 @@ class OutputRecorder:
 
     def take_unstored(self) -> str:
         """Return the first lines that could not be stored since the last call, as they would be in the file."""
-        lines, self._unstored = self._unstored, b""
+        lines = self._unstored
+        self._unstored = b""
         return lines.decode()
 
     def is_throttled(self, now: float) -> bool:
@@ -115,7 +116,9 @@ class OutputRecorder:
         if self.is_terminal:
             whole_lines = [line.removesuffix(b"\r") for line in whole_lines]
         lines = [piece for line in whole_lines for piece in _split_long_line(line)]
-        *full_pieces, (self._partial[name], _) = _split_long_line(rest)
+        rest_pieces = _split_long_line(rest)
+        full_pieces = rest_pieces[:-1]
+        self._partial[name] = rest_pieces[-1][0]
         if lines or full_pieces:
             self._write(name, lines + full_pieces)
         if self._partial[name]:
@@ -153,25 +156,30 @@ class OutputRecorder:
     def _write(self, name: str, lines: list[tuple[bytes, bool]]) -> None:
         """Store lines, omitting the part that `flush` already stored, and remember the last lines of stderr."""
         if name == "stderr" or self.is_terminal:
-            # Skip the later pieces of a long line. One could start inside a secret, which could then not be masked.
-            *are_later, self._is_inside_line = self._is_inside_line, *(is_partial for _, is_partial in lines)
-            starts = [line for (line, _), is_later in zip(lines, are_later, strict=True) if not is_later]
-            non_blank = (text for line in reversed(starts) if (text := one_line(_decode_line(line)[0]).rstrip()))
-            self._error_lines += reversed(
-                [text[:LAST_LINE_CHARACTERS_MAX] for text in islice(non_blank, ERROR_LINES_KEPT)]
-            )
-            del self._error_lines[:-ERROR_LINES_KEPT]
-        (first, is_partial), flushed = lines[0], self._flushed[name]
+            self._remember_error_lines(lines)
+        first, is_partial = lines[0]
+        flushed = self._flushed[name]
         self._flushed[name] = max(0, flushed - len(first))
         self.flush_at.pop(name, None)
         self._store(name, [(first[flushed:], is_partial), *lines[1:]])
 
+    def _remember_error_lines(self, lines: list[tuple[bytes, bool]]) -> None:
+        """Keep the last non-blank lines of stderr, shortened, for `last_error_line`."""
+        # Skip the later pieces of a long line. One could start inside a secret, which could then not be masked.
+        first_pieces = []
+        for piece, is_partial in lines:
+            if not self._is_inside_line:
+                first_pieces.append(piece)
+            self._is_inside_line = is_partial
+        texts = (one_line(_decode_line(piece)[0]).rstrip() for piece in reversed(first_pieces))
+        newest_first = [text[:LAST_LINE_CHARACTERS_MAX] for text in islice(filter(None, texts), ERROR_LINES_KEPT)]
+        self._error_lines += reversed(newest_first)
+        del self._error_lines[:-ERROR_LINES_KEPT]
+
     def _store(self, name: str, lines: list[tuple[bytes, bool]]) -> None:
         head = f'{{"time":{time.time():.3f},"stream":"{name}","text":'
-        texts = [(*_decode_line(line), partial) for line, partial in lines]
-        data = "".join(
-            [f"{head}{quote(text)}{raw}{PARTIAL if partial else ''}}}\n" for text, raw, partial in texts]
-        ).encode()
+        fields = [(*_decode_line(line), PARTIAL if is_partial else "") for line, is_partial in lines]
+        data = "".join([f"{head}{quote(text)}{raw}{partial}}}\n" for text, raw, partial in fields]).encode()
         self._allowance -= len(data)
         if not self._path:
             return
@@ -242,7 +250,9 @@ def _split_long_line(line: bytes) -> list[tuple[bytes, bool]]:
 def _pick_error_line(lines: list[str]) -> str:
     """Return the last line. If that ends a stack trace or error footer, return the preceding error message."""
     *earlier_lines, last = lines or [""]
-    for ending, message in _ENDINGS if earlier_lines else ():
+    if not earlier_lines:
+        return last.strip()
+    for ending, message in _ENDINGS:
         if re.match(ending, last):
             return next((line for line in reversed(earlier_lines) if re.match(message, line)), last).strip()
     return last.strip()

@@ -88,7 +88,12 @@ class Supervisor:
         empty_scans = 0
         while empty_scans < EMPTY_SCANS_MAX:
             survivors, is_complete = self._scan_session()
-            empty_scans = EMPTY_SCANS_MAX if is_complete and not survivors else 0 if survivors else empty_scans + 1
+            if survivors:
+                empty_scans = 0
+            elif is_complete:
+                empty_scans = EMPTY_SCANS_MAX
+            else:
+                empty_scans += 1
             if survivors and time.monotonic() >= kill_at:
                 trees.kill(survivors, os.getpgrp())
             if survivors and not self._wait_for_event(POLL_INTERVAL_S):
@@ -139,15 +144,19 @@ class Supervisor:
         if not ADOPTS_ORPHANS:  # Orphans went to PID 1 and can be found only by their process group.
             children += [process for process in table.values() if process.group == self._program.pid]
         descendants = with_descendants(children, table)
-        return [each for each in descendants if each.session == session and not each.zombie], not table.vanished
+        live_processes = [process for process in descendants if process.session == session and not process.zombie]
+        return live_processes, not table.vanished
 
     def _reap(self) -> int | None:
         """Reap all exited children. Return the program's exit code if it was among them."""
         code = None
         with contextlib.suppress(ChildProcessError):
-            while (ended := os.waitpid(-1, os.WNOHANG))[0]:
-                if ended[0] == self._program.pid:
-                    code = self._program.returncode = os.waitstatus_to_exitcode(ended[1])
+            while True:
+                pid, wait_status = os.waitpid(-1, os.WNOHANG)
+                if not pid:
+                    break
+                if pid == self._program.pid:
+                    code = self._program.returncode = os.waitstatus_to_exitcode(wait_status)
         return code
 
 

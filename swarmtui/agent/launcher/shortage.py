@@ -32,7 +32,8 @@ class Shortage:
             self._since = None
             self.check_at = now + POLL_INTERVAL_S
             return 0.0
-        self._since = now if self._since is None else self._since
+        if self._since is None:
+            self._since = now
         self.check_at = now + RETRY_INTERVAL_S
         return now - self._since
 

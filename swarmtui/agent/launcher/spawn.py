@@ -28,7 +28,8 @@ class SpawnFailed(Exception):
 
     def __init__(self, step: str, number: int) -> None:
         super().__init__(f"{step}: {os.strerror(number)}")
-        self.step, self.number = step, number
+        self.step = step
+        self.number = number
 
 
 def spawn(

@@ -13,7 +13,9 @@ import os
 
 from swarmtui.agent.launcher.attach import set_terminal_size
 
-ROWS, COLUMNS = 24, 80  # terminal size until a client attaches
+# The terminal's size until a client attaches
+ROWS = 24
+COLUMNS = 80
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -63,7 +65,9 @@ class Streams:
     def _open_pipes(self) -> None:
         out_read, out_write = self._track_descriptors(os.pipe())
         err_read, err_write = self._track_descriptors(os.pipe())
-        stdin_read, self._stdin = self._track_descriptors(os.pipe()) if self._kind == "pipe" else (-1, -1)
+        stdin_read = -1
+        if self._kind == "pipe":
+            stdin_read, self._stdin = self._track_descriptors(os.pipe())
         self._outputs = {out_read: "stdout", err_read: "stderr"}
         self.theirs = (stdin_read, out_write, err_write)
 

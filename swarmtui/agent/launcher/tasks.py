@@ -38,7 +38,9 @@ class RunningTask:
         stdin: int = -1,
         limiter: limits.Limiter | None = None,
     ) -> None:
-        self.task, self.root, self.recorder = task, root, recorder
+        self.task = task
+        self.root = root
+        self.recorder = recorder
         self.limiter = limiter
         self.exceeded_limit = ""  # message about the limit that the task exceeded
         self.is_frozen = False
@@ -59,18 +61,22 @@ class RunningTask:
         self.orphans: set[int] = set()  # orphans to which the stop signal was forwarded
 
     def record_exit(self, status: int, now: float) -> None:
-        self.status, self.ended_at, self.check_at = status, now, now
+        self.status = status
+        self.ended_at = now
+        self.check_at = now
 
     def release_limits(self) -> None:
         """Remove the task's cgroup. Fail the task if it exceeded a limit, whatever its exit code."""
         if self.limiter is not None:
             if exceeded_limit := self.exceeded_limit or self.limiter.oom_kill_reason():
-                self.status, self.reason, self.exceeded_limit = -signal.SIGKILL, "", exceeded_limit
+                self.status = -signal.SIGKILL
+                self.reason = ""
+                self.exceeded_limit = exceeded_limit
             self.limiter.close()
 
     def died_of_stop_signal(self, status: int | None, now: float) -> bool:
         """Whether the stop signal killed the main process and the grace period has not ended yet."""
-        return status == -self.stop_signal != 0 and now < self.grace_deadline
+        return self.stop_signal != 0 and status == -self.stop_signal and now < self.grace_deadline
 
 
 class LauncherTasks:
@@ -107,7 +113,8 @@ class LauncherTasks:
             self._kill_fork_bomb()
 
     def _enforce_limits(self) -> None:
-        began_s, now = time.process_time(), time.monotonic()
+        began_s = time.process_time()
+        now = time.monotonic()
         limiters = {running: running.limiter for running in self.by_name.values() if running.limiter is not None}
         polled_pids = {running.root.pid for running, limiter in limiters.items() if limiter.polled}
         table = ProcessTable()
@@ -132,7 +139,8 @@ class LauncherTasks:
     def stop(self, running: RunningTask, number: int, grace_s: float) -> None:
         """Signal only the main process, as Docker does, so that it can stop its workers in order."""
         os.kill(running.root.pid, number)
-        running.stop_signal, running.grace_deadline = number, time.monotonic() + grace_s
+        running.stop_signal = number
+        running.grace_deadline = time.monotonic() + grace_s
 
     def kill(self, running: RunningTask) -> None:
         trees.kill(self._find_processes(running), self._group)
@@ -269,10 +277,13 @@ class LauncherTasks:
 
 def _unkillable_text(pids: list[int]) -> str:
     numbers = " ".join(map(str, pids[:PIDS_SHOWN_MAX]))
-    runs = "runs" if len(pids) == 1 else "run"
-    problem = f"{_format_pids(pids)} {runs} as another user now (sudo?) and cannot be killed by swarmtui"
+    if len(pids) == 1:
+        problem = f"{_format_pids(pids)} runs as another user now (sudo?) and cannot be killed by swarmtui"
+    else:
+        problem = f"{_format_pids(pids)} run as another user now (sudo?) and cannot be killed by swarmtui"
     return f"{problem}; run: sudo kill {numbers}"
 
 
 def _format_pids(pids: list[int]) -> str:
-    return f"process{'' if len(pids) == 1 else 'es'} {' '.join(map(str, pids[:PIDS_SHOWN_MAX]))}"
+    numbers = " ".join(map(str, pids[:PIDS_SHOWN_MAX]))
+    return f"process {numbers}" if len(pids) == 1 else f"processes {numbers}"

@@ -50,16 +50,20 @@ class RootProcess:
     __slots__ = ("label", "mark", "pid", "start")
 
     def __init__(self, pid: int, mark: str, start: int) -> None:
-        self.pid, self.mark, self.start = pid, mark, start
+        self.pid = pid
+        self.mark = mark
+        self.start = start
         self.label = label_for(mark)
 
     def is_marked(self, *processes: Process) -> bool | None:
         """Whether these processes belong to this task, judging by SWARMTUI_TASK or else the label. None if unknown."""
-        mark = next((mark for process in processes if (mark := read_mark(process.pid))), "")
-        if mark:
-            return mark == self.mark
-        label = next((label for process in processes if (label := read_label(process.pid))), 0)
-        return label == self.label if label else None
+        for process in processes:
+            if mark := read_mark(process.pid):
+                return mark == self.mark
+        for process in processes:
+            if label := read_label(process.pid):
+                return label == self.label
+        return None
 
 
 def task_processes(
@@ -68,7 +72,6 @@ def task_processes(
     """Return the live processes of a task. `others` are the other live tasks; `table` is a fresh scan, if available."""
     table = scan() if table is None else table
     other_root_pids = {other.pid for other in others}
-    unclaimed_are_mine = not others
     processes = []
     for process in table.values():
         if process.zombie or process.pid == launcher:
@@ -79,20 +82,28 @@ def task_processes(
         if top.pid == root.pid or root.pid in (top.session, process.session):
             processes.append(process)
         elif top.session not in other_root_pids:
-            marked = root.is_marked(top, process)
-            no_other = unclaimed_are_mine or all(other.start > top.start for other in others)
-            if marked or (marked is None and no_other and top.start >= root.start):
+            is_marked = root.is_marked(top, process)
+            is_only_older_task = top.start >= root.start and all(other.start > top.start for other in others)
+            if is_marked or (is_marked is None and is_only_older_task):
                 processes.append(process)
-    return list(dict.fromkeys(processes + _find_orphans(table, {root.pid}, lambda mark: mark == root.mark)))
+    processes += _find_orphans(table, {root.pid}, lambda mark: mark == root.mark)
+    return list(dict.fromkeys(processes))
 
 
 def _find_orphans(table: ProcessTable, sessions: Container[int], is_ours: Callable[[str], bool]) -> list[Process]:
     """Return the orphans under PID 1 that match `sessions` or `is_ours`, along with their descendants."""
     if ADOPTS_ORPHANS:
         return []
+
+    def matches(orphan: Process) -> bool:
+        if orphan.session in sessions:
+            return True
+        mark = read_mark(orphan.pid)
+        return bool(mark) and is_ours(mark)
+
     orphans = [process for process in table.values() if process.parent == 1 and process.pid != os.getpid()]
-    ours = [one for one in orphans if one.session in sessions or ((mark := read_mark(one.pid)) and is_ours(mark))]
-    return [process for process in with_descendants(ours, table) if not process.zombie]
+    matching_orphans = [orphan for orphan in orphans if matches(orphan)]
+    return [process for process in with_descendants(matching_orphans, table) if not process.zombie]
 
 
 def _top_ancestor(process: Process, table: ProcessTable, launcher: int) -> Process | None:
@@ -192,8 +203,10 @@ def kill_all(launcher: int, roots: Sequence[RootProcess] = ()) -> list[int]:
     own_group = os.getpgrp()
     if ADOPTS_ORPHANS and _kill_children(launcher, own_group):
         return []
-    sessions, marks = {root.pid for root in roots}, {root.mark for root in roots}
-    pause_s, began = 0.0005, time.monotonic()
+    sessions = {root.pid for root in roots}
+    marks = {root.mark for root in roots}
+    pause_s = 0.0005
+    began = time.monotonic()
     empty_scans = 0
     while True:
         if ADOPTS_ORPHANS:

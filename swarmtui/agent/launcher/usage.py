@@ -13,7 +13,10 @@ def scan_descendants(launcher: int, skipped: set[int]) -> ProcessTable:
     table = ProcessTable()
     while pending:
         pid = pending.pop()
-        if pid not in skipped and pid not in table and (process := read_process(pid)) is not None:
+        if pid in skipped or pid in table:
+            continue
+        process = read_process(pid)
+        if process is not None:
             table[pid] = process
             pending += child_pids(pid) or ()
     return table

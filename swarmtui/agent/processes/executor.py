@@ -121,8 +121,13 @@ class ProcessWorkload:
         launcher: LauncherLink,
         release: functools.partial[None],
     ) -> None:
-        self._task_id, self._program, self._output = task_id, program, output
-        self._port, self._check, self._stop, self._task_limits = port, check, stop, limits
+        self._task_id = task_id
+        self._program = program
+        self._output = output
+        self._port = port
+        self._check = check
+        self._stop = stop
+        self._task_limits = limits
         self._launcher = launcher
         self._release = release
         self._child: Child | None = None
@@ -187,7 +192,9 @@ class ProcessWorkload:
         return
 
     async def probe(self) -> str:
-        return await self._probe() if self._probe is not None else ""
+        if self._probe is None:
+            return ""
+        return await self._probe()
 
     async def set_healthy(self, is_healthy: bool) -> str:
         return ""  # A process is reached by name through its published ports, which already follow its health.

@@ -34,15 +34,15 @@ class TaskListeners:
 
         This is cheap, but misses a process in a separate session until `search` has found it.
         """
-        return self._find_among([self._last_listener], port) or self._find_among(
-            filter(self._is_in_session, psutil.pids()), port
-        )
+        if addresses := self._find_among([self._last_listener], port):
+            return addresses
+        return self._find_among(filter(self._is_in_session, psutil.pids()), port)
 
     def search(self, port: int) -> set[str]:
         """Return the addresses on which the task listens on `port`, scanning the whole process table."""
         table = scan()
-        known = [row for row in table.values() if self._is_in_session(row.pid) or self._root.is_marked(row)]
-        return self._find_among((row.pid for row in with_descendants(known, table)), port)
+        members = [row for row in table.values() if self._is_in_session(row.pid) or self._root.is_marked(row)]
+        return self._find_among((row.pid for row in with_descendants(members, table)), port)
 
     def _is_in_session(self, pid: int) -> bool:
         try:

@@ -35,24 +35,27 @@ class ProcessPorts:
     """Connects to a process task, making sure that no other program answers. `port` is the task's $PORT, or 0."""
 
     def __init__(self, port: int, published: Sequence[PortConfig], listeners: TaskListeners) -> None:
-        self._port, self._listeners = port, listeners
+        self._port = port
+        self._listeners = listeners
         # Any replica may answer on a published port, so health checks of such a port go to this task's own port.
-        self._targets = {0: port} | {one.published_port: one.target_port or port for one in published}
+        self._targets = {0: port}
+        for config in published:
+            self._targets[config.published_port] = config.target_port or port
 
     async def connect(self, check_port: int) -> tuple[trio.SocketStream, int]:
         """Connect to the task on the port `check_port` in its health check. Implements `port_probes.Connect`."""
         port = self._targets.get(check_port, check_port)
         task_addresses = await self._task_addresses(port)
-        if stream := await loopback.connect(
-            port, (address for address in loopback.ADDRESSES if address in task_addresses)
-        ):
+        addresses = [address for address in loopback.ADDRESSES if address in task_addresses]
+        if stream := await loopback.connect(port, addresses):
             return stream, port
         raise NothingListens(port)
 
     async def run_unless_port_is_taken(self, probe: Probe) -> str:
         """Run `probe`, but fail if another process listens on the task's port and could have answered instead."""
-        if (why := await probe()) or not self._port:
-            return why
+        failure = await probe()
+        if failure or not self._port:
+            return failure
         try:
             await self._task_addresses(self._port)
         except NotConnected as error:
@@ -98,7 +101,9 @@ class _OutputProbe:
     """A health check that passes from the moment that the task has printed a given text, even on a full disk."""
 
     def __init__(self, path: Path, text: str, take_unstored: TakeUnstored) -> None:
-        self._path, self._text, self._take_unstored = path, text, take_unstored
+        self._path = path
+        self._text = text
+        self._take_unstored = take_unstored
         self._reader: OutputReader | None = None
         self._search = TextSearch(text)
         self._seen = False
@@ -108,12 +113,14 @@ class _OutputProbe:
         if self._seen:
             return ""
         unstored, failure = await self._take_unstored()
-        self._seen = any(self._search.feed(line) for text in unstored if (line := parse_line(text.encode())))
+        lines = (parse_line(text.encode()) for text in unstored)
+        self._seen = any(self._search.feed(line) for line in lines if line)
         if self._seen:
             self._close_reader()
             return ""
-        doubt = f", or that output could not be stored: {failure}" if failure else ""
-        return f"it has not printed {self._text!r} yet{doubt}"
+        if failure:
+            return f"it has not printed {self._text!r} yet, or that output could not be stored: {failure}"
+        return f"it has not printed {self._text!r} yet"
 
     def _close_reader(self) -> None:
         if self._reader is not None:
@@ -135,7 +142,8 @@ class _CommandProbe:
 
     def __init__(self, task_id: str, argv: list[str], program: Program, launcher: LauncherLink) -> None:
         self._name = f"{task_id}.health"
-        self._argv, self._program = argv, program
+        self._argv = argv
+        self._program = program
         # Give the command its own SWARMTUI_TASK. Otherwise the launcher would kill the task when the command exits.
         self._env = {**program.env, MARK: f"{program.env[MARK]}.health"}
         self._launcher = launcher

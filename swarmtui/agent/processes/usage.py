@@ -58,7 +58,9 @@ def _processes_by_task(pids: Iterable[int]) -> dict[int, list[Process]]:
     adopters = {process.parent for process in main_processes} if ADOPTS_ORPHANS else {1}
     adopted_by_label = defaultdict(list)
     for process in table.values():
-        if process.parent in adopters and not process.zombie and (label := _task_label(process)):
+        if process.parent not in adopters or process.zombie:
+            continue
+        if label := _task_label(process):
             adopted_by_label[label].append(process)
     tasks = {}
     for main in main_processes:
@@ -73,7 +75,13 @@ def _task_label(process: Process) -> int:
     return label_for(mark) if mark else read_label(process.pid)
 
 
-def _total_usage(rows: list[Process]) -> Usage:
-    read, written = map(sum, zip(*map(disk_bytes, rows), strict=True))
-    cpu_s = sum(row.cpu_s for row in rows)
-    return Usage(time.monotonic(), cpu_s, sum(map(pss_memory_bytes, rows)), read, written, len(rows))
+def _total_usage(processes: list[Process]) -> Usage:
+    disk_totals = [disk_bytes(process) for process in processes]
+    return Usage(
+        at=time.monotonic(),
+        cpu_s=sum(process.cpu_s for process in processes),
+        memory_bytes=sum(map(pss_memory_bytes, processes)),
+        read_bytes=sum(read for read, _ in disk_totals),
+        written_bytes=sum(written for _, written in disk_totals),
+        processes=len(processes),
+    )

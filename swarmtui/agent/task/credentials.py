@@ -36,8 +36,9 @@ def make_task_credentials(env: TaskEnvironment, private: Path, user: str = "") -
     Raises TaskRejected if the task's `user` does not exist.
     """
     originals = [env.state_directory / MANIFEST_NAME, env.directory / CERTIFICATE_NAME]
-    if (account := task_account(user)) is not None and account.uid != os.geteuid():
-        originals = [copy_for_user(one, private.parent, account.uid) if one.is_file() else one for one in originals]
+    account = task_account(user)
+    if account is not None and account.uid != os.geteuid():
+        originals = [copy_for_user(path, private.parent, account.uid) if path.is_file() else path for path in originals]
         allow_traversal((env.state_directory, env.directory.parent, env.directory))  # to SWARMTUI_NODE_STATE
     manifest, certificate = originals
     task_credentials = credentials_directory(private)

@@ -54,7 +54,10 @@ class TaskDirectory:
 
     @property
     def output(self) -> Path:
-        return self.path if os.path.exists(self.path / OUTPUT_NAME) else self._external_output_path() or self.path
+        """The directory that holds the task's output."""
+        if os.path.exists(self.path / OUTPUT_NAME):
+            return self.path
+        return self._external_output_path() or self.path
 
     def _external_output_path(self) -> Path | None:
         node = self.tasks.parent
@@ -119,7 +122,9 @@ class TaskDirectory:
 def load_statuses(tasks: Path) -> dict[str, TaskStatus | None]:
     """Return the saved status of each task directory, keyed by task ID. None means that the task never started."""
     statuses: dict[str, TaskStatus | None] = {}
-    for path in sorted(tasks.iterdir()) if tasks.is_dir() else []:
+    if not tasks.is_dir():
+        return statuses
+    for path in sorted(tasks.iterdir()):
         try:
             statuses[path.name] = TaskDirectory(tasks, path.name).load_status()
         except ValueError:  # not a task directory

@@ -132,7 +132,8 @@ def make_program(
         for directory in (private, secrets):
             hand_over(account, directory, env.state_directory)
     environ.update(_swarmtui_variables(task, env, port, private, addresses) | volume_variables)
-    environ.update(account_variables(account) if account is not None else {})
+    if account is not None:
+        environ.update(account_variables(account))
     for entry in container.env:
         key, _, value = entry.partition("=")
         environ[key] = with_real_paths(expand(value), container, secrets)
@@ -148,11 +149,13 @@ def make_program(
         argv[0] = _find_executable(argv[0], cwd, environ["PATH"])
     if container.tty:
         environ.setdefault("TERM", "xterm")
-    check = enabled_health_check(container)
-    test = _resolve_health_check(expand_words(check.test, expand, volumes.path), cwd, environ["PATH"]) if check else ()
+    test: tuple[str, ...] = ()
+    if check := enabled_health_check(container):
+        test = _resolve_health_check(expand_words(check.test, expand, volumes.path), cwd, environ["PATH"])
     if account is not None:
         argv = list(run_as(account, argv))
-        test = (CheckKind.COMMAND, *run_as(account, test[1:])) if test[:1] == (CheckKind.COMMAND,) else test
+        if test[:1] == (CheckKind.COMMAND,):
+            test = (CheckKind.COMMAND, *run_as(account, test[1:]))
     notes = [*dotenv.faults, *dotenv.notes]
     if container.user and account is None:
         notes.append(f"user {container.user} is ignored: swarmtui must run as root to run tasks as another user")
@@ -163,7 +166,9 @@ def make_program(
 
 
 def _stdin_kind(container: ContainerSpec) -> str:
-    return "terminal" if container.tty else "pipe" if container.open_stdin else ""
+    if container.tty:
+        return "terminal"
+    return "pipe" if container.open_stdin else ""
 
 
 def _resolve_health_check(test: list[str], cwd: str, path: str) -> tuple[str, ...]:
@@ -202,9 +207,12 @@ def expand_templates(text: str, task: Task, node: NodeEntry, port: int, volume: 
 
 def _inheritable_variables(environment: Mapping[str, str]) -> dict[str, str]:
     """Return the shell's variables. If the shell runs inside a task, omit those that swarmtui set for that task."""
-    inherited = {key for key in environment if key.startswith("SWARMTUI_") and (key.endswith("_ADDR") or key == MARK)}
-    inherited |= {key for key in environment if key.startswith(VOLUME_VARIABLE_PREFIX)}
-    return {key: value for key, value in environment.items() if key not in inherited}
+    return {name: value for name, value in environment.items() if not _is_set_per_task(name)}
+
+
+def _is_set_per_task(name: str) -> bool:
+    is_address = name.startswith("SWARMTUI_") and name.endswith("_ADDR")
+    return is_address or name == MARK or name.startswith(VOLUME_VARIABLE_PREFIX)
 
 
 def _read_default_env(path: Path, shell: Mapping[str, str]) -> EnvFile:
@@ -249,7 +257,9 @@ def _address_variable(service: str) -> str:
 def _with_interpreter_directory(path: str) -> str:
     interpreter_directory = os.path.dirname(sys.executable)
     entries = [entry for entry in path.split(os.pathsep) if entry]
-    return os.pathsep.join(entries if interpreter_directory in entries else [*entries, interpreter_directory])
+    if interpreter_directory not in entries:
+        entries.append(interpreter_directory)
+    return os.pathsep.join(entries)
 
 
 def _find_executable(name: str, cwd: str, path: str) -> str:

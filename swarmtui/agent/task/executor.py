@@ -61,7 +61,7 @@ class Exit:
 
     @property
     def detail(self) -> str:
-        """What explains the exit code."""
+        """The explanation of the exit code: an exceeded limit, the engine's cause, a signal or the last output."""
         return self.exceeded_limit or self.cause or self._explanation()
 
     @property
@@ -73,7 +73,9 @@ class Exit:
             return f"task: {self.reason}"
         if self.code == 0:
             return ""
-        return f"task: non-zero exit ({self.code})" + (f": {self.detail}" if self.detail else "")
+        if self.detail:
+            return f"task: non-zero exit ({self.code}): {self.detail}"
+        return f"task: non-zero exit ({self.code})"
 
     def _explanation(self) -> str:
         try:
@@ -147,7 +149,7 @@ class Workload(Protocol):
         ...
 
     async def set_healthy(self, is_healthy: bool) -> str:
-        """Let its service's names lead to the task, or not. Return why that failed, or ""."""
+        """Add the task to its service's DNS names, or remove it from them. Return why that failed, or ""."""
         ...
 
     async def leave_service(self) -> None:

@@ -83,7 +83,8 @@ def hand_over(account: Account, directory: Path, ancestor: Path) -> None:
     if account.uid != os.geteuid() and directory.is_dir():
         for path in (*directory.rglob("*"), directory):
             os.chown(path, account.uid, account.gid, follow_symlinks=False)
-        allow_traversal({directory.parent, *(above for above in directory.parents if above.is_relative_to(ancestor))})
+        parents = [parent for parent in directory.parents if parent.is_relative_to(ancestor)]
+        allow_traversal({directory.parent, *parents})
 
 
 def allow_traversal(directories: Iterable[Path]) -> None:

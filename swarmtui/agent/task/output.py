@@ -47,7 +47,8 @@ async def read_output(
     reader = OutputReader(directory / OUTPUT_NAME)
     try:
         await run_in_thread(reader.seek_tail, tail, since)
-        was_running, sent_caught_up = is_running(), False
+        was_running = is_running()
+        sent_caught_up = False
         while not reader.caught_up:
             lines, missing = await run_in_thread(reader.read_chunk)
             lines = [line for line in lines if line.time >= since]
@@ -61,9 +62,10 @@ async def read_output(
         finished_version = None  # the `_file_version` that was last read to its end
         while True:
             was_running = is_running()  # Check before reading, so that the task's last lines are not missed.
-            if not sent_failure and (reason := failure()):
+            loss_reason = "" if sent_failure else failure()
+            if loss_reason:
                 sent_failure = True
-                yield OutputLines(task_id, (), f"some output could not be stored: {reason}", is_loss=True)
+                yield OutputLines(task_id, (), f"some output could not be stored: {loss_reason}", is_loss=True)
             if not follow:
                 return
             version = _file_version(directory / OUTPUT_NAME)
@@ -148,7 +150,8 @@ class OutputReader:
             rotation = None if self._newer else self._rotation_number()
             lines = self._read()
             if lines or rotation == 0:
-                self._past_bytes *= bool(lines)  # No lines means that the end was reached.
+                if not lines:  # The end was reached.
+                    self._past_bytes = 0
                 return lines, ""
             self._file.close()
             self._rest = b""
@@ -220,7 +223,8 @@ class TextSearch:
 
 def _seek_to_last_lines(file: BinaryIO, count: int) -> int:
     """Seek to the start of the last `count` lines, and return how many there are. A split line counts once."""
-    position, line_count = file.seek(0, os.SEEK_END), 0
+    position = file.seek(0, os.SEEK_END)
+    line_count = 0
     while position and count:
         start = max(0, position - LOOK_BACK_BYTES)
         overlap = min(
@@ -232,7 +236,8 @@ def _seek_to_last_lines(file: BinaryIO, count: int) -> int:
         if line_count + ends > count:  # The first wanted line starts in this block.
             file.seek(start - overlap + _offset_after_line(block, count - line_count + 1))
             return count
-        position, line_count = start, line_count + ends
+        position = start
+        line_count += ends
         file.seek(0)
     return line_count
 
@@ -243,7 +248,8 @@ def _offset_after_line(block: bytes, number: int) -> int:
     while number:
         end = position
         position = block.rindex(b"\n", 0, end)
-        number -= not block.endswith(PARTIAL_ENDING, 0, position + 1)
+        if not block.endswith(PARTIAL_ENDING, 0, position + 1):
+            number -= 1
     return position + 1
 
 
@@ -254,8 +260,10 @@ def _skip_older_output(files: list[BinaryIO], since: float) -> list[BinaryIO]:
     """
     while len(files) > 1 and _read_next_timestamp(files[1], files[1].tell()) < since:
         files.pop(0).close()
-    for file in files[:1]:
-        oldest, end = file.tell(), os.fstat(file.fileno()).st_size
+    if files:
+        file = files[0]
+        oldest = file.tell()
+        end = os.fstat(file.fileno()).st_size
         while end - oldest > CHUNK_BYTES:
             middle = (oldest + end) // 2
             if _read_next_timestamp(file, middle) < since:
@@ -270,7 +278,7 @@ def _read_next_timestamp(file: BinaryIO, offset: int) -> float:
     """Return the timestamp of the first whole line at or after `offset`, without moving the file position."""
     position = file.tell()
     file.seek(offset)
-    line = next((line for data in file if (line := parse_line(data)) is not None), None)
+    line = next((line for line in map(parse_line, file) if line is not None), None)
     file.seek(position)
     return float("inf") if line is None else line.time
 

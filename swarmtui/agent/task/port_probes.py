@@ -47,8 +47,9 @@ async def check_http(connect: Connect, address: str) -> str:
     path = (parts.path or "/") + (f"?{parts.query}" if parts.query else "")
     host = f"[{loopback.IPV6}]" if parts.hostname == loopback.IPV6 else parts.hostname
     try:
-        named = parts.netloc.rpartition("@")[2].rpartition("]")[2].partition(":")[2]
-        stream, port = await connect(0 if is_path else _port_number(named or "80"))
+        port_text = parts.netloc.rpartition("@")[2].rpartition("]")[2].partition(":")[2]
+        check_port = 0 if is_path else _port_number(port_text or "80")
+        stream, port = await connect(check_port)
     except NotConnected as error:
         return str(error)
     headers = f"Host: {host}:{port}\r\nUser-Agent: swarmtui\r\nAccept: */*\r\nConnection: close\r\n"

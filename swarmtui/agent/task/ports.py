@@ -21,7 +21,8 @@ ATTEMPTS_MAX = 500
 
 class Ports:
     def __init__(self, first: int, last: int) -> None:
-        self._first, self._last = first, last
+        self._first = first
+        self._last = last
         self._taken: set[int] = set()
 
     def allocate(self, task_id: str, hint: int) -> int:

@@ -46,7 +46,9 @@ def changed_program(args: Sequence[str], old_path: str, new_path: str) -> str:
     if (line_index := index_of_shell_line(args)) is not None:
         words += _WORD_OR_PATH.findall(args[line_index])
     for word in words:
-        found = shutil.which(word, path=new_path) if os.sep not in word else None
-        if found is not None and found != shutil.which(word, path=old_path):
-            return found
+        if os.sep in word:
+            continue
+        new_program = shutil.which(word, path=new_path)
+        if new_program is not None and new_program != shutil.which(word, path=old_path):
+            return new_program
     return ""

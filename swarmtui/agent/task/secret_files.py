@@ -24,7 +24,8 @@ def write_files(directory: Path, files: Iterable[tuple[TaskFile, bytes | bytearr
     shutil.rmtree(directory, ignore_errors=True)
     directory.mkdir(mode=0o700)
     for file, value in files:
-        path, mode = directory / file.name, file.reference.mode
+        path = directory / file.name
+        mode = file.reference.mode
         path.parent.mkdir(parents=True, exist_ok=True)
         with open(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, PRIVATE_MODE), "wb") as out:
             out.write(value)
@@ -101,6 +102,8 @@ def _make_readable(user: str, file: TaskFile, path: Path) -> None:
     can_read = owner == "0"
     if can_switch_user():
         can_read = owner.isdecimal()
-        os.chown(path, int(owner) if can_read else -1, -1 if reference.gid is None else reference.gid)
+        uid = int(owner) if can_read else -1  # -1 leaves it unchanged
+        gid = -1 if reference.gid is None else reference.gid
+        os.chown(path, uid, gid)
     if reference.mode is None and (file.kind == CONFIG or not can_read):
         path.chmod(READABLE_MODE)

@@ -17,7 +17,9 @@ _LONG_OPTIONS_WITH_VALUE = ("--rcfile", "--init-file")
 _SPECIAL_IN_DOUBLE_QUOTES = re.compile(r'["$`\\]')
 _TOKEN = re.compile(r"""\$\(|<<<|<<(?=-?[ \t]*["'\\]?(?P<delimiter>[^\s"';&|<>()]+))|.""", re.DOTALL)
 _CLOSED_BY = {"'": "'", '"': '"', "`": "`", "(": ")", "#": "\n"}
-_ESCAPE, _COMMENT, _HERE_DOCUMENT = "\\", "#", "<<"
+_ESCAPE = "\\"
+_COMMENT = "#"
+_HERE_DOCUMENT = "<<"
 _PLACE = "\0"  # stands for a path; no argument can contain it
 
 Expand = Callable[[str, Callable[[str], str]], str]
@@ -26,8 +28,11 @@ Expand = Callable[[str, Callable[[str], str]], str]
 
 def expand_words(words: Sequence[str], expand: Expand, volume: Callable[[str], str]) -> list[str]:
     """Expand a command or a health check. Paths are quoted only in the word that a shell will parse."""
-    line = index_of_shell_line(words)
-    return [_expand_line(word, expand, volume) if n == line else expand(word, volume) for n, word in enumerate(words)]
+    line_index = index_of_shell_line(words)
+    return [
+        _expand_line(word, expand, volume) if index == line_index else expand(word, volume)
+        for index, word in enumerate(words)
+    ]
 
 
 def index_of_shell_line(words: Sequence[str]) -> int | None:
@@ -36,22 +41,26 @@ def index_of_shell_line(words: Sequence[str]) -> int | None:
         return 1
     for index, word in enumerate(words):
         program = os.path.basename(word)
-        if program in _SHELLS and (line := _line_after_options(words, index + 1)) is not None:
-            return line
+        if program in _SHELLS:
+            line_index = _line_after_options(words, index + 1)
+            if line_index is not None:
+                return line_index
         if program == "su" and "-c" in words[index:-1]:  # its options may follow the user
             return words.index("-c", index) + 1
     return None
 
 
 def _line_after_options(words: Sequence[str], index: int) -> int | None:
-    """Return the index of a shell's first operand, if one of its options is `-c`. Otherwise that is a script."""
+    """Return the index of a shell's first operand if one of its options is `-c`, or None if it runs a script file."""
     has_line = False
-    while index < len(words) and (option := words[index]).startswith(("-", "+")):
+    while index < len(words) and words[index].startswith(("-", "+")):
+        option = words[index]
         index += 1
         if option in ("-", "--"):
             break
         if option.startswith("--"):
-            index += option in _LONG_OPTIONS_WITH_VALUE
+            if option in _LONG_OPTIONS_WITH_VALUE:
+                index += 1
         else:
             has_line |= "c" in option
             index += option.lower().count("o")  # `-o pipefail` and `-O extglob` have a value
@@ -59,6 +68,7 @@ def _line_after_options(words: Sequence[str], index: int) -> int | None:
 
 
 def _expand_line(line: str, expand: Expand, volume: Callable[[str], str]) -> str:
+    """Expand a shell line, quoting each volume's path as its place in the line requires."""
     paths: list[str] = []
 
     def placeholder_for(name: str) -> str:
@@ -81,17 +91,22 @@ def _quote(path: str, construct: str) -> str:
 
 def _open_construct(text: str) -> str:
     """Return the innermost quote, bracket or here-document that is open at the end of `text`."""
-    open_constructs, previous, position = [""], " ", 0
+    open_constructs = [""]
+    previous = " "
+    position = 0
     delimiters: list[str] = []  # of the here-documents that begin on the next line
     while match := _TOKEN.match(text, position):
-        token, inner, position = match[0], open_constructs[-1], match.end()
+        token = match[0]
+        inner = open_constructs[-1]
+        position = match.end()
+        starts_comment = token == _COMMENT and previous.isspace()
         if inner == _ESCAPE or _CLOSED_BY.get(inner) == token:
             open_constructs.pop()
         elif inner in ("'", _COMMENT):
             pass
         elif token in (_ESCAPE, "$(", "`"):
             open_constructs.append(token[-1])
-        elif inner != '"' and (token in ("'", '"', "(") or (token == _COMMENT and previous.isspace())):
+        elif inner != '"' and (token in ("'", '"', "(") or starts_comment):
             open_constructs.append(token)
         elif (
             inner != '"' and token == _HERE_DOCUMENT and open_constructs[-2:] != ["(", "("]

@@ -72,11 +72,12 @@ def _is_marked(row: ProcessRow, cluster_id: str, node_id: str, task_id: str) -> 
 
 
 def _pid_and_ancestors(pid: int, table: ProcessTable) -> set[int]:
-    line = {pid}
-    while (row := table.get(pid)) is not None and row.parent not in line:
-        pid = row.parent
-        line.add(pid)
-    return line
+    pids = {pid}
+    row = table.get(pid)
+    while row is not None and row.parent not in pids:
+        pids.add(row.parent)
+        row = table.get(row.parent)
+    return pids
 
 
 def kill_marked_blocking(

@@ -89,7 +89,9 @@ class VolumeClaims:
     """The claims of one node. `directory` is the node's directory."""
 
     def __init__(self, directory: Path, node: NodeEntry, cluster_id: str) -> None:
-        self._directory, self._node, self._cluster_id = directory, node, cluster_id
+        self._directory = directory
+        self._node = node
+        self._cluster_id = cluster_id
         self._held: dict[str, IO[bytes]] = {}  # the locked files, keyed by task ID
 
     def try_claim(self, task: Task, volumes: Sequence[WritableVolume]) -> ClaimConflict | None:
@@ -110,7 +112,8 @@ class VolumeClaims:
         return self._directory / CLAIMS_NAME / f"{task.service_name}@{task.id}"
 
     def _publish(self, task: Task, volumes: Sequence[WritableVolume]) -> None:
-        node, path = self._node, self._path(task)
+        node = self._node
+        path = self._path(task)
         keys = tuple(volume.key for volume in volumes)
         claim = VolumeClaim(
             task.id, task.name_on(node.name), _slot_key(task), task.spec_version, node.id, node.name, keys
@@ -127,8 +130,10 @@ class VolumeClaims:
         if task.data_owner is DataOwner.ANYONE or not private_volumes:
             return None
         for claim, is_locked in _read_claim_files(self._directory.parent, task.service_name):
-            volume = next((one for one in private_volumes if one.key in claim.volumes), None)
-            if volume and _must_wait_for_claim(claim, task) and (is_locked or not self._end_leftovers(claim)):
+            volume = next((volume for volume in private_volumes if volume.key in claim.volumes), None)
+            if volume is None or not _must_wait_for_claim(claim, task):
+                continue
+            if is_locked or not self._end_leftovers(claim):
                 return ClaimConflict(claim, volume)
         return None
 

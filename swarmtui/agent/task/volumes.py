@@ -39,7 +39,10 @@ def used_volumes(container: ContainerSpec, existing: Collection[str]) -> set[str
 
 
 def _volumes_by_variable(own_names: Iterable[str], existing: Iterable[str]) -> dict[str, list[str]]:
-    """Return the volumes that each variable may stand for. `pg-data` and `pg_data` share one, so a task's own win."""
+    """Return the volumes that each variable may stand for.
+
+    Names such as `pg-data` and `pg_data` share a variable. The task's own volumes then take precedence.
+    """
 
     def group(names: Iterable[str]) -> dict[str, list[str]]:
         groups: dict[str, list[str]] = {}
