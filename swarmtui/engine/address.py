@@ -44,9 +44,12 @@ def find_engine(environment: Mapping[str, str], exists: Callable[[str], bool] = 
     context = environment.get("DOCKER_CONTEXT") or read_docker_config(environment).get("currentContext")
     if context and context != "default":
         return _parse_host(_host_of_context(str(context), environment), f"the docker context {context}")
-    podman = _podman_sockets(environment)
-    found = next(filter(exists, [DOCKER_SOCKET, *podman]), None)
-    return f"unix://{found or (podman[0] if _has_only_podman(environment) else DOCKER_SOCKET)}"
+    podman_sockets = _podman_sockets(environment)
+    for path in (DOCKER_SOCKET, *podman_sockets):
+        if exists(path):
+            return f"unix://{path}"
+    default_path = podman_sockets[0] if _has_only_podman(environment) else DOCKER_SOCKET
+    return f"unix://{default_path}"
 
 
 def is_selected_engine(address: str, environment: Mapping[str, str]) -> bool:
@@ -65,12 +68,14 @@ def docker_host(address: str) -> str:
 
 def unreachable_text(address: str, reason: object) -> str:
     """Return a message that the engine is unreachable, with advice on how to start it."""
-    advice = "start it"
     if address.endswith((PODMAN_MACHINE_SOCKET, PODMAN_MACHINE_LINK)):
-        advice += " with: podman machine start"
+        advice = "start it with: podman machine start"
+    elif address == f"unix:///run/{PODMAN_SOCKET}":
+        advice = "start it with: systemctl enable --now podman.socket"
     elif address.endswith(PODMAN_SOCKET):
-        scope = "" if address == f"unix:///run/{PODMAN_SOCKET}" else " --user"
-        advice += f" with: systemctl{scope} enable --now podman.socket"
+        advice = "start it with: systemctl --user enable --now podman.socket"
+    else:
+        advice = "start it"
     return f"the container engine is unreachable ({reason}); {advice}"
 
 
@@ -128,7 +133,7 @@ def _parse_host(host: str, source: str) -> str:
                 raise NoEngine(f"{problem}; use that address only for Docker clients")
             return f"unix://{parts.path}"
         if parts.scheme in ("tcp", "http") and _is_loopback(parts.hostname or ""):
-            return f"http://{parts.netloc if parts.port else f'{parts.netloc}:2375'}"
+            return f"http://{parts.netloc}" if parts.port else f"http://{parts.netloc}:2375"
     raise NoEngine(
         f"{source} points to {host}, but only a local engine is supported; use unix:///PATH or tcp://127.0.0.1:PORT"
     )

@@ -11,7 +11,10 @@ from swarmtui.objects.states import MountType
 
 
 def has_anonymous_volume(spec: ContainerSpec, image: Mapping[str, Any] | None, is_path: Callable[[str], bool]) -> bool:
-    """Whether a container gets one at the path that `is_path` accepts. A missing image may have one at any path."""
+    """Whether a container gets an anonymous volume at the path that `is_path` accepts.
+
+    A missing image is assumed to declare one at every path.
+    """
     for mount in spec.mounts:
         if is_path(normalize_target(mount.target)):
             return mount.type is MountType.VOLUME and not mount.source

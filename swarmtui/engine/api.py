@@ -80,8 +80,9 @@ class Engine:
 
     async def image(self, name: str, platform: str = "") -> Json | None:
         """Inspect an image, or return None if it is missing. Newer engines describe the variant for `platform`."""
-        if (wanted := parse_platform(platform)) and await self.use_version(IMAGE_PLATFORM_MINOR):
-            return await self._http.get_or_none(f"/images/{name}/json", {"platform": json.dumps(wanted)})
+        oci_platform = parse_platform(platform)
+        if oci_platform and await self.use_version(IMAGE_PLATFORM_MINOR):
+            return await self._http.get_or_none(f"/images/{name}/json", {"platform": json.dumps(oci_platform)})
         return await self._http.get_or_none(f"/images/{name}/json")
 
     async def pull(self, name: str, login: str, platform: str = "") -> AsyncIterator[Json]:
@@ -131,7 +132,8 @@ class Engine:
     async def create(self, name: str, config: Mapping[str, Any], platform: str = "") -> str:
         """Create a container and return its ID. Create its volumes first, because Podman would drop their options."""
         for mount in config.get("HostConfig", {}).get("Mounts", ()):
-            if (options := mount.get("VolumeOptions")) and mount["Source"]:
+            options = mount.get("VolumeOptions")
+            if options and mount["Source"]:
                 await self.create_volume(mount["Source"], options)
         query = {"name": name, **_platform_query(platform)}
         return str((await self._http.request("POST", "/containers/create", query, config))["Id"])
@@ -151,6 +153,7 @@ class Engine:
         await response.aclose()
 
     async def link_target(self, id: str, path: str) -> str:
+        """Return the target of a symbolic link in the container, or "" if the path is not one."""
         async with self._http.open_response("HEAD", f"/containers/{id}/archive", {"path": path}) as response:
             return read_link_target(response)
 
@@ -228,7 +231,8 @@ class Engine:
     async def signals(self, id: str, since: str | None = None) -> Signals:
         """Subscribe to a container's signals, from the time `since` or else from now. The caller must close them."""
         query = {"filters": json.dumps({"container": [id], "event": ["kill", "die"]})}
-        query |= {} if since is None else {"since": _unix_time(since)}
+        if since is not None:
+            query["since"] = _unix_time(since)
         return Signals(await self._http.send("GET", "/events", query))
 
     async def wait_for_oom_event(self, id: str, started_at: str) -> bool:
@@ -313,8 +317,13 @@ class Engine:
 
     async def volume_sizes(self) -> dict[str, int]:
         """Return the size in bytes of every volume that the engine can measure, by name."""
-        found = (await self._http.request("GET", "/system/df")).get("Volumes") or ()
-        return {one["Name"]: size for one in found if (size := (one.get("UsageData") or {}).get("Size", -1)) >= 0}
+        disk_usage = await self._http.request("GET", "/system/df")
+        sizes = {}
+        for volume in disk_usage.get("Volumes") or ():
+            size = (volume.get("UsageData") or {}).get("Size", -1)
+            if size >= 0:
+                sizes[volume["Name"]] = size
+        return sizes
 
     async def remove_volume(self, name: str) -> None:
         """Remove a volume. The engine refuses this while a container uses it."""
@@ -323,6 +332,7 @@ class Engine:
     # ------------------------------------------------------------------------------------------------------- networks
 
     async def networks(self, labels: Mapping[str, str]) -> list[str]:
+        """Return the IDs of the networks with these labels."""
         return [str(network["Id"]) for network in await self.list_networks(labels)]
 
     async def list_networks(self, labels: Mapping[str, str]) -> list[Json]:
@@ -338,8 +348,10 @@ class Engine:
 
     async def connect_network(self, name: str, container: str, endpoint: Mapping[str, Any]) -> None:
         request_body = {"Container": container, "EndpointConfig": endpoint}
-        # Only this request gets the newer version, in which `create` no longer has the container's `MacAddress`.
-        minor = CONNECT_MAC_MINOR if "MacAddress" in endpoint and await self.can_connect_with_mac() else 0
+        minor = 0
+        if "MacAddress" in endpoint and await self.can_connect_with_mac():
+            # Only this request gets the newer version, in which `create` no longer has the container's `MacAddress`.
+            minor = CONNECT_MAC_MINOR
         response = await self._http.send("POST", f"/networks/{name}/connect", None, request_body, minor=minor)
         await response.aclose()
 
@@ -380,7 +392,8 @@ class Engine:
 
     async def attach_exec(self, id: str) -> Attachment:
         """Start an exec instance and connect to its streams. Closing the result ends the instance's input."""
-        headers, body = {"Connection": "Upgrade", "Upgrade": "tcp"}, {"Detach": False, "Tty": False}
+        headers = {"Connection": "Upgrade", "Upgrade": "tcp"}
+        body = {"Detach": False, "Tty": False}
         return Attachment(await self._http.send("POST", f"/exec/{id}/start", None, body, headers=headers), False)
 
     async def exec_exit_code(self, id: str) -> int | None:
@@ -400,7 +413,8 @@ def _spins_on_wait(version: Json) -> bool:
 
 def _unix_time(time: str) -> str:
     """Convert a time from a container's `State` to the format of the `since` parameter."""
-    return f"{max(0.0, datetime.fromisoformat(time).timestamp()) if time else 0.0:.6f}"
+    seconds = max(0.0, datetime.fromisoformat(time).timestamp()) if time else 0.0
+    return f"{seconds:.6f}"
 
 
 def _platform_query(platform: str) -> dict[str, str]:

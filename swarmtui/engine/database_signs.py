@@ -1,6 +1,6 @@
 """The evidence that a volume or directory holds a database. Without it, a second writer gets only a warning.
 
-The data's own name is no evidence either way: `cache:/data` is Redis.
+The name of a volume or directory proves nothing: a volume called `cache` at `/data` may belong to Redis.
 """
 
 from __future__ import annotations
@@ -57,9 +57,10 @@ def find_database_sign(points: Iterable[MountPoint], directory: Path | None) -> 
             return f"the image declares {target} as a VOLUME"
         if _matches(target, DATA_DIRECTORIES):
             return f"it is mounted at {target}"
-    if directory is not None and (name := next(_database_files(directory), "")):
-        return f"it has the file {name}"
-    return ""
+    if directory is None:
+        return ""
+    file_name = next(_database_files(directory), "")
+    return f"it has the file {file_name}" if file_name else ""
 
 
 def is_database_file(name: str) -> bool:

@@ -27,13 +27,35 @@ RETRY_S = 0.05
 REPORTED_MAX = 10_000  # connections, between two lines of input
 
 # From linux/if_tun.h, sockios.h, rtnetlink.h, if_link.h and asm/socket.h
-TUNSETIFF, IFF_TUN, IFF_NO_PI, IFF_UP, SIOCGIFMTU, SO_BINDTODEVICE = 0x400454CA, 0x1, 0x1000, 0x1, 0x8921, 25
-AF_NETLINK, NLMSG_ERROR, RTM_SETLINK, RTM_NEWROUTE, RTM_GETROUTE = 16, 2, 19, 24, 26
-NLM_F_REQUEST, NLM_F_ACK, NLM_F_CREATE = 0x1, 0x4, 0x400
-RTA_DST, RTA_OIF, RTA_PREFSRC, RT_TABLE_MAIN, RTPROT_STATIC, RT_SCOPE_LINK, RTN_UNICAST = 1, 4, 7, 254, 4, 253, 1
-IFLA_MTU, IFLA_TXQLEN = 4, 13
-HEADER, ROUTE, LINK = struct.Struct("IHHII"), struct.Struct("8BI"), struct.Struct("BxHiII")
-TCP_HEADER, TCP_SYN = struct.Struct("!HH8xBB"), 0x2  # the ports, the header's length and the flags
+TUNSETIFF = 0x400454CA
+IFF_TUN = 0x1
+IFF_NO_PI = 0x1000
+IFF_UP = 0x1
+SIOCGIFMTU = 0x8921
+SO_BINDTODEVICE = 25
+AF_NETLINK = 16
+NLMSG_ERROR = 2
+RTM_SETLINK = 19
+RTM_NEWROUTE = 24
+RTM_GETROUTE = 26
+NLM_F_REQUEST = 0x1
+NLM_F_ACK = 0x4
+NLM_F_CREATE = 0x400
+RTA_DST = 1
+RTA_OIF = 4
+RTA_PREFSRC = 7
+RT_TABLE_MAIN = 254
+RTPROT_STATIC = 4
+RT_SCOPE_LINK = 253
+RTN_UNICAST = 1
+IFLA_MTU = 4
+IFLA_TXQLEN = 13
+
+HEADER = struct.Struct("IHHII")
+ROUTE = struct.Struct("8BI")
+LINK = struct.Struct("BxHiII")
+TCP_HEADER = struct.Struct("!HH8xBB")  # the ports, the header's length and the flags
+TCP_SYN = 0x2
 
 
 def _attribute(kind: int, value: bytes | int) -> bytes:
@@ -46,8 +68,10 @@ def _ask_kernel(kind: int, flags: int, body: bytes) -> bytes:
     with socket.socket(AF_NETLINK, socket.SOCK_RAW) as netlink:
         netlink.send(HEADER.pack(HEADER.size + len(body), kind, NLM_F_REQUEST | flags, 1, 0) + body)
         answer = netlink.recv(65536)
-    if HEADER.unpack_from(answer)[1] == NLMSG_ERROR and (error := -struct.unpack_from("i", answer, HEADER.size)[0]):
-        raise OSError(error, os.strerror(error))
+    if HEADER.unpack_from(answer)[1] == NLMSG_ERROR:
+        error = -struct.unpack_from("i", answer, HEADER.size)[0]
+        if error:  # 0 is an acknowledgement
+            raise OSError(error, os.strerror(error))
     return answer[HEADER.size :]
 
 
@@ -58,16 +82,23 @@ def _route_to(family: int, peer: bytes) -> bytes:
 
 def _find_route(family: int, peer: bytes) -> tuple[int, bytes]:
     """Return the device and the source address of the packets to this peer."""
-    rest, attributes = _ask_kernel(RTM_GETROUTE, 0, _route_to(family, peer))[ROUTE.size :], {}
+    rest = _ask_kernel(RTM_GETROUTE, 0, _route_to(family, peer))[ROUTE.size :]
+    attributes = {}
     while rest:
         length, kind = struct.unpack_from("HH", rest)
-        attributes[kind], rest = rest[4:length], rest[(length + 3) & ~3 :]
+        attributes[kind] = rest[4:length]
+        rest = rest[(length + 3) & ~3 :]
     return struct.unpack("I", attributes[RTA_OIF])[0], attributes[RTA_PREFSRC]
 
 
 def _tcp_ports(packet: bytes) -> tuple[int, int] | None:
     """Return the source and destination port of an IPv4 or IPv6 packet, or None unless it has TCP data or a SYN."""
-    protocol, start = (packet[9], 4 * (packet[0] & 0xF)) if packet[0] >> 4 == 4 else (packet[6], 40)
+    if packet[0] >> 4 == 4:  # IPv4
+        protocol = packet[9]
+        start = 4 * (packet[0] & 0xF)
+    else:
+        protocol = packet[6]
+        start = 40
     if protocol != socket.IPPROTO_TCP or len(packet) < start + TCP_HEADER.size:
         return None
     source, destination, offset, flags = TCP_HEADER.unpack_from(packet, start)
@@ -80,7 +111,8 @@ class PacketQueue:
 
     def __init__(self, address: str) -> None:
         family = socket.AF_INET6 if ":" in address else socket.AF_INET
-        self.address, self.packed = address, socket.inet_pton(family, address)
+        self.address = address
+        self.packed = socket.inet_pton(family, address)
         self.delay_s = self.jitter_s = 0.0
         self.queue: deque[tuple[float, bytes]] = deque()
         self.reported: set[tuple[int, int]] = set()
@@ -137,7 +169,9 @@ def _set_delays(peers: dict[str, PacketQueue], delays: dict[str, list[float]]) -
         peers.pop(address).close()
     for address, (delay_s, jitter_s) in delays.items():
         peer = peers[address] = peers.get(address) or PacketQueue(address)
-        peer.delay_s, peer.jitter_s, peer.reported = delay_s, jitter_s, set()
+        peer.delay_s = delay_s
+        peer.jitter_s = jitter_s
+        peer.reported = set()
 
 
 def main() -> None:

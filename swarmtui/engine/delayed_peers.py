@@ -73,7 +73,9 @@ async def open_delay_helper(
 ) -> AsyncIterator[DelayHelper]:
     """Run a helper for this container. Raises EngineAway or EngineRefused."""
     # A strict reverse path filter would drop the peers' packets, and Docker turns IPv6 off for new devices.
-    sysctls = {"net.ipv4.conf.all.rp_filter": "2"} | ({"net.ipv6.conf.default.disable_ipv6": "0"} if has_ipv6 else {})
+    sysctls = {"net.ipv4.conf.all.rp_filter": "2"}
+    if has_ipv6:
+        sysctls["net.ipv6.conf.default.disable_ipv6"] = "0"
     config = {
         "Image": DELAY_IMAGE,
         "Entrypoint": ["python3", "-I", "-S", "-c", PROGRAM.read_text()],

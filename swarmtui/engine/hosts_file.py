@@ -20,7 +20,8 @@ import trio
 
 from swarmtui.platforms.selinux import label_for_containers
 
-BRIDGE_NAME, NAMES_NAME = "bridge", "process-names"
+BRIDGE_NAME = "bridge"
+NAMES_NAME = "process-names"
 HOST_TIMEOUT_S = 2.0  # how long a container's start waits for the host to listen on a new bridge
 HOST_POLL_INTERVAL_S = 0.02
 UPDATE_INTERVAL_S = 0.5
@@ -52,7 +53,7 @@ async def wait_for_bridge_listener(directory: Path, gateway: str, stack: str) ->
     A container may connect to a process as soon as it starts, so the forwarding must be ready first.
     """
     with trio.move_on_after(HOST_TIMEOUT_S), contextlib.suppress(OSError):
-        while not _is_forwarding_ready(_read_names_file(directory, stack), gateway):  # noqa: ASYNC110  (another process's)
+        while not _is_forwarding_ready(_read_names_file(directory, stack), gateway):  # noqa: ASYNC110  (polls a file)
             await trio.sleep(HOST_POLL_INTERVAL_S)
 
 
@@ -82,19 +83,24 @@ class HostsFile:
     def __init__(
         self, path: Path, directory: Path, gateway: str, stack: str = "", links: Sequence[str] = (), own_name: str = ""
     ) -> None:
-        self._gateway, self.own_name = gateway, own_name
+        self._gateway = gateway
+        self.own_name = own_name
         self._own_lines: list[bytes] = []
         self._links = [link.encode().split(b":", 1) for link in links]
-        self.path, self._directory, self._stack = path, directory, stack
+        self.path = path
+        self._directory = directory
+        self._stack = stack
         self._written: list[bytes] = []
 
     def make(self, extra_hosts: Sequence[str] = ()) -> None:
         """Create the file, including `extra_hosts` ("NAME:ADDRESS"), which the engine will not add. Raises OSError."""
-        extra = "".join(
-            f"{self._gateway if address == 'host-gateway' else address}\t{name}\n"
-            for name, _, address in (entry.partition(":") for entry in extra_hosts)
-        )
-        self.path.write_bytes(_DEFAULT_ENTRIES + extra.encode())
+        extra_lines = []
+        for entry in extra_hosts:
+            name, _, address = entry.partition(":")
+            if address == "host-gateway":
+                address = self._gateway
+            extra_lines.append(f"{address}\t{name}\n")
+        self.path.write_bytes(_DEFAULT_ENTRIES + "".join(extra_lines).encode())
         self.path.chmod(0o644)  # the container may run as any user
         label_for_containers(self.path)
         self.update()

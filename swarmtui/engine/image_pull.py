@@ -15,7 +15,8 @@ class PullProgress:
         self._layers: dict[str, tuple[int, int]] = {}  # downloaded and total bytes, keyed by layer ID
 
     def add(self, report: dict[str, Any]) -> None:
-        layer, detail = str(report.get("id", "")), report.get("progressDetail") or {}
+        layer = str(report.get("id", ""))
+        detail = report.get("progressDetail") or {}
         if report.get("status") == "Downloading" and detail.get("total"):
             self._layers[layer] = int(detail.get("current", 0)), int(detail["total"])
         elif report.get("status") in ("Download complete", "Pull complete") and layer in self._layers:
@@ -28,7 +29,8 @@ class PullProgress:
 
     @property
     def detail(self) -> str:
-        downloaded, total = (
-            (sum(sizes) for sizes in zip(*self._layers.values(), strict=True)) if self._layers else (0, 0)
-        )
-        return self._image + (f": {downloaded / 1e6:.0f} of {total / 1e6:.0f} MB" if total else "")
+        downloaded = sum(downloaded for downloaded, _ in self._layers.values())
+        total = sum(total for _, total in self._layers.values())
+        if not total:
+            return self._image
+        return f"{self._image}: {downloaded / 1e6:.0f} of {total / 1e6:.0f} MB"

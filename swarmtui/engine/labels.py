@@ -17,17 +17,24 @@ if TYPE_CHECKING:
     from swarmtui.objects.networks import NetworkSpec
     from swarmtui.objects.records import Task
 
-CLUSTER, NODE, RUN, TASK = "swarmtui.cluster", "swarmtui.node", "swarmtui.run", "swarmtui.task"
+CLUSTER = "swarmtui.cluster"
+NODE = "swarmtui.node"
+RUN = "swarmtui.run"
+TASK = "swarmtui.task"
 STACK = "swarmtui.stack"  # on a network: the stack that owns it
 SLOT = "swarmtui.slot"  # on a container that the next task of its slot may reuse
 SERVICE = "swarmtui.service"  # the service's name
 # On a container: its project's name and directory, and whether `swarmtui.start` runs it. See `one_writer`.
-PROJECT, DIRECTORY, TEMPORARY = "swarmtui.project", "swarmtui.directory", "swarmtui.temporary"
+PROJECT = "swarmtui.project"
+DIRECTORY = "swarmtui.directory"
+TEMPORARY = "swarmtui.temporary"
 
-COMPOSE_PROJECT, COMPOSE_DIRECTORY = "com.docker.compose.project", "com.docker.compose.project.working_dir"
+COMPOSE_PROJECT = "com.docker.compose.project"
+COMPOSE_DIRECTORY = "com.docker.compose.project.working_dir"
 COMPOSE_ONE_OFF = "com.docker.compose.oneoff"  # "True" on a container of `docker compose run`
 # These labels hold the volume's or network's key in the Compose file.
-COMPOSE_VOLUME, COMPOSE_NETWORK = "com.docker.compose.volume", "com.docker.compose.network"
+COMPOSE_VOLUME = "com.docker.compose.volume"
+COMPOSE_NETWORK = "com.docker.compose.network"
 # A container has one of these labels if Docker Compose or podman-compose created it.
 COMPOSE_HASHES = frozenset({"com.docker.compose.config-hash", "io.podman.compose.config-hash"})
 
@@ -121,7 +128,7 @@ class SlotVolume(NamedTuple):
 
 
 def parse_slot_volume(name: str, manifest: Manifest) -> SlotVolume | None:
-    """Return whose anonymous volume has this name or key, or None if it is not that of an anonymous volume."""
+    """Parse the name or key of a slot's anonymous volume. Return None for any other volume."""
     # After the key come the service's ID and the token of `up -V`.
     pattern = r"((.+?)\.(?:\d+|[a-z0-9]{8})\.[0-9a-f]{8})(?:\.[a-z0-9]{8}){0,2}"
     match = re.fullmatch(pattern, name.removeprefix(name_with_id("", manifest)))

@@ -22,7 +22,8 @@ async def remove_node_containers(
     directory: Path, cluster_id: str, node_id: str, report: Callable[[str], object]
 ) -> bool:
     """Remove a stopped node's containers. Return True if the node has used an engine and no container remains."""
-    address, labels = read_text_or_empty(directory / ENGINE_NAME), {CLUSTER: cluster_id, NODE: node_id}
+    address = read_text_or_empty(directory / ENGINE_NAME)
+    labels = {CLUSTER: cluster_id, NODE: node_id}
     return bool(address) and await _remove(directory.parents[1], address, labels, report, with_networks=False)
 
 
@@ -32,12 +33,9 @@ async def remove_all_containers(nodes: Iterable[Path], cluster_id: str, report: 
     for address in sorted({read_text_or_empty(file) for file in files} - {""}):
         cluster = files[0].parents[2]
         keep_stopped = keeps_stopped_containers(cluster)
-        if (
-            await _remove(
-                cluster, address, {CLUSTER: cluster_id}, report, with_networks=True, keep_stopped=keep_stopped
-            )
-            and not keep_stopped
-        ):
+        labels = {CLUSTER: cluster_id}
+        is_removed = await _remove(cluster, address, labels, report, with_networks=True, keep_stopped=keep_stopped)
+        if is_removed and not keep_stopped:
             for file in files:
                 if read_text_or_empty(file) == address:
                     file.unlink(missing_ok=True)
@@ -47,12 +45,13 @@ async def remove_exited_containers(directory: Path, cluster_id: str, service: st
     """Remove one service's exited containers during a shutdown. `remove_all_containers` retries any failures."""
     from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 
-    for address in () if keeps_stopped_containers(directory) else node_engines(directory):
+    if keeps_stopped_containers(directory):
+        return
+    labels = {CLUSTER: cluster_id, SERVICE: service}
+    for address in node_engines(directory):
         with suppress(EngineAway, EngineRefused):
             async with aclosing(Engine(address)) as engine:
-                for container in await engine.list_containers(
-                    {CLUSTER: cluster_id, SERVICE: service}, status=["exited"]
-                ):
+                for container in await engine.list_containers(labels, status=["exited"]):
                     if container["Labels"].get(NODE):  # `swarmtui run` removes its own containers, with their volumes
                         await engine.remove(container["Id"])
 
@@ -67,7 +66,6 @@ async def _remove(
     keep_stopped: bool = False,
 ) -> bool:
     """Remove the containers with these labels and report the result. Return False if some may remain."""
-    left = f"containers may be left at {address} (removal is retried at the next start)"
     # Imported here so that commands load no HTTP client unless the cluster had containers.
     from swarmtui.engine.adopted_volumes import adopt_volumes
     from swarmtui.engine.api import Engine, EngineAway, EngineRefused
@@ -78,8 +76,10 @@ async def _remove(
             await adopt_volumes(engine, cluster, labels)
         count = await remove_containers(address, labels, with_networks=with_networks, keep_stopped=keep_stopped)
     except (EngineAway, EngineRefused, OSError) as error:
-        report(f"{left}: {error}")
+        report(f"containers may be left at {address} (removal is retried at the next start): {error}")
         return False
-    if count:
-        report(f"removed {count} container{'' if count == 1 else 's'} left by earlier tasks")
+    if count == 1:
+        report("removed 1 container left by earlier tasks")
+    elif count:
+        report(f"removed {count} containers left by earlier tasks")
     return True

@@ -59,11 +59,9 @@ async def find_volume(engine: Engine, mount: Mount, manifest: Manifest) -> Named
     if manifest.compose_project:
         name = compose_name(mount.source, manifest)
         owner = await volume_owner(engine, name, manifest)
-        if (
-            owner is Owner.THIS_CLUSTER
-            or (owner is Owner.COMPOSE and manifest.uses_compose_volumes)
-            or (owner is None and manifest.uses_compose_names and not manifest.is_linked_worktree)
-        ):
+        may_adopt = owner is Owner.COMPOSE and manifest.uses_compose_volumes
+        may_create = owner is None and manifest.uses_compose_names and not manifest.is_linked_worktree
+        if owner is Owner.THIS_CLUSTER or may_adopt or may_create:
             return NamedVolume(name, owner)
     return NamedVolume(unique_name, None)
 

@@ -51,9 +51,8 @@ async def find_network(
     if (network := await find_by_name(engine, spec, manifest, stack)) is None:
         return None
     labels = network.get("Labels") or {}
-    if network_labels(manifest.id, stack).items() <= labels.items() and labels.get(DEFINITION, "") != _settings_digest(
-        spec
-    ):
+    is_ours = network_labels(manifest.id, stack).items() <= labels.items()
+    if is_ours and labels.get(DEFINITION, "") != _settings_digest(spec):
         command = f"stack rm {stack}" if stack else "down"
         raise EngineRefused(
             409, f"cannot change the settings of the existing network {spec.key}; first run: swarmtui {command}"
@@ -182,4 +181,7 @@ def _network_settings(spec: NetworkSpec) -> dict[str, Any]:
         "EnableIPv6": spec.enable_ipv6,
         "IPAM": without_empty_values(ipam),
     }
-    return without_empty_values(settings) | ({} if spec.enable_ipv4 else {"EnableIPv4": False})
+    settings = without_empty_values(settings)
+    if not spec.enable_ipv4:
+        settings["EnableIPv4"] = False
+    return settings

@@ -85,11 +85,8 @@ def judge_use(use: DataUse) -> WriterVerdict:
     if not use.is_running:
         # Nothing can keep `docker compose up` from starting its stopped container beside ours.
         is_same_project_in_compose = use.relation is Relation.SAME_PROJECT and use.run.runner is Runner.COMPOSE
-        return (
-            WriterVerdict.WARN
-            if is_same_project_in_compose and use.database_sign and not use.is_one_off
-            else WriterVerdict.SHARE
-        )
+        is_risky = is_same_project_in_compose and bool(use.database_sign) and not use.is_one_off
+        return WriterVerdict.WARN if is_risky else WriterVerdict.SHARE
     if not use.database_sign:
         return WriterVerdict.WARN
     # A container that `docker run` started on Compose's volume is probably the same database, run by hand.
@@ -127,8 +124,9 @@ def _warning_text(use: DataUse) -> str:
 
 def _describe_user(use: DataUse) -> str:
     owner = {Runner.CLUSTER: "the cluster", Runner.TEMPORARY_CLUSTER: "a temporary cluster"}.get(use.run.runner)
-    where = f" of {owner} in {use.run.directory}" if owner and use.run.directory else ""
-    return f"container {use.container}{where}"
+    if owner and use.run.directory:
+        return f"container {use.container} of {owner} in {use.run.directory}"
+    return f"container {use.container}"
 
 
 def _how_to_stop(use: DataUse) -> str:

@@ -24,12 +24,12 @@ def pin_repository(manifest: Manifest) -> str:
 
 def needed_tags(services: Iterable[Service]) -> dict[str, str]:
     """Return the image ID that each tag must have, for the current and the previous spec of every service."""
-    return {
-        f"{_tag_prefix(service.name)}{_digits(image_id)[:ID_LENGTH]}": image_id
-        for service in services
-        for spec, image_id in ((service.spec, service.image_id), (service.previous_spec, service.previous_image_id))
-        if image_id and spec is not None and _can_move(spec.task_template.container_spec.image, image_id)
-    }
+    tags = {}
+    for service in services:
+        for spec, image_id in ((service.spec, service.image_id), (service.previous_spec, service.previous_image_id)):
+            if image_id and spec is not None and _can_move(spec.task_template.container_spec.image, image_id):
+                tags[f"{_tag_prefix(service.name)}{_digits(image_id)[:ID_LENGTH]}"] = image_id
+    return tags
 
 
 def is_tag_of(tag: str, service: str) -> bool:

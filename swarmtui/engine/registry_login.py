@@ -33,20 +33,23 @@ def read_registry_login(image: str, environment: Mapping[str, str]) -> Login:
     """Return the credentials for this image's registry. Blocks while a credential helper runs."""
     server = image_registry(image)
     config = read_docker_config(environment)
-    helpers, logins = config.get("credHelpers"), config.get("auths")
+    helpers = config.get("credHelpers")
+    logins = config.get("auths")
     helper = (helpers.get(server) if isinstance(helpers, dict) else None) or config.get("credsStore")
-    try:
-        credentials, problem = _run_helper(str(helper), server, environment) if helper else None, ""
-    except _HelperFailed as error:
-        credentials, problem = None, f"docker-credential-{helper} failed: {error}"
+    credentials = None
+    problem = ""
+    if helper:
+        try:
+            credentials = _run_helper(str(helper), server, environment)
+        except _HelperFailed as error:
+            problem = f"docker-credential-{helper} failed: {error}"
     if credentials is None and isinstance(logins, dict):
         by_host = {key.split("://")[-1].partition("/")[0]: entry for key, entry in logins.items()}  # some keys are URLs
         credentials = _read_login(logins.get(server, by_host.get(server)))
     if credentials is None:
         return Login("", problem)
-    return Login(
-        base64.urlsafe_b64encode(json.dumps({**credentials, "serveraddress": server}).encode()).decode(), problem
-    )
+    header_json = json.dumps({**credentials, "serveraddress": server})
+    return Login(base64.urlsafe_b64encode(header_json.encode()).decode(), problem)
 
 
 def image_registry(image: str) -> str:
@@ -80,7 +83,8 @@ def _run_helper(helper: str, server: str, environment: Mapping[str, str]) -> dic
             check=True,
         )
         data = json.loads(completed.stdout)
-        name, secret = str(data["Username"]), str(data["Secret"])
+        name = str(data["Username"])
+        secret = str(data["Secret"])
     except subprocess.CalledProcessError as error:
         message = " ".join((error.stdout or error.stderr).decode(errors="replace").split())
         if NO_CREDENTIALS in message:

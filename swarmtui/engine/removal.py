@@ -21,7 +21,8 @@ async def remove_containers(
     """Remove the matching containers and return their count. Try all of them before raising any error."""
     if not labels.get(CLUSTER):
         raise ValueError("the cluster label is required")
-    engine, errors = Engine(address), list[Exception]()
+    engine = Engine(address)
+    errors: list[Exception] = []
 
     async def remove(remove_by_id: Callable[[str], Awaitable[None]], id: str) -> None:
         try:
@@ -39,7 +40,9 @@ async def remove_containers(
         async with trio.open_nursery() as nursery:
             for id in container_ids:
                 nursery.start_soon(remove, remove_container, id)
-        networks = await engine.networks(labels) if with_networks else []
+        networks = []
+        if with_networks:
+            networks = await engine.networks(labels)
         async with trio.open_nursery() as nursery:
             for id in networks:
                 nursery.start_soon(remove, engine.remove_network, id)

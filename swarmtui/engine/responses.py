@@ -73,7 +73,8 @@ def describe_error(error: Exception) -> str:
 def read_link_target(response: httpcore.Response) -> str:
     """Return where the path of an archive request leads, or "" if it is no symbolic link."""
     stat_headers = (value for name, value in response.headers if name.lower() == b"x-docker-container-path-stat")
-    return str(parse_json_object(base64.urlsafe_b64decode(next(stat_headers, b""))).get("linkTarget") or "")
+    path_stat = parse_json_object(base64.urlsafe_b64decode(next(stat_headers, b"")))
+    return str(path_stat.get("linkTarget") or "")
 
 
 async def read_chunks(response: httpcore.Response) -> AsyncIterator[bytes]:
@@ -113,16 +114,22 @@ async def read_lines(response: httpcore.Response) -> AsyncGenerator[bytes, None]
 
 async def demultiplex(chunks: AsyncIterator[bytes]) -> AsyncGenerator[tuple[int, bytes], None]:
     """Split multiplexed output into (stream, bytes) pairs, yielding data without waiting for the end of its frame."""
-    head, stream, remaining_bytes = b"", 0, 0
+    head = b""
+    stream = 0
+    remaining_bytes = 0
     async for chunk in chunks:
         while chunk:
             if not remaining_bytes:
                 missing = STREAM_HEAD_BYTES - len(head)
-                head, chunk = head + chunk[:missing], chunk[missing:]
+                head += chunk[:missing]
+                chunk = chunk[missing:]
                 if len(head) == STREAM_HEAD_BYTES:
-                    stream, remaining_bytes, head = head[0], int.from_bytes(head[4:], "big"), b""
+                    stream = head[0]
+                    remaining_bytes = int.from_bytes(head[4:], "big")
+                    head = b""
                 continue
-            data, chunk = chunk[:remaining_bytes], chunk[remaining_bytes:]
+            data = chunk[:remaining_bytes]
+            chunk = chunk[remaining_bytes:]
             remaining_bytes -= len(data)
             yield stream, data
 
@@ -136,7 +143,7 @@ def parse_json_object(line: bytes) -> Json:
 
 
 class Signals:
-    """The `kill` and `die` events of one container. They wait in the connection, so they outlast the engine."""
+    """The `kill` and `die` events of one container. The connection buffers them, even after the engine has exited."""
 
     def __init__(self, response: httpcore.Response) -> None:
         self._response = response

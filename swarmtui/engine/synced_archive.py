@@ -33,7 +33,7 @@ class MountPoints(Struct, frozen=True):
 
 
 async def read_mount_points(engine: Engine, container: str) -> MountPoints:
-    """Ask the engine, since a spec lacks inherited mounts and the options of existing volumes.
+    """Return the container's mounts from the engine. A spec lacks inherited mounts and existing volumes' options.
 
     Raises EngineRefused and EngineAway.
     """
@@ -41,7 +41,9 @@ async def read_mount_points(engine: Engine, container: str) -> MountPoints:
     for mount in (await engine.inspect(container))["Mounts"]:
         path = PurePosixPath(mount["Destination"])
         mounts.paths.append(path)
-        volume = (await engine.volume(mount["Name"]) if mount["Type"] == MountType.VOLUME else None) or {}
+        volume = {}
+        if mount["Type"] == MountType.VOLUME:
+            volume = await engine.volume(mount["Name"]) or {}
         if mount["Type"] == MountType.BIND or volume_bind_source(volume.get("Driver", ""), volume.get("Options") or {}):
             mounts.binds.append(path)
     return mounts
@@ -56,7 +58,12 @@ async def files_to_sync(engine: Engine, container: str, files: SyncedFiles, moun
         return {place: path for place, path in files.items() if not mounts.protects(PurePosixPath(place))}
     real_mounts = await _Links(engine, container, {}).resolve_mounts(mounts)
     links = _Links(engine, container, files)
-    return {place: path for place, path in files.items() if not real_mounts.protects(await links.resolve_parent(place))}
+    allowed_files = {}
+    for place, path in files.items():
+        real_place = await links.resolve_parent(place)
+        if not real_mounts.protects(real_place):
+            allowed_files[place] = path
+    return allowed_files
 
 
 async def paths_to_delete(engine: Engine, container: str, places: Iterable[str], mounts: MountPoints) -> list[str]:
@@ -74,18 +81,21 @@ async def paths_to_delete(engine: Engine, container: str, places: Iterable[str],
 
 
 class _Links:
-    """Follows a container's symbolic links, and those among the `arriving` files, which one copy creates and uses."""
+    """Follows a container's symbolic links, including those among the `arriving` files, which are yet to be copied."""
 
     def __init__(self, engine: Engine, container: str, arriving: SyncedFiles) -> None:
-        self._engine, self._container, self._arriving = engine, container, arriving
+        self._engine = engine
+        self._container = container
+        self._arriving = arriving
         self._resolved = {PurePosixPath("/"): PurePosixPath("/")}
 
     async def resolve_mounts(self, mounts: MountPoints) -> MountPoints:
         paths = [await self._resolve(path) for path in mounts.paths]
-        return MountPoints(paths, [await self._resolve(path) for path in mounts.binds])
+        binds = [await self._resolve(path) for path in mounts.binds]
+        return MountPoints(paths, binds)
 
     async def resolve_parent(self, place: str) -> PurePosixPath:
-        """A link at the place itself is not followed, because it is replaced or deleted."""
+        """Resolve the links above `place`. A link at the place itself is not followed: it is replaced or deleted."""
         path = PurePosixPath(place)
         return await self._resolve(path.parent) / path.name
 

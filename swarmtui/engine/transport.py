@@ -119,7 +119,9 @@ class Transport:
         minor = max(minor, self.minor)
         # Docker Desktop rejects `/version` under an old prefix without naming the oldest one that it accepts.
         prefix = "" if path == "/version" else f"/v1.{minor}"
-        url = f"{self._base}{prefix}{quote(path, safe='/:@')}" + (f"?{urlencode(query)}" if query else "")
+        url = f"{self._base}{prefix}{quote(path, safe='/:@')}"
+        if query:
+            url += f"?{urlencode(query)}"
         all_headers: list[tuple[bytes | str, bytes | str]] = [
             ("Host", "engine"),
             ("Content-Type", content_type),
@@ -141,7 +143,8 @@ class Transport:
         finally:
             await response.aclose()
         text = str(result.get("message") or f"HTTP {response.status}")
-        if response.status == 400 and (oldest := _TOO_OLD.search(text)) and int(oldest[1]) > minor:
+        oldest = _TOO_OLD.search(text) if response.status == 400 else None
+        if oldest and int(oldest[1]) > minor:
             self.minor = int(oldest[1])
             return await self.send(method, path, query, body, headers=headers, may_block=may_block)
         # Docker Desktop answers by itself while its engine is away. An engine's own errors have a message.
@@ -150,7 +153,7 @@ class Transport:
             if is_bare or path == "/_ping":
                 raise EngineAway(f"{self._address}: {text}")
             if method == "HEAD" or response.status in (502, 503):
-                await self.ping()  # Either of them may have sent this.
+                await self.ping()  # The error may be Docker Desktop's or the engine's. This raises if it is away.
         raise EngineRefused(response.status, text)
 
 

@@ -78,7 +78,9 @@ def bind_source(container: Json, mount: Json, candidates: Iterable[str] = ()) ->
     """Return the source of a listed or inspected container's bind mount, as `local_path` does."""
     labels: Mapping[str, str] = container.get("Labels") or container.get("Config", {}).get("Labels") or {}
     for key, target in labels.items():
-        if target == mount["Destination"] and (label := _TARGET_LABEL.fullmatch(key)):
+        if target != mount["Destination"]:
+            continue
+        if label := _TARGET_LABEL.fullmatch(key):
             source = labels.get(f"{label[1]}Source", "")
             if os.path.isabs(source):  # A client on Windows gives a path with a drive letter.
                 return source
@@ -86,7 +88,10 @@ def bind_source(container: Json, mount: Json, candidates: Iterable[str] = ()) ->
 
 
 def local_path(path: str, candidates: Iterable[str] = ()) -> str:
-    """Return our path for one that the engine reports. A hash can only be compared with those of the `candidates`."""
+    """Return this machine's path for one that the engine reports.
+
+    Under WSL the engine reports only a hash of the path, which is looked up among the `candidates`.
+    """
     if path.startswith(_WSL_MOUNTS):
         by_hash = {hashlib.sha256(os.fsencode(candidate)).hexdigest(): candidate for candidate in candidates}
         return by_hash.get(os.path.basename(path), path)
