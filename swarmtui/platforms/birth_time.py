@@ -10,8 +10,10 @@ from pathlib import Path
 from swarmtui.platforms import IS_LINUX
 
 # From statx(2). The layout of its result is the same on every architecture.
-_AT_FDCWD, _STATX_BTIME = -100, 0x800
-_RESULT_BYTES, _BTIME_OFFSET = 256, 80
+_AT_FDCWD = -100
+_STATX_BTIME = 0x800
+_RESULT_BYTES = 256
+_BTIME_OFFSET = 80
 
 
 def birth_time_ns(path: Path) -> int:

@@ -52,10 +52,10 @@ def find_socket_owners(sockets: Collection[Ends], likely_pids: Sequence[int] = (
 def sockets_by_process(processes: Iterable[int]) -> dict[int, list[Ends] | None]:
     """Return each process's listening and connected sockets, or None for one that this user cannot inspect."""
     table = sock_diag.open_sockets() if _has_sock_diag() else None
-    by_name = {
-        _fd_link(tcp_socket): Ends(tcp_socket.local, None if tcp_socket.is_listening else tcp_socket.remote)
-        for tcp_socket in table or ()
-    }
+    by_name = {}
+    for tcp_socket in table or ():
+        remote = None if tcp_socket.is_listening else tcp_socket.remote
+        by_name[_fd_link(tcp_socket)] = Ends(tcp_socket.local, remote)
     sockets_by_pid: dict[int, list[Ends] | None] = {}
     for pid in processes:
         try:
@@ -84,20 +84,32 @@ def _search_descriptors(sockets: Iterable[Ends], likely_pids: Sequence[int]) -> 
     owners: dict[Ends, int | None] = {}
     pending: dict[str, Ends] = {}
     for ends in sockets:
-        tcp_socket = ends.remote and sock_diag.find(ends.local, ends.remote)
-        if tcp_socket and tcp_socket.inode and os.geteuid() not in (0, tcp_socket.uid):
-            owners[ends] = HIDDEN
-        elif tcp_socket and tcp_socket.inode:
+        tcp_socket = _find_open_socket(ends)
+        if tcp_socket is None:
+            continue
+        if os.geteuid() in (0, tcp_socket.uid):
             pending[_fd_link(tcp_socket)] = ends
-    for pid in _search_order(likely_pids) if pending else ():
+        else:
+            owners[ends] = HIDDEN
+    if not pending:
+        return owners
+    for pid in _search_order(likely_pids):
         with suppress(OSError):
             owners |= {pending.pop(name): pid for name in linux_open_files(pid) if name in pending}
         if not pending:
             break
     for ends in pending.values():
-        if (tcp_socket := ends.remote and sock_diag.find(ends.local, ends.remote)) and tcp_socket.inode:
+        if _find_open_socket(ends) is not None:
             owners[ends] = None
     return owners
+
+
+def _find_open_socket(ends: Ends) -> sock_diag.Socket | None:
+    """Return the connected socket with these ends, if a process has it open."""
+    if ends.remote is None:
+        return None
+    tcp_socket = sock_diag.find(ends.local, ends.remote)
+    return tcp_socket if tcp_socket is not None and tcp_socket.inode else None
 
 
 def _search_connections(pending: set[Ends], likely_pids: Sequence[int]) -> dict[Ends, int]:
@@ -117,9 +129,13 @@ def _search_order(likely_pids: Sequence[int]) -> Iterator[int]:
 
 def _connections(pid: int, states: Collection[str] = ()) -> list[Ends]:
     """List a process's TCP sockets with psutil. Raises one of UNREADABLE."""
-    bound = (one for one in psutil.Process(pid).net_connections("tcp") if one.laddr)
-    matching = (one for one in bound if not states or one.status in states)
-    return [Ends(_unmap_ipv4(one.laddr), _unmap_ipv4(one.raddr) if one.raddr else None) for one in matching]
+    sockets = []
+    for connection in psutil.Process(pid).net_connections("tcp"):
+        if not connection.laddr or (states and connection.status not in states):
+            continue
+        remote = _unmap_ipv4(connection.raddr) if connection.raddr else None
+        sockets.append(Ends(_unmap_ipv4(connection.laddr), remote))
+    return sockets
 
 
 def _unmap_ipv4(address: Address) -> Address:

@@ -47,8 +47,10 @@ def bound_addresses(process: psutil.Process, port: int) -> set[str]:
     sockets = {
         f"socket:[{listener.inode}]": listener.address for listener in linux_listeners() if listener.port == port
     }
-    if sockets and (own := {sockets[name] for name in linux_open_files(process.pid) if name in sockets}):
-        return own
+    if sockets:
+        addresses = {sockets[name] for name in linux_open_files(process.pid) if name in sockets}
+        if addresses:
+            return addresses
     listening = (
         connection.laddr for connection in process.net_connections("tcp") if connection.status == psutil.CONN_LISTEN
     )
@@ -56,6 +58,7 @@ def bound_addresses(process: psutil.Process, port: int) -> set[str]:
 
 
 def linux_open_files(pid: int) -> Iterator[str]:
+    """Yield what each of the process's descriptors refers to, such as a path or `socket:[INODE]`."""
     for descriptor in os.listdir(f"/proc/{pid}/fd"):
         with suppress(FileNotFoundError):  # the descriptor was closed meanwhile
             yield os.readlink(f"/proc/{pid}/fd/{descriptor}")

@@ -25,8 +25,11 @@ def signal_on_parent_exit(number: int) -> None:
 
 def peek_exited_child() -> tuple[int, int] | None:
     """Return the pid and exit code of an exited child, without reaping it. Raises ChildProcessError."""
-    if sys.platform == "linux" and (child := os.waitid(os.P_ALL, 0, os.WEXITED | os.WNOHANG | os.WNOWAIT)):
-        return child.si_pid, child.si_status if child.si_code == os.CLD_EXITED else -child.si_status
+    if sys.platform == "linux":
+        child = os.waitid(os.P_ALL, 0, os.WEXITED | os.WNOHANG | os.WNOWAIT)
+        if child:
+            code = child.si_status if child.si_code == os.CLD_EXITED else -child.si_status
+            return child.si_pid, code
     return None
 
 

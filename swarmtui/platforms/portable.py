@@ -31,7 +31,9 @@ def read_process(pid: int) -> Process | None:
             row = Process(pid, process.ppid(), group, session, round(process.create_time() * TICKS), zombie)
             with contextlib.suppress(*UNREADABLE):  # only root sees other users' usage
                 row.cpu_s = sum(process.cpu_times()[:4])
-                row.resident_bytes, row.threads = process.memory_info().rss, process.num_threads()
+                memory = process.memory_info()
+                row.threads = process.num_threads()
+                row.resident_bytes = memory.rss
     except UNREADABLE:
         return None
     return row

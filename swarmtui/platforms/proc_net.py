@@ -10,10 +10,23 @@ from pathlib import Path
 
 from swarmtui.platforms.sock_diag import SENDING_EOF, Address
 
-ESTABLISHED, SYN_SENT, LISTEN = "01", "02", "0A"  # the states, as /proc/net writes them
-LOCAL, REMOTE, STATE, QUEUES, INODE = 1, 2, 3, 4, 9  # the columns
+# The states, as /proc/net writes them
+ESTABLISHED = "01"
+SYN_SENT = "02"
+LISTEN = "0A"
+
+# The columns of a table of sockets
+LOCAL = 1
+REMOTE = 2
+STATE = 3
+QUEUES = 4
+INODE = 9
+
 TABLES = ("tcp", "tcp6")
-_ACTIVE_OPENS, _RETRANSMITTED = 5, 12  # columns of the "Tcp:" lines in /proc/net/snmp
+
+# The columns of the "Tcp:" lines in /proc/net/snmp
+_ACTIVE_OPENS = 5
+_RETRANSMITTED = 12
 
 
 def read_rows(table: str, process: int | str = "self") -> Iterator[list[str]]:
@@ -32,11 +45,15 @@ def parse_address(column: str) -> Address:
 def open_connections(pid: int) -> list[tuple[Address, Address, bool]]:
     """Return each open connection's local and remote address, and whether a connect or data is waiting. Blocks."""
     connections = []
-    for row in (row for table in TABLES for row in read_rows(table, pid) if row[STATE] != LISTEN):
-        eof_bytes = int(int(row[STATE], 16) in SENDING_EOF)
-        is_waiting = row[STATE] == SYN_SENT or int(row[QUEUES].partition(":")[0], 16) > eof_bytes
-        if is_waiting or row[STATE] == ESTABLISHED:
-            connections.append((parse_address(row[LOCAL]), parse_address(row[REMOTE]), is_waiting))
+    for table in TABLES:
+        for row in read_rows(table, pid):
+            if row[STATE] == LISTEN:
+                continue
+            eof_bytes = 1 if int(row[STATE], 16) in SENDING_EOF else 0  # An end-of-file counts as one queued byte.
+            queued_bytes = int(row[QUEUES].partition(":")[0], 16)
+            is_waiting = row[STATE] == SYN_SENT or queued_bytes > eof_bytes
+            if is_waiting or row[STATE] == ESTABLISHED:
+                connections.append((parse_address(row[LOCAL]), parse_address(row[REMOTE]), is_waiting))
     return connections
 
 

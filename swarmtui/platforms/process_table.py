@@ -15,9 +15,15 @@ class Process:
     def __init__(
         self, pid: int, parent: int, group: int, session: int, start: int, zombie: bool, threads: int = 1
     ) -> None:
-        self.pid, self.parent, self.group, self.session = pid, parent, group, session
-        self.start, self.zombie, self.threads = start, zombie, threads
-        self.cpu_s, self.resident_bytes = 0.0, 0
+        self.pid = pid
+        self.parent = parent
+        self.group = group
+        self.session = session
+        self.start = start
+        self.zombie = zombie
+        self.threads = threads
+        self.cpu_s = 0.0
+        self.resident_bytes = 0
 
 
 class ProcessTable(dict[int, Process]):

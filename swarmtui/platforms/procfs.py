@@ -28,7 +28,8 @@ def read_process(pid: int) -> Process | None:
 
 def thread_start_times(pid: int) -> list[int]:
     """Return the start time of each thread, in the unit of `Process.start`, or [] if unknown."""
-    return [row.start for thread in _thread_directories(pid) if (row := _parse_stat(pid, _read(f"{thread}/stat")))]
+    threads = (_parse_stat(pid, _read(f"{directory}/stat")) for directory in _thread_directories(pid))
+    return [thread.start for thread in threads if thread is not None]
 
 
 def read_variable(pid: int, name: str) -> str:
@@ -78,7 +79,8 @@ def _parse_stat(pid: int, line: bytes) -> Process | None:
         return None
     zombie = fields[0] in (b"Z", b"X")
     process = Process(pid, int(fields[1]), int(fields[2]), int(fields[3]), int(fields[19]), zombie, int(fields[17]))
-    process.cpu_s, process.resident_bytes = sum(map(int, fields[11:15])) / TICKS, int(fields[21]) * PAGE_BYTES
+    process.cpu_s = sum(map(int, fields[11:15])) / TICKS
+    process.resident_bytes = int(fields[21]) * PAGE_BYTES
     return process
 
 

@@ -10,7 +10,8 @@ from typing import Any, Protocol
 
 from swarmtui.platforms import sock_diag
 
-IP_MINTTL, IPV6_MINHOPCOUNT = 21, 73  # linux/in.h, linux/in6.h
+IP_MINTTL = 21  # linux/in.h
+IPV6_MINHOPCOUNT = 73  # linux/in6.h
 TTL_MAX = 255  # As a minimum TTL, this rejects every packet, because packets are sent with a TTL of 64.
 PROBE_S = 1
 
@@ -48,7 +49,10 @@ def may_have_ignored_data(connected: _Socket, *, or_eof: bool = False) -> bool:
             return False  # all its data has arrived
         with suppress(OSError):
             peer = sock_diag.find(connected.getpeername()[:2], connected.getsockname()[:2])
-            return peer is None or peer.unacknowledged > int(peer.is_sending_eof and not or_eof)
+            if peer is None:
+                return True
+            uncounted_bytes = 1 if peer.is_sending_eof and not or_eof else 0  # An end-of-file counts as one byte.
+            return peer.unacknowledged > uncounted_bytes
     return sys.platform == "linux"
 
 
