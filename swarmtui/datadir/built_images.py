@@ -2,7 +2,8 @@
 
     STATE/builds/DIGEST_OF_THE_NAME.json     the last image built under that name, and the directories that built it
 
-A label would change the image and be pushed with it. An image without a record, such as Compose's, is anybody's.
+A label would change the image and be pushed with it. Any directory may use an image without a record, such as one that
+Compose built.
 """
 
 from __future__ import annotations

@@ -84,7 +84,8 @@ def _renewal_lock(layout: Layout) -> Iterator[None]:
     except OSError as error:
         if error.errno not in (errno.EROFS, errno.EACCES):
             raise
-        lock, descriptor = fcntl.LOCK_SH, os.open(layout.authority_key, os.O_RDONLY | os.O_CLOEXEC)
+        lock = fcntl.LOCK_SH
+        descriptor = os.open(layout.authority_key, os.O_RDONLY | os.O_CLOEXEC)
     try:
         fcntl.flock(descriptor, lock)
         yield
@@ -122,14 +123,17 @@ class Renewals:
             renewed = renew_certificates(self._layout, manifest, now, errors.add)
         except (OSError, NotCertified) as error:
             errors.add(f"certificates cannot be renewed: {error}")
-        for text in (*(f"the certificate of {name} was renewed" for name in renewed), *(errors - self._errors)):
+        for name in renewed:
+            self._log(f"the certificate of {name} was renewed")
+        for text in errors - self._errors:
             self._log(text)
         self._errors = errors
 
 
 def reissue_credentials(layout: Layout, role: str, now: float | None = None) -> Credentials:
     """Replace the certificate of one of the CLIENT_ROLES, and load it. Raises NotCertified or OSError."""
-    certificate, authority = layout.certificate(role), layout.authority_certificate
+    certificate = layout.certificate(role)
+    authority = layout.authority_certificate
     with _renewal_lock(layout):
         pem = read_authority(layout).issue(PeerRole(role), now=now).pem
         try:

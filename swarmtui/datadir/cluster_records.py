@@ -147,13 +147,12 @@ def former_clusters(project: Path) -> list[ClusterRecord]:
 
     A `.swarmtui/` in the trash counts as deleted. One that has started elsewhere has recorded its new project.
     """
-    project_id, remainder = directory_id(project), read_remainder(project / DIRECTORY_NAME)
+    project_id = directory_id(project)
+    remainder = read_remainder(project / DIRECTORY_NAME)
     records = _deleted_clusters() if has_manifest(project / DIRECTORY_NAME) else _read_records()
-    project_records = (
-        [record for record in records if record.project == project_id]
-        if project_id is not None and project_id.is_proof
-        else []
-    )
+    project_records = []
+    if project_id is not None and project_id.is_proof:
+        project_records = [record for record in records if record.project == project_id]
     if remainder is None:
         return project_records
     return [remainder, *(record for record in project_records if record.manifest.id != remainder.manifest.id)]

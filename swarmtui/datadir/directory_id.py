@@ -11,7 +11,10 @@ from swarmtui.platforms.birth_time import birth_time_ns
 
 @attrs.frozen
 class DirectoryId:
-    """What a rename keeps and a copy changes. The device is left out, because its number can change at a restart."""
+    """A directory's identity, which a rename keeps and a copy changes.
+
+    The device is left out, because its number can change at a restart.
+    """
 
     inode: int
     born_ns: int  # 0 if the file system does not record it

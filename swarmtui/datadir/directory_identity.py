@@ -34,12 +34,14 @@ CREATION_S_MAX = 0.5  # from a manifest's `created_at` until its directory exist
 
 class Origin(enum.Enum):
     ORIGINAL = enum.auto()
-    PROBABLY_MOVED = enum.auto()  # it may start, which makes it the original, but not delete the volumes before that
+    PROBABLY_MOVED = enum.auto()  # Starting makes it the original. Until then it may not delete the volumes.
     COPY = enum.auto()
     UNCERTAIN = enum.auto()
 
 
 class OriginFacts(Struct, frozen=True, kw_only=True):
+    """The evidence from which `judge_origin` decides."""
+
     rival: Path | None = None  # a directory that holds the same cluster, with a better claim to it
     is_recorded: bool = False  # this is the very directory in which the cluster last started
     declared: Origin | None = None  # what the user said, by creating a file
@@ -74,23 +76,27 @@ def read_origin_facts(directory: Path, manifest: Manifest, registered: Path | No
     is_recorded = _is_recorded(directory, manifest)
     neighbours = [] if is_recorded or not homes else _neighbours(homes[0])
     known_places = [registered, *homes] if registered is not None else homes
-    rival = _find_rival(directory, manifest, [*known_places, *neighbours], registered) or _served_elsewhere(
-        directory, manifest
-    )
+    candidates = [*known_places, *neighbours]
+    rival = _find_rival(directory, manifest, candidates, registered) or _served_elsewhere(directory, manifest)
     if rival is not None or is_recorded:
         return OriginFacts(rival=rival, is_recorded=is_recorded)
     declarations = {COPIED_NAME: Origin.COPY, MOVED_NAME: Origin.ORIGINAL}
+    declared = next((origin for name, origin in declarations.items() if (directory / name).exists()), None)
+    original_exists = _project_survives(directory, candidates) or exists_elsewhere(manifest.id, directory)
+    original_deleted_at = deleted_at(manifest.id)
+    current_id = directory_id(directory)
+    created_at = current_id.born_ns / 1e9 if current_id else 0
     return OriginFacts(
-        declared=next((origin for name, origin in declarations.items() if (directory / name).exists()), None),
-        original_exists=_project_survives(directory, [*known_places, *neighbours])
-        or exists_elsewhere(manifest.id, directory),
-        coexisted_s=deleted_at(manifest.id) - (own.born_ns / 1e9 if (own := directory_id(directory)) else 0),
+        declared=declared,
+        original_exists=original_exists,
+        coexisted_s=original_deleted_at - created_at,
         has_recorded_name=not homes or homes[0].parent.name == directory.resolve().parent.name,
         has_engine_volumes=bool(volume_engines(directory)),
     )
 
 
 def _is_recorded(directory: Path, manifest: Manifest) -> bool:
+    """Whether this is the very directory in which the cluster last started."""
     current_id = directory_id(directory)
     if (home := read_home(directory)) is not None:
         return home.cluster == current_id
@@ -108,12 +114,16 @@ def _neighbours(home: Path) -> list[Path]:
 
 
 def _find_rival(directory: Path, manifest: Manifest, candidates: list[Path], registered: Path | None) -> Path | None:
+    """Return the first candidate that holds the same cluster and has a better claim to be its original."""
+
     def claim(holder: Path, holder_manifest: Manifest) -> tuple[bool, bool, bool]:
         is_at_home = bool(holder_manifest.home) and is_same_directory(Path(holder_manifest.home), holder)
         is_registered = registered is not None and is_same_directory(registered, holder)
         return _is_recorded(holder, holder_manifest), is_at_home, is_registered
 
-    for other in (one for one in candidates if not is_same_directory(directory, one)):
+    for other in candidates:
+        if is_same_directory(directory, other):
+            continue
         try:
             other_manifest = _same_cluster_in(other, manifest)
         except PermissionError:

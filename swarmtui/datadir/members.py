@@ -29,9 +29,9 @@ def why_removed(layout: Layout, manifest: Manifest, node: NodeEntry) -> ErrorWit
     for other in manifest.managers:
         newest = _newest_snapshot(layout.node(other.name).raft_path(other)) if other.id != node.id else None
         if newest is not None and node.member_id in newest.configuration.removed:
-            went_on = f"{other.name} continued without it at index {newest.index}"
             advice = f"to use it again: {commands_to_rejoin(node.name)}"
-            return ErrorWithAdvice(f"it was removed from the cluster: {went_on}", advice=advice)
+            problem = f"it was removed from the cluster: {other.name} continued without it at index {newest.index}"
+            return ErrorWithAdvice(problem, advice=advice)
     return None
 
 

@@ -14,7 +14,8 @@ from pathlib import Path
 from msgspec import Struct
 
 FILE_NAME = "refusals"  # next to the temporary cluster's `.swarmtui/`, which is the `directory` below
-_TASK, _UNIDENTIFIED = "task", "unidentified"
+_TASK = "task"
+_UNIDENTIFIED = "unidentified"
 
 
 class OldPortUse(Struct, frozen=True):
@@ -25,7 +26,8 @@ class OldPortUse(Struct, frozen=True):
     count: int
 
     def __str__(self) -> str:
-        connections = f"{self.count} connection{'' if self.count == 1 else 's'} to its port {self.port}"
+        noun = "connection" if self.count == 1 else "connections"
+        connections = f"{self.count} {noun} to its port {self.port}"
         if self.is_task:
             advice = f"a service that still uses port {self.port} is refused, so take the address from a variable"
             return f"the development cluster closed {connections} from the test's tasks; {advice}"
@@ -40,14 +42,17 @@ def create_use_file(base: Path) -> None:
 
 
 def record_use(directory: Path, port: int, *, is_task: bool) -> None:
-    """This does not create the file, which could keep the cluster's directory from being deleted."""
+    """Append a line for one connection, if the file exists."""
+    # Creating the file here could keep the cluster's directory from being deleted.
+    caller = _TASK if is_task else _UNIDENTIFIED
     with suppress(OSError), open(os.open(directory.parent / FILE_NAME, os.O_WRONLY | os.O_APPEND), "w") as file:
-        file.write(f"{port} {_TASK if is_task else _UNIDENTIFIED}\n")
+        file.write(f"{port} {caller}\n")
 
 
 class OldPortReader:
     def __init__(self, directory: Path) -> None:
-        self._path, self._offset = directory.parent / FILE_NAME, 0
+        self._path = directory.parent / FILE_NAME
+        self._offset = 0
 
     def take(self) -> list[OldPortUse]:
         """Return the uses since the last call."""

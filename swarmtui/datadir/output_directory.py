@@ -39,7 +39,10 @@ ORPHAN_AGE_MAX_S = 30 * 24 * 3600.0
 def find_output(directory: Path) -> Path | None:
     """Return the output directory of this `.swarmtui/`, or None if it has none of its own."""
     output = _read_path(Layout(directory).output_path)
-    if output is None or (owner := _read_path(output / OWNER_NAME)) is None:
+    if output is None:
+        return None
+    owner = _read_path(output / OWNER_NAME)
+    if owner is None:
         return None
     if not is_same_directory(owner, directory) and _is_claimed(output):
         return None
@@ -103,10 +106,12 @@ def prune_orphans(now: float) -> None:
             with suppress(OSError):  # another cluster may be deleting the same output
                 if not _is_claimed(output):
                     orphans.append((*_last_use_and_size(output), output))
-    kept_count, kept_bytes = 0, 0
+    kept_count = 0
+    kept_bytes = 0
     for used_at, size, output in sorted(orphans, reverse=True):
         if kept_count < ORPHANS_MAX and kept_bytes + size <= ORPHAN_BYTES_MAX and now - used_at <= ORPHAN_AGE_MAX_S:
-            kept_count, kept_bytes = kept_count + 1, kept_bytes + size
+            kept_count += 1
+            kept_bytes += size
         else:
             shutil.rmtree(output, ignore_errors=True)
 

@@ -51,17 +51,16 @@ class ProcessName:
     @classmethod
     def from_json(cls, fields: Mapping[str, Any], cluster_directory: Path) -> ProcessName:
         """Parse an identity from a file in this `.swarmtui/`. Raises KeyError, TypeError or ValueError."""
-        pid, boot = int(fields["pid"]), str(fields["boot_id"])
+        pid = int(fields["pid"])
+        boot = str(fields["boot_id"])
         name = cls(pid, float(fields["start_time"]), boot, int(fields.get("start_ticks", 0)))
         if name.start_ticks or boot != boot_id():
             return name
         # An older version recorded only the wall-clock time, and the clock may have been set since.
         current = cls.of(pid)
-        return (
-            current
-            if current is not None and current.start_ticks and _command_line_mentions(pid, cluster_directory)
-            else name
-        )
+        if current is not None and current.start_ticks and _command_line_mentions(pid, cluster_directory):
+            return current
+        return name
 
     @property
     def start_sort_key(self) -> float:

@@ -57,17 +57,19 @@ def running_temporary_clusters(root: Path, project: Path) -> list[TemporaryClust
     except OSError:
         return []
     clusters = []
-    for directory in (Path(base, DIRECTORY_NAME) for base in bases):
+    for base in bases:
+        directory = Path(base, DIRECTORY_NAME)
         with suppress(UnreadableCluster, OSError):  # It is being deleted.
-            manifest = read_manifest(directory) if running_host(directory) else None
-            if manifest is not None and is_test_of(
-                project, project_directory(directory, manifest), *_origin(directory)
-            ):
+            if not running_host(directory):
+                continue
+            manifest = read_manifest(directory)
+            if is_test_of(project, project_directory(directory, manifest), *_origin(directory)):
                 clusters.append(TemporaryCluster(manifest.id, manifest.name, directory))
     return clusters
 
 
 def _origin(directory: Path) -> list[Path]:
+    """Return the directory in which `swarmtui.start` was called, as a list that is empty if it is unknown."""
     try:
         return [Path(os.fsdecode((directory.parent / ORIGIN_NAME).read_bytes()))]
     except FileNotFoundError:  # an older release started it

@@ -1,4 +1,4 @@
-"""Keeps `down --volumes` and the commands that use the volumes without a host out of each other's way.
+"""Keeps `down --volumes` from running at the same time as a command that uses the volumes without a host.
 
 The lock is on `.swarmtui/` itself. `down --volumes` holds it alone, and each `run` shares it.
 """
@@ -20,7 +20,8 @@ def try_lock(path: Path, *, alone: bool) -> Iterator[bool]:
         try:
             descriptor = os.open(path, os.O_RDONLY | os.O_CLOEXEC)
             stack.callback(os.close, descriptor)
-            fcntl.flock(descriptor, (fcntl.LOCK_EX if alone else fcntl.LOCK_SH) | fcntl.LOCK_NB)
+            mode = fcntl.LOCK_EX if alone else fcntl.LOCK_SH
+            fcntl.flock(descriptor, mode | fcntl.LOCK_NB)
         except OSError as error:
             is_free = not isinstance(error, BlockingIOError)
         yield is_free

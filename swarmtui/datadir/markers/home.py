@@ -18,7 +18,9 @@ from swarmtui.datadir.markers.marker import record_marker
 from swarmtui.datadir.user_state import state_directory
 
 FILE_NAME = "home.json"
-MOVED_NAME, COPIED_NAME = "moved", "copied"  # the user creates one of these if swarmtui cannot tell
+# The user creates one of these files if swarmtui cannot tell whether the directory was moved or copied.
+MOVED_NAME = "moved"
+COPIED_NAME = "copied"
 
 
 @attrs.frozen
@@ -34,7 +36,8 @@ def read_home(directory: Path) -> Home | None:
 
 def record_home(directory: Path, cluster_id: str) -> None:
     """Record this `.swarmtui/` as the cluster's own. Raises OSError."""
-    home, link = Home(directory_id(directory), directory_id(directory.parent)), _link_path(cluster_id)
+    home = Home(directory_id(directory), directory_id(directory.parent))
+    link = _link_path(cluster_id)
     record_marker(directory / FILE_NAME, Home).write(home)
     (directory / MOVED_NAME).unlink(missing_ok=True)
     with suppress(OSError):
@@ -82,6 +85,7 @@ def forget_home(cluster_id: str) -> None:
 
 
 def _is_linked_elsewhere(path: Path, directory: Path | None) -> bool | None:
+    """Whether the file has a hard link besides `path` and the one in `directory`. None if it is missing."""
     try:
         link = path.stat()
     except OSError:

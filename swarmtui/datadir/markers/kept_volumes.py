@@ -2,7 +2,7 @@
 
 The cluster may have created such a volume earlier, and an engine cannot remove the label that says so.
 
-The directory of a process's volume is named after its key, so the key's record holds the `name` whose data is in it.
+A process's volume is a directory named after its key in the file. The record of that key holds the volume's `name`.
 """
 
 from __future__ import annotations

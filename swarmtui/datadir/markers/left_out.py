@@ -26,7 +26,8 @@ from swarmtui.objects.run_state import RunState
 from swarmtui.objects.updates import apply_stop, with_hold
 
 # These files are in the cluster's directory and have one item per line.
-LEFT_OUT_NAME, IN_PROJECT_NAME = "left-out", "in-project"
+LEFT_OUT_NAME = "left-out"
+IN_PROJECT_NAME = "in-project"
 HOLD_NAME = "hold-services"  # empty
 
 
@@ -72,11 +73,9 @@ def _unwanted_services(directory: Path, services: Collection[Service]) -> list[S
 def removed_services(directory: Path, services: Iterable[Service]) -> list[Service]:
     """Return the project's services that were no longer in its files when `up` started the cluster."""
     names = lines_marker(directory / IN_PROJECT_NAME).read()
-    return (
-        []
-        if names is None
-        else [service for service in services if is_from_project(service) and service.name not in names]
-    )
+    if names is None:
+        return []
+    return [service for service in services if is_from_project(service) and service.name not in names]
 
 
 def mark_left_out(service: Service) -> Service:

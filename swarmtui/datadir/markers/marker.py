@@ -13,7 +13,7 @@ from swarmtui.objects.codec import MalformedObject, decode_json, encode_json
 from swarmtui.storage.files import replace_file
 
 T = TypeVar("T")
-UNFINISHED = "~"  # ends the name of a file that is being written, and is in no key
+UNFINISHED = "~"  # ends the name of a file that is being written; no key contains it
 
 
 class Marker(Generic[T]):
@@ -69,5 +69,5 @@ def record_marker(path: Path, kind: type[T]) -> Marker[T]:
 
 
 def json_marker(path: Path) -> Marker[Any]:
-    """For paths, which need not be UTF-8."""
+    """Return a marker of plain JSON, which can also hold paths that are not valid UTF-8."""
     return Marker(path, lambda value: json.dumps(value).encode(), json.loads)

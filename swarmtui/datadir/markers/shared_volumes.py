@@ -13,14 +13,14 @@ DIRECTORY_NAME = "shared-volumes"  # has one file for the project, and one for e
 
 @attrs.frozen
 class SharedVolumes:
-    """Paths are absolute, or relative to the project's directory."""
+    """The data that other runs may write to. Paths are absolute, or relative to the project's directory."""
 
     allowed: tuple[str, ...] = ()  # the volumes and paths in `allow_volumes`
     build_contexts: tuple[str, ...] = ()
 
 
 def record_shared_volumes(directory: Path, shared: SharedVolumes, stack: str = "") -> None:
-    """Raises OSError."""
+    """Replace the record of the project, or of one stack. Raises OSError."""
     marker = record_marker(directory / DIRECTORY_NAME / f"{stack or '-'}.json", SharedVolumes)
     if shared == SharedVolumes():
         marker.write(None)
@@ -29,6 +29,7 @@ def record_shared_volumes(directory: Path, shared: SharedVolumes, stack: str = "
 
 
 def read_shared_volumes(directory: Path) -> SharedVolumes:
+    """Return the records of the project and all stacks, combined."""
     paths = (directory / DIRECTORY_NAME).glob("*.json")
     records = [record_marker(path, SharedVolumes).read() or SharedVolumes() for path in paths]
     return SharedVolumes(

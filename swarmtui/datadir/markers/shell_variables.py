@@ -54,7 +54,7 @@ def record_withheld_names(directory: Path, names: Collection[str], file: Path, s
         owners = marker.read() or ()
         if owner not in owners:
             marker.write_with_parent([*owners, owner])
-    _release(directory, withheld_names(directory).difference(names), owner.__eq__)
+    _release(directory, withheld_names(directory).difference(names), lambda recorded: recorded == owner)
 
 
 def release_withheld_names(directory: Path, stack: str) -> None:
@@ -63,6 +63,7 @@ def release_withheld_names(directory: Path, stack: str) -> None:
 
 
 def _release(directory: Path, names: Collection[str], is_released: Callable[[str], bool]) -> None:
+    """Remove the matching owners from each variable's file, and delete a file that has no owner left."""
     for name in names:
         marker = lines_marker(directory / WITHHELD_NAME / name)
         owners = marker.read() or ()
