@@ -6,11 +6,12 @@ _ADVICE_MARK = ";\t"
 
 
 class ErrorWithAdvice(Exception):
-    """An error whose message is its `problem` and then its `advice`. A caller that knows better uses only the first."""
+    """An error whose message is its `problem` followed by its `advice`, which a caller may replace with its own."""
 
     def __init__(self, problem: str = "", *, advice: str = "") -> None:
         super().__init__(f"{problem}; {advice}" if advice else problem)
-        self.problem, self.advice = problem, advice
+        self.problem = problem
+        self.advice = advice
 
     def to_line(self) -> str:
         """Return the message as a line of a log, from which another process gets both parts with `from_line`."""

@@ -30,6 +30,7 @@ def in_main_worktree(directory: Path) -> Path | None:
 
 
 def _ask(directory: Path, *arguments: str) -> str:
+    """Run Git in the directory, and return its output, or "" if it fails."""
     # A Git hook exports variables that point to its own repository, and `core.fsmonitor` would run a program.
     environment = {key: value for key, value in os.environ.items() if not key.startswith("GIT_")}
     command = ["git", "-c", "core.fsmonitor=false", "-C", str(directory), *arguments]

@@ -42,7 +42,9 @@ def socket_directory() -> str:
     if runtime.startswith("/") and os.path.isdir(runtime) and os.stat(runtime).st_uid == os.geteuid():
         return f"{runtime}/swarmtui"
     temporary = os.environ.get("TMPDIR", "")
-    return f"{temporary if temporary.startswith('/') else '/tmp'}/swarmtui-{os.geteuid()}"
+    if not temporary.startswith("/"):
+        temporary = "/tmp"
+    return f"{temporary}/swarmtui-{os.geteuid()}"
 
 
 def is_private(directory: str) -> bool:

@@ -7,7 +7,8 @@ from collections.abc import Iterable
 
 import trio
 
-IPV4, IPV6 = "127.0.0.1", "::1"
+IPV4 = "127.0.0.1"
+IPV6 = "::1"
 ADDRESSES = (IPV4, IPV6)
 HANG_UP_S = 0.1  # a container engine closes a connection within this time if nothing listens in the container
 
