@@ -92,11 +92,11 @@ class Agent:
         self._reports = StatusReports()
         self._claims = VolumeClaims(directory, node, cluster_id)
         self._runners: dict[str, TaskRunner] = {}
-        self._dropped: set[str] = set()  # unassigned tasks, whose files are deleted once they have exited
+        self._dropped_task_ids: set[str] = set()  # unassigned tasks, whose files are deleted once they have exited
         self._never_started: set[str] = set()  # tasks that an earlier run of this node prepared but never started
         self._addresses: Mapping[str, str] = {}
         self._warnings: set[str] = set()  # warnings already logged, for any task
-        self._stopping = False
+        self._is_stopping = False
         self._runner_ended = trio.Event()
         self._nursery: trio.Nursery | None = None
         self._port_drain: PortDrain  # set by `run`
@@ -218,7 +218,7 @@ class Agent:
 
     async def stop(self) -> None:
         """Stop all tasks gracefully and concurrently, start no more, and tell the leader that this node is leaving."""
-        self._stopping = True
+        self._is_stopping = True
         for runner in self._runners.values():
             runner.stop_with_node()
         while self._runners:
@@ -328,7 +328,7 @@ class Agent:
         elif reported_status is not None:
             if reported_status.state > task.status.state:
                 self._reports.resend(task.id)
-        elif task.status.state.is_terminal or self._stopping:
+        elif task.status.state.is_terminal or self._is_stopping:
             return
         elif task.status.state >= TaskState.STARTING:
             # The task was started here before a restart, and its saved status is gone.
@@ -362,21 +362,21 @@ class Agent:
         del self._runners[runner.task.id]
         self._runner_ended.set()
         self._runner_ended = trio.Event()
-        if runner.task.id in self._dropped:
+        if runner.task.id in self._dropped_task_ids:
             await self._delete_task(runner.task.id)
 
     def _drop_task(self, task_id: str) -> None:
         """Stop a task that is no longer assigned to this node, then delete its status and files."""
         runner = self._runners.get(task_id)
         if runner is not None:
-            self._dropped.add(task_id)
+            self._dropped_task_ids.add(task_id)
             runner.set_desired_state(TaskState.REMOVE)
         elif self._nursery is not None:
             self._reports.forget(task_id)
             self._nursery.start_soon(self._delete_task, task_id)
 
     async def _delete_task(self, task_id: str) -> None:
-        self._dropped.discard(task_id)
+        self._dropped_task_ids.discard(task_id)
         self._reports.forget(task_id)
         if self._launcher is not None:
             self._launcher.forget_output_failure(task_id)

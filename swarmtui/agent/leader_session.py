@@ -64,12 +64,12 @@ class LeaderSession:
         self._on_assignment = on_assignment
         self._narrate = narrate
         self._woken = trio.Event()
-        self._settled = trio.Event()
-        self._leaving = ""  # why the node is leaving, once `leave` has been called
-        self._left = trio.Event()
+        self._all_acknowledged = trio.Event()
+        self._leave_reason = ""  # why the node is leaving, once `leave` has been called
+        self._has_left = trio.Event()
         self._answered_at = 0.0  # when the leader last showed that it hears this node
         self._silence_max_s = 0.0  # how long the leader may be silent; known once the node has registered
-        self._current: tuple[AgentSession, str] | None = None
+        self._current_session: tuple[AgentSession, str] | None = None
         self.on_value: Callable[[ValueGiven], None] = lambda response: None
         self.is_open = False
 
@@ -79,8 +79,8 @@ class LeaderSession:
 
     async def request_secret_or_config(self, task_id: str, id: str) -> None:
         """Request a secret or config from the leader, if connected. The response is passed to `on_value`."""
-        if self.is_open and self._current is not None:
-            session, session_id = self._current
+        if self.is_open and self._current_session is not None:
+            session, session_id = self._current_session
             with suppress(SessionLost):
                 await session.send(ValueWanted(session_id, task_id, id))
 
@@ -91,30 +91,30 @@ class LeaderSession:
     async def wait_until_acknowledged(self) -> None:
         """Wait until the leader has stored all reports."""
         while not self._reports.is_all_acknowledged:
-            if self._settled.is_set():
-                self._settled = trio.Event()
-            await self._settled.wait()
+            if self._all_acknowledged.is_set():
+                self._all_acknowledged = trio.Event()
+            await self._all_acknowledged.wait()
 
     async def leave(self, reason: str) -> None:
         """Wait until all reports are acknowledged, then tell the leader that the node stops, and end the session."""
         await self.wait_until_acknowledged()
-        self._leaving = reason
+        self._leave_reason = reason
         self._woken.set()
-        await self._left.wait()
+        await self._has_left.wait()
 
     async def run(self) -> None:
         """Open one session after another, until cancelled or `leave` is called."""
         is_logged = False  # Log the lack of a session once, not at every retry.
         pause_s = RECONNECT_S_MIN
-        while not self._leaving:
+        while not self._leave_reason:
             was_open, reason = await self._run_session()
-            if (was_open or not is_logged) and not self._leaving:
+            if (was_open or not is_logged) and not self._leave_reason:
                 text = f"{self._node.name} has no session with a leader: {reason}; its tasks keep running"
                 self._narrate("node", text, object=self._node.id)
             is_logged = True
             pause_s = RECONNECT_S_MIN if was_open else min(pause_s * 2, RECONNECT_S_MAX)
             await trio.sleep(pause_s * random.uniform(0.5, 1.0))
-        self._left.set()
+        self._has_left.set()
 
     async def _run_session(self) -> tuple[bool, str]:
         """Run one session. Return whether registration succeeded, and why the session ended."""
@@ -125,7 +125,7 @@ class LeaderSession:
                 self._reports.start_session()
                 self._woken.set()
                 self.on_gap()
-                self._current = (session, session_id)
+                self._current_session = (session, session_id)
                 self.is_open = True
                 text = f"{self._node.name} registered with the leader of term {registered.term}"
                 self._narrate("node", text, object=self._node.id)
@@ -187,7 +187,7 @@ class LeaderSession:
                     self._reports.acknowledge(message.serial)
                     self.wake()  # Another report may be sent now.
                     if self._reports.is_all_acknowledged:
-                        self._settled.set()
+                        self._all_acknowledged.set()
                 case Beat():
                     self._answered_at = NODE_CLOCK.now()
                 case SessionEnded():
@@ -225,9 +225,9 @@ class LeaderSession:
 
     async def _send_reports(self, session: AgentSession, session_id: str, _: Registered) -> str:
         while True:
-            if self._leaving and self._reports.is_all_acknowledged:
-                await session.send(SessionEnded(session_id, self._leaving, is_stopping=True))
-                return self._leaving
+            if self._leave_reason and self._reports.is_all_acknowledged:
+                await session.send(SessionEnded(session_id, self._leave_reason, is_stopping=True))
+                return self._leave_reason
             report = self._reports.next_report(NODE_CLOCK.now())
             if report is not None:
                 await session.send(StatusReport(session_id, *report))
@@ -243,7 +243,7 @@ class LeaderSession:
             self._woken = trio.Event()
             return
         with trio.move_on_after(TRANSIENT_S):
-            while not self._reports.is_urgent and not self._leaving:
+            while not self._reports.is_urgent and not self._leave_reason:
                 self._woken = trio.Event()
                 await self._woken.wait()
         self._woken = trio.Event()

@@ -82,7 +82,7 @@ class TaskRunner:
     ) -> None:
         self.task = task
         self.status = TaskStatus()
-        self._desired = task.desired_state
+        self._desired_state = task.desired_state
         self._changed = trio.Event()
         self._executor = executor
         self._addresses = addresses
@@ -95,11 +95,11 @@ class TaskRunner:
         self._claims = claims
         self._workload: Workload | None = None
         self._nursery: trio.Nursery | None = None
-        self._paused = False
+        self._is_paused = False
         self._has_started = False  # whether the program runs, and its `post_start` hooks have succeeded
         self._is_stopping = False
         self._is_ended_by_user = False
-        self._unhealthy = ""  # the health check error that caused the task to be stopped, if any
+        self._health_failure = ""  # the health check error that caused the task to be stopped, if any
         self._healthy_from = math.inf  # on trio's clock
         self._last_passed_at = 0.0  # when the health check last passed
         self._probe_failed = False  # whether the latest probe failed
@@ -111,8 +111,8 @@ class TaskRunner:
 
     def set_desired_state(self, desired: TaskState) -> None:
         """Advance the desired state. An earlier state than the current one is ignored."""
-        if desired >= self._desired:
-            self._desired = desired
+        if desired >= self._desired_state:
+            self._desired_state = desired
             self._wake()
 
     def stop_with_node(self) -> None:
@@ -179,7 +179,7 @@ class TaskRunner:
                 self._warn(self.task, note)
             self.status = attrs.evolve(self.status, image_id=self._workload.image_id)
             self._set_state(TaskState.READY, port=self._workload.port, ports=self._workload.ports)
-            await self._wait_until(lambda: self._desired >= TaskState.RUNNING)
+            await self._wait_until(lambda: self._desired_state >= TaskState.RUNNING)
             await self._claim_volumes(self._workload.volumes)
         if self._workload is None or self._should_stop():
             await self._finish(TaskState.SHUTDOWN)
@@ -253,20 +253,20 @@ class TaskRunner:
         health = TaskHealth(timing, trio.current_time())
         while health.state is not HealthState.UNHEALTHY or not self._would_be_replaced():
             await trio.sleep_until(health.next_probe_at)
-            if self._paused:
+            if self._is_paused:
                 paused_at = trio.current_time()
-                await self._wait_until(lambda: not self._paused)
+                await self._wait_until(lambda: not self._is_paused)
                 health.extend_start_period(trio.current_time() - paused_at, trio.current_time())
             began = trio.current_time()
             failure = f"the health check timed out after {timing.timeout_s:g} s"
             with trio.move_on_after(timing.timeout_s):
                 failure = await workload.probe()
             now = trio.current_time()
-            if not (failure or self._paused or self._is_stopping):
+            if not (failure or self._is_paused or self._is_stopping):
                 failure = await workload.set_healthy(True)  # before the report, which lets an update stop the old task
             if self._should_stop():
                 return
-            if not self._paused:
+            if not self._is_paused:
                 health.record_probe(began, now, failure)
                 self._probe_failed = bool(failure)
                 if not failure:
@@ -275,7 +275,7 @@ class TaskRunner:
                 self._report_health(health)
                 if health.state is HealthState.UNHEALTHY and not self._would_be_replaced():
                     await workload.set_healthy(False)  # The next probe repeats this if it fails.
-        self._unhealthy = health.failure
+        self._health_failure = health.failure
         await self._stop(workload)
 
     async def _report_after_monitor_period(self) -> None:
@@ -306,7 +306,7 @@ class TaskRunner:
     def _is_healthy(self) -> bool:
         if self.status.state is not TaskState.RUNNING:
             return False
-        return not (self._probe_failed or self._paused or self._should_stop())
+        return not (self._probe_failed or self._is_paused or self._should_stop())
 
     def _would_be_replaced(self) -> bool:
         if is_compose_container(self.task.spec):
@@ -347,7 +347,7 @@ class TaskRunner:
             self._set_state(state, text, pid=pid, cause=TaskCause.PULLING if pull else TaskCause.NONE, detail=pull)
 
     def _set_paused(self, paused: bool) -> None:
-        self._paused = paused
+        self._is_paused = paused
         self._wake()
 
     def _wake(self) -> None:
@@ -355,7 +355,7 @@ class TaskRunner:
         self._changed = trio.Event()
 
     def _should_stop(self) -> bool:
-        return self._desired >= TaskState.SHUTDOWN
+        return self._desired_state >= TaskState.SHUTDOWN
 
     async def _wait_until(self, condition: Callable[[], bool]) -> None:
         while not condition():
@@ -389,8 +389,8 @@ class TaskRunner:
     async def _finish_with_exit(self, outcome: Exit) -> None:
         if outcome.lost:
             await self._finish(TaskState.FAILED, error=outcome.error)
-        elif self._unhealthy:  # even if a rollback has asked it to stop since
-            error = f"{UNHEALTHY}{self._unhealthy}"
+        elif self._health_failure:  # even if a rollback has asked it to stop since
+            error = f"{UNHEALTHY}{self._health_failure}"
             await self._finish(TaskState.FAILED, exit_code=outcome.code, error=error, cause=TaskCause.CHECK_FAILED)
         elif self._should_stop() and (outcome.reason or outcome.exceeded_limit):
             await self._finish_as_reported(TaskState.SHUTDOWN, outcome)
@@ -421,7 +421,7 @@ class TaskRunner:
         detail: str = "",
     ) -> None:
         """Enter a terminal state. It is saved before it is reported, so that a restarted node cannot contradict it."""
-        healthy_to = self._last_passed_at if self._unhealthy else trio.current_time()
+        healthy_to = self._last_passed_at if self._health_failure else trio.current_time()
         final_status = attrs.evolve(
             self.status,
             state=state,

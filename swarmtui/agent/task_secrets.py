@@ -34,7 +34,7 @@ class TaskSecrets:
         self._request = request
         self._lock = trio.Lock()
         self._deliver, self._responses = trio.open_memory_channel[ValueGiven](1)
-        self._wanted = ""
+        self._requested_id = ""
         self._lines: dict[str, list[str]] = {}  # the lines of each live task's secrets, for masking
 
     async def install(self, task: Task) -> None:
@@ -73,19 +73,19 @@ class TaskSecrets:
         return "".join(pieces)
 
     def on_response(self, response: ValueGiven) -> None:
-        if response.id == self._wanted and not self._responses.statistics().current_buffer_used:
+        if response.id == self._requested_id and not self._responses.statistics().current_buffer_used:
             self._deliver.send_nowait(response)
 
     async def _fetch(self, task: Task, id: str) -> bytes:
         while True:
             async with self._lock:
-                self._wanted = id
+                self._requested_id = id
                 with trio.move_on_after(RETRY_S):
                     await self._request(task.id, id)
                     async for response in self._responses:
                         if response.id != id:
                             continue  # a late response to an earlier request
-                        self._wanted = ""
+                        self._requested_id = ""
                         if response.refused:
                             raise TaskRejected(response.refused)
                         return response.data

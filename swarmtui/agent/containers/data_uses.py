@@ -59,7 +59,7 @@ class _Place(Struct, frozen=True):
         return bool(self.volume) and self.volume == other.volume
 
 
-class _Wanted(Struct, frozen=True):
+class _OwnMount(Struct, frozen=True):
     """A writable mount of the container that is about to start, and where its data is."""
 
     mount: Mount
@@ -71,7 +71,7 @@ class _Wanted(Struct, frozen=True):
 class _Overlap(Struct, frozen=True):
     """Another container's mount, at `target`, of the data behind one of our mounts."""
 
-    own: _Wanted
+    own_mount: _OwnMount
     container: Json
     target: str
     run: ProjectRun
@@ -132,17 +132,17 @@ def _is_own_data(mount: Mount) -> bool:
     return mount.type is MountType.BIND or is_named_volume(mount)
 
 
-async def _locate(engine: Engine, mount: Mount, image: str, env: TaskEnvironment) -> _Wanted:
+async def _locate(engine: Engine, mount: Mount, image: str, env: TaskEnvironment) -> _OwnMount:
     if mount.type is MountType.BIND:
-        return _Wanted(mount, image, _Place(path=real_path(mount.source, env)))
+        return _OwnMount(mount, image, _Place(path=real_path(mount.source, env)))
     volume = await find_volume(engine, mount, env.manifest)
     device = volume_bind_source(mount.driver, mount.driver_opts)
     place = _Place(volume.name, real_path(device, env) if device else None)
-    return _Wanted(mount, image, place, volume.owner is Owner.COMPOSE and not mount.external)
+    return _OwnMount(mount, image, place, volume.owner is Owner.COMPOSE and not mount.external)
 
 
 def _find_overlaps(
-    own_mounts: Sequence[_Wanted],
+    own_mounts: Sequence[_OwnMount],
     containers: Sequence[Json],
     devices: Mapping[str, str],
     env: TaskEnvironment,
@@ -177,7 +177,7 @@ def _find_overlaps(
 
 
 async def _describe_use(engine: Engine, overlap: _Overlap) -> DataUse:
-    own_mount = overlap.own
+    own_mount = overlap.own_mount
     container = overlap.container
     our_point = await read_mount_point(engine, own_mount.image, own_mount.mount.target)
     other_point = await read_mount_point(engine, container["ImageID"], overlap.target)

@@ -70,8 +70,8 @@ class Discovery:
         self._env = env
         self._plan = plan
         self._endpoints = endpoints
-        self._is_wanted = starts_with_names(plan)
-        self._is_settled = True  # whether the engine is known to agree with `_is_wanted`
+        self._should_have_names = starts_with_names(plan)
+        self._is_settled = True  # whether the engine is known to agree with `_should_have_names`
         self._was_reconnected = False
         self._has_left = False
         self._lock = trio.StrictFIFOLock()
@@ -106,7 +106,7 @@ class Discovery:
             return  # Reconnecting would close the connections to a port that the engine publishes.
         with trio.move_on_after(LEAVE_LIMIT_S), suppress(EngineAway, EngineRefused, OSError):  # It stops in any case.
             async with self._lock:
-                had_names = self._is_wanted
+                had_names = self._should_have_names
                 self._has_left = True
                 await self._set_names(container, False)
             labels = {CLUSTER: self._env.manifest.id, SERVICE: task.service_name}
@@ -114,9 +114,9 @@ class Discovery:
                 await trio.sleep(CALLERS_WAIT_S)
 
     async def _set_names(self, container: str, should_have_names: bool) -> None:
-        if not self._endpoints or (self._is_settled and should_have_names == self._is_wanted):
+        if not self._endpoints or (self._is_settled and should_have_names == self._should_have_names):
             return
-        self._is_wanted = should_have_names
+        self._should_have_names = should_have_names
         self._is_settled = False
         async with address_lock(self._env, AddressUse.KEEP):
             connected = await self._inspect_networks(container)
@@ -137,7 +137,7 @@ class Discovery:
     ) -> None:
         for network in networks:
             endpoint = self._endpoints[network]
-            settings = endpoint.with_names() if self._is_wanted else endpoint.without_names(self._plan.name)
+            settings = endpoint.with_names() if self._should_have_names else endpoint.without_names(self._plan.name)
             requested_settings = settings
             if keeps_addresses:
                 requested_settings = with_same_addresses(settings, connected.get(network, {}))

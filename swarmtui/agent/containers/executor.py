@@ -44,10 +44,10 @@ class ContainerExecutor:
         self._env = env
         self._launcher = launcher
         self._ports = ports
-        self._run = secrets.token_hex(8)
+        self._run_id = secrets.token_hex(8)
         self._tasks = env.directory / "tasks"
         self._engine: Engine | None = None
-        self._stopped = StoppedContainers(env)
+        self._stopped_containers = StoppedContainers(env)
 
     async def prepare(self, task: Task, addresses: Mapping[str, str], on_progress: OnProgress) -> ContainerWorkload:
         engine = self._find_engine()
@@ -65,7 +65,7 @@ class ContainerExecutor:
         ports = self._choose_ports(task)
         release = functools.partial(self._release_ports, ports)
         try:
-            config = make_config(task, self._env, self._run, ports, image)
+            config = make_config(task, self._env, self._run_id, ports, image)
             set_image(config, reference)
             add_secrets(config, task, directory.path, image)
             add_slot_volumes(config, task, self._env, image)
@@ -83,7 +83,9 @@ class ContainerExecutor:
             writable_volumes(declared_spec, config),
             output,
         )
-        return ContainerWorkload(plan, engine, self._launcher, self._env, on_progress, release, self._stopped)
+        return ContainerWorkload(
+            plan, engine, self._launcher, self._env, on_progress, release, self._stopped_containers
+        )
 
     async def _resolve_image(
         self, engine: Engine, task: Task, on_progress: OnProgress
@@ -145,7 +147,7 @@ class ContainerExecutor:
     async def remove(self, task_id: str) -> None:
         """Remove the task's stopped container, if it was kept."""
         if self._engine is not None:
-            await self._stopped.discard(self._engine, task_id)
+            await self._stopped_containers.discard(self._engine, task_id)
 
 
 async def ensure_images(

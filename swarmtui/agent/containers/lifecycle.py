@@ -79,7 +79,7 @@ class ContainerWorkload:
         self._env = env
         self._on_progress = on_progress
         self._release = release
-        self._stopped = stopped
+        self._stopped_containers = stopped
         self._reused: ReusedContainer | None = None
         self._id = ""
         self._recording: Child | None = None
@@ -91,9 +91,9 @@ class ContainerWorkload:
         self._failure = ""  # why swarmtui stopped the container on its own initiative
         self._ended = trio.Event()
         self._wait_scope = trio.CancelScope()
-        self._lost = False  # whether the launcher was killed
-        self._stop_requested = False  # whether a stop or kill was requested
-        self._interrupted = False  # whether the engine stopped the container because it was shutting down
+        self._is_launcher_lost = False  # whether the launcher was killed
+        self._is_stop_requested = False  # whether a stop or kill was requested
+        self._is_interrupted = False  # whether the engine stopped the container because it was shutting down
         self._is_reported_stopped = False  # whether the task's status says that its container was stopped
         self._probe = make_container_probe(plan, engine, lambda: self._id, launcher)
         self._probing = trio.Lock()
@@ -151,7 +151,7 @@ class ContainerWorkload:
         await self._post_start.succeeded.wait()
 
     async def _take_over_slot(self) -> None:
-        self._plan, self._reused = await self._stopped.take_over_slot(self._engine, self._plan)
+        self._plan, self._reused = await self._stopped_containers.take_over_slot(self._engine, self._plan)
         self._probe = make_container_probe(self._plan, self._engine, lambda: self._id, self._launcher)  # for new ports
 
     async def _start_recording(self) -> Child:
@@ -187,7 +187,7 @@ class ContainerWorkload:
             await self._discovery.start(self._id)
             self._post_start.is_due = True
             await self._networking.add_own_name(self._engine, self._id)
-        self._interrupted = False
+        self._is_interrupted = False
 
     async def _subscribe_to_signals(self) -> None:
         """Prepare to learn whether the engine stops the container because it shuts down.
@@ -205,7 +205,7 @@ class ContainerWorkload:
             sent_signals = []
             if self._signals is not None:
                 sent_signals = await self._signals.read(LAST_EVENTS_LIMIT_S)
-            self._interrupted |= signal_number(self._plan.config["StopSignal"]) in sent_signals
+            self._is_interrupted |= signal_number(self._plan.config["StopSignal"]) in sent_signals
 
     async def _has_finished(self, state: dict[str, Any] | None) -> bool:
         """Whether the container exited by itself while the engine was unreachable, and so must not be started again.
@@ -217,11 +217,11 @@ class ContainerWorkload:
             return True
         if state.get("Running"):
             return False
-        if self._stop_requested:
+        if self._is_stop_requested:
             return True
         if self._reused is not None and state.get("StartedAt") == self._reused.started_at:
             return False
-        if state.get("Status") == "created" or self._interrupted:
+        if state.get("Status") == "created" or self._is_interrupted:
             return False
         return state.get("ExitCode") not in KILLED_CODES and not await self._got_stop_signal(state)
 
@@ -273,7 +273,7 @@ class ContainerWorkload:
                 await self._close_streams()
         with trio.CancelScope(shield=True):
             last_line = await self._finish_output()
-            await self._remove(may_keep=not self._lost)
+            await self._remove(may_keep=not self._is_launcher_lost)
         self._ended.set()
         return attrs.evolve(outcome, last_line=last_line)
 
@@ -334,11 +334,11 @@ class ContainerWorkload:
             return error
         except EngineRefused as error:
             return Exit(137, reason=f"the container was removed externally: {error}")
-        if self._lost:
+        if self._is_launcher_lost:
             return Exit(code, lost=True)
         if self._failure:
             return Exit(code or CANNOT_RUN, reason=self._failure)
-        if code == 0 and not self._stop_requested:
+        if code == 0 and not self._is_stop_requested:
             hook_failure = await self._post_start.wait_for_failure()
             if hook_failure:
                 return Exit(CANNOT_RUN, reason=hook_failure)
@@ -356,7 +356,7 @@ class ContainerWorkload:
         if state.get("OOMKilled"):
             return True
         has_limit = self._plan.task.spec.resources.limits.memory_bytes > 0
-        if code != 128 + signals.SIGKILL or not has_limit or self._stop_requested:
+        if code != 128 + signals.SIGKILL or not has_limit or self._is_stop_requested:
             return False
         return await self._engine.wait_for_oom_event(self._id, state.get("StartedAt", ""))
 
@@ -366,28 +366,28 @@ class ContainerWorkload:
         The signal may come from `docker restart`, which starts the container again shortly. It may also come from an
         engine that is shutting down; in that case, EngineAway is raised once the engine is gone.
         """
-        if state and not state.get("Running") and not self._stop_requested:
+        if state and not state.get("Running") and not self._is_stop_requested:
             sent_signals = await self._engine.received_signals(self._id, state.get("StartedAt", ""))
-            self._interrupted = signal_number(self._plan.config["StopSignal"]) in sent_signals
+            self._is_interrupted = signal_number(self._plan.config["StopSignal"]) in sent_signals
             if not sent_signals:
                 return None
-            limit_s = SHUTDOWN_LIMIT_S if self._interrupted else RESTART_LIMIT_S
+            limit_s = SHUTDOWN_LIMIT_S if self._is_interrupted else RESTART_LIMIT_S
             deadline = trio.current_time() + limit_s
             started_at = state.get("StartedAt")
-            if self._interrupted:
+            if self._is_interrupted:
                 self._on_progress("waits for its container to start again", "its container was stopped from outside")
                 self._is_reported_stopped = True
             while True:
                 state = await self._inspect_state() or {}
                 if state.get("StartedAt") != started_at:
                     break
-                if self._stop_requested or trio.current_time() >= deadline:
+                if self._is_stop_requested or trio.current_time() >= deadline:
                     return None
                 await trio.sleep(RESTART_POLL_S)
             is_restarted = bool(state)
         else:
             is_restarted = bool(state.get("Running"))
-        self._interrupted = False
+        self._is_interrupted = False
         return _Restarted(state.get("FinishedAt", "")) if is_restarted else None
 
     async def _copy_output(self, copied: trio.Event) -> None:
@@ -418,7 +418,7 @@ class ContainerWorkload:
             await self._fail(failure)
 
     async def _fail(self, reason: str) -> None:
-        if not self._stop_requested:
+        if not self._is_stop_requested:
             self._failure = reason
             self._on_progress(f"is stopping: {reason}")
             await self.stop()
@@ -426,8 +426,8 @@ class ContainerWorkload:
     async def _kill_if_launcher_dies(self) -> None:
         """Kill the container if the launcher dies. Only the launcher stores its output and cleans up after a crash."""
         assert self._recording is not None
-        self._lost = (await self._recording.wait()).lost
-        if self._lost:
+        self._is_launcher_lost = (await self._recording.wait()).lost
+        if self._is_launcher_lost:
             await self._try_action(TaskAction.KILL)
 
     async def _close_streams(self) -> None:
@@ -452,7 +452,7 @@ class ContainerWorkload:
         with trio.move_on_after(REMOVE_LIMIT_S), contextlib.suppress(EngineAway, EngineRefused):
             container = self._reused.id if self._reused else self._id
             if container:
-                await self._stopped.keep_or_remove(self._engine, self._plan, container, may_keep=may_keep)
+                await self._stopped_containers.keep_or_remove(self._engine, self._plan, container, may_keep=may_keep)
 
     # ---- stopping and signals ----
 
@@ -466,7 +466,7 @@ class ContainerWorkload:
         spec = self._plan.task.spec.container_spec
         with trio.move_on_after(spec.stop_grace_period_ns / SECOND_NS):
             try:
-                self._stop_requested = True  # The hook itself may make the container exit.
+                self._is_stop_requested = True  # The hook itself may make the container exit.
                 await run_hooks(self._engine, self._id, "pre_stop", spec.pre_stop)
             except (EngineAway, EngineRefused) as error:
                 self._on_progress(f"stopping anyway: {error}")
@@ -485,7 +485,7 @@ class ContainerWorkload:
             await self.apply_action(action)
 
     async def apply_action(self, action: TaskAction) -> None:
-        self._stop_requested = self._stop_requested or action in (TaskAction.STOP, TaskAction.KILL)
+        self._is_stop_requested = self._is_stop_requested or action in (TaskAction.STOP, TaskAction.KILL)
         try:
             match action:
                 case TaskAction.KILL:

@@ -44,7 +44,7 @@ class ReusedContainer(Struct, frozen=True):
 class _StartedContainer(Struct, eq=False):
     plan: ContainerPlan  # of its latest task
     settings: object
-    stopped: str = ""  # the container's ID, set once it has stopped
+    stopped_id: str = ""  # the container's ID, set once it has stopped
 
     @property
     def emptied_secrets(self) -> Path:
@@ -69,7 +69,7 @@ class StoppedContainers:
             return plan, None
         settings = self._reuse_settings(plan)
         containers = await self._list_slot_containers(engine, plan.task)
-        kept_by_id = {started.stopped: started for started in self._started.values()}
+        kept_by_id = {started.stopped_id: started for started in self._started.values()}
         slot_container = kept_by_id.get(containers[0]["Id"]) if containers else None
         reused = None
         if slot_container and slot_container.settings == settings:
@@ -83,7 +83,7 @@ class StoppedContainers:
             refill_files(slot_container.emptied_secrets, plan.directory / SECRETS_NAME)
             linked_plan = _mount_through_symlink(plan, slot_container.plan.directory)
             slot_container.plan = attrs.evolve(linked_plan, ports=slot_container.plan.ports)
-            slot_container.stopped = ""
+            slot_container.stopped_id = ""
         else:
             reused = None
             slot_container = _StartedContainer(_mount_through_symlink(plan, self._links / plan.task.id), settings)
@@ -92,7 +92,7 @@ class StoppedContainers:
 
     def _is_still_kept(self, container: _StartedContainer) -> bool:
         """Whether no other task has taken or discarded the container while the engine was being asked about it."""
-        return bool(container.stopped) and container in self._started.values()
+        return bool(container.stopped_id) and container in self._started.values()
 
     async def keep_or_remove(self, engine: Engine, plan: ContainerPlan, container: str, *, may_keep: bool) -> None:
         """Keep or remove the container of a finished task. Raises EngineAway and EngineRefused.
@@ -106,7 +106,7 @@ class StoppedContainers:
         running = [other for other in in_slot if other["State"] in ("running", "paused") and other["Id"] != container]
         if started and may_keep and not running:
             set_aside_emptied(plan.directory / SECRETS_NAME, started.emptied_secrets)
-            started.stopped = container
+            started.stopped_id = container
             return
         await engine.remove(container)
         if running:  # After a failed update, the old container gets its name back.
@@ -119,8 +119,8 @@ class StoppedContainers:
             with contextlib.suppress(EngineAway, EngineRefused, OSError):
                 shutil.rmtree(started.emptied_secrets, ignore_errors=True)
                 started.plan.directory.unlink(missing_ok=True)
-                if started.stopped:
-                    await engine.remove(started.stopped)
+                if started.stopped_id:
+                    await engine.remove(started.stopped_id)
 
     async def _list_slot_containers(self, engine: Engine, task: Task) -> list[Json]:
         """List the slot's containers on all nodes, newest first."""
@@ -142,7 +142,7 @@ async def _inspect_for_reuse(engine: Engine, stopped_container: _StartedContaine
     OSError for an obstacle that may pass, so that the container keeps its files.
     """
     try:
-        inspected = await engine.inspect(stopped_container.stopped)
+        inspected = await engine.inspect(stopped_container.stopped_id)
         for field in _SHARED_NAMESPACES:
             mode, _, peer = (inspected["HostConfig"].get(field) or "").partition(":")
             if mode == "container" and await _is_superseded(engine, peer):

@@ -89,22 +89,22 @@ class Cgroup:
     """One task's cgroup: a directory per resource in version 1, or a single directory in version 2."""
 
     def __init__(self, mark: str, parents: Parents) -> None:
-        self._places = {
+        self._cgroups = {
             name: (version, f"{parent}/{_cgroup_name(mark)}") for name, (version, parent) in parents.items()
         }
-        self._made: set[str] = set()
+        self._created_directories: set[str] = set()
 
     def add_process(self, resource: str, pid: int) -> None:
         """Move a process into the resource's cgroup, creating the cgroup if needed. Raises OSError."""
-        directory = self._places[resource][1]
-        if directory not in self._made:
+        directory = self._cgroups[resource][1]
+        if directory not in self._created_directories:
             os.makedirs(directory, exist_ok=True)
-            self._made.add(directory)
+            self._created_directories.add(directory)
         _write(f"{directory}/cgroup.procs", pid)
 
     def set_limit(self, resource: str, amount: int) -> None:
         """Set the resource's limit. Raises OSError."""
-        version, directory = self._places[resource]
+        version, directory = self._cgroups[resource]
         if resource == PIDS:
             _write(f"{directory}/pids.max", amount)
         elif resource == MEMORY:
@@ -126,13 +126,13 @@ class Cgroup:
 
     def ran_out_of_memory(self) -> bool:
         """Whether the kernel's OOM killer has killed a process in this cgroup."""
-        version, directory = self._places[MEMORY]
+        version, directory = self._cgroups[MEMORY]
         events_file = "memory.events" if version == 2 else "memory.oom_control"
         lines = read(f"{directory}/{events_file}").splitlines()
         return any(line.startswith("oom_kill ") and line != "oom_kill 0" for line in lines)
 
     def remove(self) -> None:
-        for directory in self._made:
+        for directory in self._created_directories:
             _remove(directory)
 
 

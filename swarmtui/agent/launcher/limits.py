@@ -28,21 +28,21 @@ class CpuBudget:
     def __init__(self, cpus: float, now: float, machine_cpus: int) -> None:
         self._cpus = cpus
         self._machine_cpus = machine_cpus
-        self._at = now
+        self._updated_at = now
         self._used_s = 0.0
-        self._left_s = 0.0
+        self._balance_s = 0.0
 
     def is_exceeded(self, used_s: float, now: float) -> bool:
         """Subtract the CPU time used since the last call from the budget, and return whether it is exceeded.
 
         `used_s` is the task's total. It can be wrong if a process exits during a scan, so the difference is clamped.
         """
-        passed_s = now - self._at
+        passed_s = now - self._updated_at
         spent_s = min(max(used_s - self._used_s, 0.0), passed_s * self._machine_cpus)
-        self._left_s = min(self._left_s + passed_s * self._cpus - spent_s, POLL_INTERVAL_S * self._cpus)
-        self._at = now
+        self._balance_s = min(self._balance_s + passed_s * self._cpus - spent_s, POLL_INTERVAL_S * self._cpus)
+        self._updated_at = now
         self._used_s = used_s
-        return self._left_s < 0
+        return self._balance_s < 0
 
 
 class Limiter:

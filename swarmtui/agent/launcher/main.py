@@ -350,7 +350,7 @@ class Launcher:
                 arguments,
                 variables,
                 to_bytes(cwd),
-                streams.theirs,
+                streams.program_ends,
                 label_for(mark),
                 has_terminal=streams.is_terminal,
                 before_exec=add_to_cgroup,

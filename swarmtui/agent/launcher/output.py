@@ -72,7 +72,7 @@ class OutputRecorder:
         self._read_bytes = 0
         self._file = -1
         self._size = 0
-        self._torn = False  # whether the file ends with an incomplete line because the disk was full
+        self._has_torn_line = False  # whether the file ends with an incomplete line because the disk was full
         self._allowance = float(OUTPUT_BURST_BYTES)
         self._refilled_at = time.monotonic()
 
@@ -194,12 +194,12 @@ class OutputRecorder:
 
     def _append(self, data: bytes) -> None:
         """Append to the file, starting a new line if a full disk cut off the previous write."""
-        if self._torn:
+        if self._has_torn_line:
             data = b"\n" + data
         while data:
             written = os.write(self._file, data)
             self._size += written
-            self._torn = data[written - 1 : written] != b"\n"
+            self._has_torn_line = data[written - 1 : written] != b"\n"
             data = data[written:]
 
     def _open_or_rotate(self, new_bytes: int) -> None:
@@ -214,7 +214,7 @@ class OutputRecorder:
         if self._file < 0:
             self._file = os.open(self._path, os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o600)
             self._size = os.fstat(self._file).st_size
-            self._torn = False
+            self._has_torn_line = False
 
 
 def _decode_line(line: bytes) -> tuple[str, str]:

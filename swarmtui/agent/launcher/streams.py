@@ -29,7 +29,7 @@ class Streams:
         self._kind = kind
         self._owner = owner  # the UID that the program switches to, or 0
         self.is_terminal = kind == "terminal"
-        self.theirs = (-1, -1, -1)  # the program's stdin (-1 for none), stdout and stderr
+        self.program_ends = (-1, -1, -1)  # the program's stdin (-1 for none), stdout and stderr
         self._outputs: dict[int, str] = {}
         self._stdin = -1
         self._opened: list[int] = []
@@ -41,7 +41,7 @@ class Streams:
             else:
                 self._open_pipes()
             if self._owner:  # The program can open /dev/stderr only if its user owns the streams.
-                for descriptor in set(self.theirs) - {-1}:
+                for descriptor in set(self.program_ends) - {-1}:
                     with contextlib.suppress(OSError):  # Without CAP_CHOWN the descriptors still work.
                         os.fchown(descriptor, self._owner, -1)
         except BaseException:
@@ -60,7 +60,7 @@ class Streams:
         self._stdin = os.dup(launcher_end)
         self._opened.append(self._stdin)
         self._outputs = {launcher_end: "stdout"}
-        self.theirs = (program_end, program_end, program_end)
+        self.program_ends = (program_end, program_end, program_end)
 
     def _open_pipes(self) -> None:
         out_read, out_write = self._track_descriptors(os.pipe())
@@ -69,7 +69,7 @@ class Streams:
         if self._kind == "pipe":
             stdin_read, self._stdin = self._track_descriptors(os.pipe())
         self._outputs = {out_read: "stdout", err_read: "stderr"}
-        self.theirs = (stdin_read, out_write, err_write)
+        self.program_ends = (stdin_read, out_write, err_write)
 
     def _track_descriptors(self, pair: tuple[int, int]) -> tuple[int, int]:
         self._opened += pair

@@ -80,15 +80,15 @@ class RunningTask:
 
 
 class LauncherTasks:
-    """All tasks of the launcher. `ended` is called with each finished task and its number of surviving processes."""
+    """All tasks of the launcher. `on_exit` is called with each finished task and its count of survivors."""
 
-    def __init__(self, ended: Callable[[RunningTask, int], None]) -> None:
+    def __init__(self, on_exit: Callable[[RunningTask, int], None]) -> None:
         self.by_name: dict[str, RunningTask] = {}
-        self._ended = ended
+        self._on_exit = on_exit
         self._pid = os.getpid()
         self._group = os.getpgrp()
         self._by_pid: dict[int, RunningTask] = {}
-        self._given_up: set[int] = set()  # processes of finished tasks that could not be killed
+        self._abandoned_pids: set[int] = set()  # processes of finished tasks that could not be killed
         self._shortage = shortage.Shortage()
         self._limits_at = float("inf")
 
@@ -180,7 +180,7 @@ class LauncherTasks:
                 pid, status = os.waitpid(self._next_to_reap(), os.WNOHANG)
                 if pid == 0:
                     return
-                self._given_up.discard(pid)
+                self._abandoned_pids.discard(pid)
                 running = self._by_pid.pop(pid, None)
                 if running is not None:
                     running.record_exit(os.waitstatus_to_exitcode(status), time.monotonic())
@@ -212,7 +212,7 @@ class LauncherTasks:
         table = scan() if due_tasks else None
         for running in due_tasks:
             processes = [
-                process for process in self._find_processes(running, table) if process.pid not in self._given_up
+                process for process in self._find_processes(running, table) if process.pid not in self._abandoned_pids
             ]
             if processes and running.died_of_stop_signal(running.status, now):
                 self._forward_stop_signal(running, processes, now)
@@ -229,7 +229,7 @@ class LauncherTasks:
             running.release_limits()
             self._abandon_processes(running, unkillable, [process.pid for process in survivors])
             del self.by_name[running.task]
-            self._ended(running, len(survivors))
+            self._on_exit(running, len(survivors))
 
     def _add_daemon_hint(self, running: RunningTask, survivors: list[Process]) -> None:
         """Add a hint to the task's exit reason if the program daemonized itself."""
@@ -242,7 +242,7 @@ class LauncherTasks:
 
     def _abandon_processes(self, running: RunningTask, unkillable: list[int], stuck: list[int]) -> None:
         """Stop waiting for processes that cannot be killed, and keep them from being attributed to another task."""
-        self._given_up.update(unkillable, stuck)
+        self._abandoned_pids.update(unkillable, stuck)
         if unkillable:
             running.reason = _unkillable_text(unkillable)
         elif stuck:

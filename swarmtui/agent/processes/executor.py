@@ -131,7 +131,7 @@ class ProcessWorkload:
         self._launcher = launcher
         self._release = release
         self._child: Child | None = None
-        self._paused = False
+        self._is_paused = False
         self._published = published
         self._probe: Probe | None = None
 
@@ -242,14 +242,14 @@ class ProcessWorkload:
                 await self._launcher.kill(self._task_id)
             case TaskAction.STOP:
                 await self._launcher.signal(self._task_id, self._stop.signal, self._stop.grace_s)
-                if self._paused:  # A paused process cannot handle the signal.
+                if self._is_paused:  # A paused process cannot handle the signal.
                     await self._send_action(TaskAction.RESUME)
             case TaskAction.PAUSE:
-                self._paused = True
+                self._is_paused = True
                 await self._launcher.freeze(self._task_id)
             case TaskAction.RESUME:
                 await self._launcher.thaw(self._task_id)
-                self._paused = False
+                self._is_paused = False
 
     def release(self) -> None:
         self._release()

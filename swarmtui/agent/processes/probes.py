@@ -106,16 +106,16 @@ class _OutputProbe:
         self._take_unstored = take_unstored
         self._reader: OutputReader | None = None
         self._search = TextSearch(text)
-        self._seen = False
+        self._has_seen_text = False
 
     async def run(self) -> str:
-        self._seen = self._seen or await run_in_thread(self._search_new_output)
-        if self._seen:
+        self._has_seen_text = self._has_seen_text or await run_in_thread(self._search_new_output)
+        if self._has_seen_text:
             return ""
         unstored, failure = await self._take_unstored()
         lines = (parse_line(text.encode()) for text in unstored)
-        self._seen = any(self._search.feed(line) for line in lines if line)
-        if self._seen:
+        self._has_seen_text = any(self._search.feed(line) for line in lines if line)
+        if self._has_seen_text:
             self._close_reader()
             return ""
         if failure:

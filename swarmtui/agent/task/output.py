@@ -25,7 +25,7 @@ CHUNK_BYTES = 32 * 1024  # per read and per message; about 500 short lines
 LOOK_BACK_BYTES = 256 * 1024
 PARTIAL_ENDING = f"{PARTIAL}}}\n".encode()
 """The suffix that marks a stored line as partial. The line's text cannot contain it, because quotes are escaped."""
-LOST = "some lines were lost to log rotation before they could be read"
+LOST_TO_ROTATION = "some lines were lost to log rotation before they could be read"
 
 _decode = msgspec.json.Decoder(OutputLine).decode
 
@@ -160,7 +160,7 @@ class OutputReader:
                 continue
             self._file = self._open(OUTPUT_FILES_MAX - 1 if rotation is None else rotation - 1)
             if rotation is None:
-                return [], LOST
+                return [], LOST_TO_ROTATION
 
     def close(self) -> None:
         for file in (self._file, *self._newer):

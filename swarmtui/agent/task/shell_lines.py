@@ -20,7 +20,7 @@ _CLOSED_BY = {"'": "'", '"': '"', "`": "`", "(": ")", "#": "\n"}
 _ESCAPE = "\\"
 _COMMENT = "#"
 _HERE_DOCUMENT = "<<"
-_PLACE = "\0"  # stands for a path; no argument can contain it
+_PLACEHOLDER = "\0"  # stands for a path; no argument can contain it
 
 Expand = Callable[[str, Callable[[str], str]], str]
 """Expands the templates in a text, given a function from a volume's name to its path."""
@@ -73,9 +73,9 @@ def _expand_line(line: str, expand: Expand, volume: Callable[[str], str]) -> str
 
     def placeholder_for(name: str) -> str:
         paths.append(volume(name))
-        return _PLACE
+        return _PLACEHOLDER
 
-    expanded, *pieces = expand(line, placeholder_for).split(_PLACE, len(paths))
+    expanded, *pieces = expand(line, placeholder_for).split(_PLACEHOLDER, len(paths))
     for path, following_text in zip(paths, pieces, strict=True):
         expanded += _quote(path, _open_construct(expanded)) + following_text
     return expanded
