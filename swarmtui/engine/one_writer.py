@@ -69,12 +69,14 @@ def relation_between(our_run: ProjectRun, other_run: ProjectRun) -> Relation:
     is_same_directory = bool(our_run.directory) and our_run.directory == other_run.directory
     if is_same_directory and {our_run.runner, other_run.runner} in ({Runner.ONE_OFF}, {Runner.ONE_OFF, Runner.CLUSTER}):
         return Relation.SAME_RUN  # `run` shares the volumes of its own directory's cluster
-    has_same_name = bool(our_run.project) and _letters(our_run.project) == _letters(other_run.project)
+    has_same_name = bool(our_run.project) and _without_punctuation(our_run.project) == _without_punctuation(
+        other_run.project
+    )
     is_checkout = bool(our_run.repository) and our_run.repository == other_run.repository
     return Relation.SAME_PROJECT if is_same_directory or has_same_name or is_checkout else Relation.UNRELATED
 
 
-def _letters(name: str) -> str:
+def _without_punctuation(name: str) -> str:
     """Drop the punctuation, in which a cluster's name can differ from Compose's name for the same directory."""
     return re.sub("[^a-z0-9]", "", name.lower())
 
