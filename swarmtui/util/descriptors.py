@@ -12,13 +12,13 @@ import resource
 import sys
 from collections.abc import Sequence
 
-WANTED = 65_536  # not higher, because some programs iterate over all possible descriptors
-WANTED_AT_LEAST = 10_240  # what macOS allows if its hard limit is "unlimited"
+PREFERRED_LIMIT = 65_536  # not higher, because some programs iterate over all possible descriptors
+FALLBACK_LIMIT = 10_240  # what macOS allows if its hard limit is "unlimited"
 SPARE = 256  # descriptors reserved for files, pipes and libraries, and never used for connections
 SPARE_SHARE = 4  # at most a quarter of the limit is reserved
 
 # A Python script that restores the limit. A shell script would drop variables such as `spring.datasource.url`.
-_LOWERED = """\
+_RESTORE_LIMIT_SCRIPT = """\
 import os, resource, signal, sys
 for ignored in (signal.SIGPIPE, signal.SIGXFSZ):  # by this interpreter
     signal.signal(ignored, signal.SIG_DFL)
@@ -30,12 +30,12 @@ _original_limit: int | None = None
 
 
 def raise_limit() -> None:
-    """Raise the soft limit to WANTED, or as far as an unprivileged process may."""
+    """Raise the soft limit to PREFERRED_LIMIT, or as far as an unprivileged process may."""
     global _original_limit
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     if _original_limit is None:
         _original_limit = soft
-    for limit in (WANTED, WANTED_AT_LEAST):
+    for limit in (PREFERRED_LIMIT, FALLBACK_LIMIT):
         if hard != resource.RLIM_INFINITY:
             limit = min(limit, hard)
         if soft == resource.RLIM_INFINITY or soft >= limit:
@@ -57,14 +57,14 @@ def with_original_limit(command: Sequence[str]) -> list[str]:
     current_limit = resource.getrlimit(resource.RLIMIT_NOFILE)[0]
     if current_limit == original_limit():
         return [*command]
-    return [sys.executable, "-I", "-S", "-c", _LOWERED, str(original_limit()), *command]
+    return [sys.executable, "-I", "-S", "-c", _RESTORE_LIMIT_SCRIPT, str(original_limit()), *command]
 
 
 def connection_budget() -> int:
     """Return how many descriptors all connections together may use."""
     soft = resource.getrlimit(resource.RLIMIT_NOFILE)[0]
     if soft == resource.RLIM_INFINITY:
-        soft = WANTED
+        soft = PREFERRED_LIMIT
     return soft - min(SPARE, soft // SPARE_SHARE)
 
 

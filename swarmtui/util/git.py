@@ -11,13 +11,13 @@ TIMEOUT_S = 10.0
 
 def tracked_files(directory: Path) -> list[Path]:
     """Return the files below the directory that Git tracks."""
-    return [directory / name for name in _ask(directory, "ls-files", "-z").split("\0") if name]
+    return [directory / name for name in _run_git(directory, "ls-files", "-z").split("\0") if name]
 
 
 def place_in_repository(directory: Path) -> str:
     """Return a text that is the same for this directory in every clone and worktree of its repository."""
-    first_commit = _ask(directory, "rev-list", "--max-parents=0", "--first-parent", "HEAD").strip()
-    return first_commit and f"{first_commit}:{_ask(directory, 'rev-parse', '--show-prefix').strip()}"
+    first_commit = _run_git(directory, "rev-list", "--max-parents=0", "--first-parent", "HEAD").strip()
+    return first_commit and f"{first_commit}:{_run_git(directory, 'rev-parse', '--show-prefix').strip()}"
 
 
 def in_main_worktree(directory: Path) -> Path | None:
@@ -25,11 +25,11 @@ def in_main_worktree(directory: Path) -> Path | None:
     root = next((path for path in (directory, *directory.parents) if os.path.lexists(path / ".git")), None)
     if root is None or not (root / ".git").is_file():
         return None
-    common = Path(root, _ask(root, "rev-parse", "--git-common-dir").strip())
+    common = Path(root, _run_git(root, "rev-parse", "--git-common-dir").strip())
     return common.parent / directory.relative_to(root) if common.name == ".git" else None
 
 
-def _ask(directory: Path, *arguments: str) -> str:
+def _run_git(directory: Path, *arguments: str) -> str:
     """Run Git in the directory, and return its output, or "" if it fails."""
     # A Git hook exports variables that point to its own repository, and `core.fsmonitor` would run a program.
     environment = {key: value for key, value in os.environ.items() if not key.startswith("GIT_")}

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 PACKAGE = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))  # computed here because pathlib is slow to import
 NAMESPACES = ("mnt", "net", "pid", "user")
-LOADED = ("PYTHONPATH", "LD_PRELOAD")  # variables that change which code is loaded
+CODE_VARIABLES = ("PYTHONPATH", "LD_PRELOAD")  # variables that change which code is loaded
 PRIVATE_DIRECTORY = 0o700
 BACKLOG = 128
 STARTING = b"."  # tells a command that a warm process is being started for it
@@ -125,7 +125,7 @@ def interpreter_hash() -> str:
         [
             PACKAGE,
             *(sys.prefix, sys.version, sys.getfilesystemencoding()),
-            *(os.environ.get(name, "") for name in LOADED),
+            *(os.environ.get(name, "") for name in CODE_VARIABLES),
             f"{os.geteuid()} {os.getegid()} {sorted(os.getgroups())} {root.st_dev} {root.st_ino}",
             *(os.readlink(f"/proc/self/ns/{kind}") for kind in NAMESPACES),
         ]

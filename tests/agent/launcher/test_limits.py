@@ -27,7 +27,7 @@ from swarmtui.agent.launcher import client as launcher_module
 from swarmtui.agent.launcher import spawn as launcher_spawn
 from swarmtui.agent.launcher import trees
 from swarmtui.agent.launcher.shortage import RETRY_INTERVAL_S, SUSPECT_THREADS_MIN, Shortage, is_fork_bomb
-from swarmtui.util.descriptors import WANTED
+from swarmtui.util.descriptors import PREFERRED_LIMIT
 from tests.agent.helpers import ROOT, running_launcher
 from tests.agent.launcher.test_launcher import spawn
 
@@ -184,7 +184,7 @@ async def test_tasks_have_the_users_own_limit_of_open_files(tmp_path: Path) -> N
         async with running_launcher() as link:
             await (await spawn(link, tmp_path, "ulimit -Sn; ulimit -Hn")).wait()
             if sys.platform == "linux":
-                assert psutil.Process(link.pid).rlimit(psutil.RLIMIT_NOFILE) == (min(most, WANTED), most)
+                assert psutil.Process(link.pid).rlimit(psutil.RLIMIT_NOFILE) == (min(most, PREFERRED_LIMIT), most)
     finally:
         resource.setrlimit(resource.RLIMIT_NOFILE, (given, most))
     result = [json.loads(line)["text"] for line in (tmp_path / "output.jsonl").read_text().splitlines()]
