@@ -89,7 +89,7 @@ async def test_rapid_state_changes_are_batched_into_few_reports(tmp_path: Path) 
         assert len([message for message in w.session.log if isinstance(message, StatusReport)]) <= 3
 
 
-async def test_ready_is_prepared_but_held_until_running_is_wanted(tmp_path: Path) -> None:
+async def test_a_ready_task_starts_only_when_its_desired_state_is_running(tmp_path: Path) -> None:
     async with running_agent(tmp_path) as w:
         await w.session.assign(make_task("t1", desired=TaskState.READY))
         await w.session.until_state("t1", TaskState.READY)
@@ -355,7 +355,7 @@ async def test_assignments_do_not_keep_a_session_open_whose_heartbeats_are_never
         assert any("silent" in text for text in w.events.of("node"))
 
 
-async def test_after_a_gap_the_silence_of_the_leader_counts_from_now(tmp_path: Path) -> None:
+async def test_the_leaders_timeout_restarts_after_the_node_was_suspended(tmp_path: Path) -> None:
     async with running_agent(tmp_path, accept=False) as w:
         await w.session.accept(node_timeout_s=0.5)
         with trio.fail_after(5):

@@ -60,14 +60,14 @@ async def running(
 
 
 @pytest.mark.parametrize("test", [*CHECKS, ("TCP", "{}"), ("HTTP", "http://localhost:{}/")])
-async def test_another_programs_answer_does_not_count(tmp_path: Path, test: tuple[str, ...]) -> None:
+async def test_a_check_does_not_pass_on_another_programs_answer(tmp_path: Path, test: tuple[str, ...]) -> None:
     async with server(OK) as port:
         test = tuple(word.format(port) for word in test)
         async with running(tmp_path, "true", test, PortConfig(port, port)) as task:
             assert await task.probe() == f"port {port} is in use by another process"
 
 
-async def test_the_old_tasks_answer_does_not_count(tmp_path: Path) -> None:
+async def test_a_check_does_not_pass_on_the_old_tasks_answer(tmp_path: Path) -> None:
     port = PortConfig(free_port(), free_port())
     async with running(tmp_path, f"{SERVE} 127.0.0.1 $PORT", ("HTTP", "/"), port) as old:
         await wait_until_healthy(old.probe)
@@ -87,7 +87,7 @@ async def test_the_old_tasks_answer_does_not_count(tmp_path: Path) -> None:
     ],
     ids=["daemon", "own session", "tcp on ::1", "http on ::1", "command without listener", "output with escapes"],
 )
-async def test_the_tasks_own_answer_counts(tmp_path: Path, line: str, test: tuple[str, ...]) -> None:
+async def test_a_check_passes_on_the_tasks_own_answer(tmp_path: Path, line: str, test: tuple[str, ...]) -> None:
     async with running(tmp_path, line, test, PortConfig(free_port())) as task:
         await wait_until_healthy(task.probe)
 

@@ -43,7 +43,7 @@ def test_a_new_session_gets_all_statuses() -> None:
     assert reports.next_report(0.0) == (2, (("a", RUNNING), ("b", READY)))
 
 
-def test_an_acknowledgement_of_an_earlier_session_settles_nothing() -> None:
+def test_an_acknowledgement_of_an_earlier_session_is_ignored() -> None:
     reports = StatusReports()
     reports.put("a", RUNNING)
     assert reports.next_report(0.0) == (1, (("a", RUNNING),))

@@ -36,7 +36,7 @@ def record(directory: Path, *writes: bytes, is_terminal: bool = False) -> Output
 
 
 @pytest.mark.parametrize("cut", range(1, 16))
-def test_a_pause_at_any_byte_changes_no_line(tmp_path: Path, cut: int) -> None:
+def test_lines_are_read_the_same_wherever_the_output_pauses(tmp_path: Path, cut: int) -> None:
     data = "é€\r\nno 😀!!".encode()
     recorder = record(tmp_path, data[:cut], data[cut:], is_terminal=True)
     assert "".join(line.text + ("" if line.partial else "\n") for line in stored(tmp_path)) == "é€\nno 😀!!\n"

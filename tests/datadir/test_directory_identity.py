@@ -124,7 +124,7 @@ def test_running_an_older_release_in_a_copy_does_not_make_the_original_a_copy(pl
     assert [places.original(name) for name in "ab"] == ["", "a"]
 
 
-def test_a_copy_without_a_recorded_path_is_detected_by_the_note(places: Directories) -> None:
+def test_a_copy_without_a_recorded_path_is_detected_by_the_registry(places: Directories) -> None:
     places.forget_home("a")
     places.copy("a", "b")
     assert [places.original(name) for name in "ab"] == ["", "a"]
@@ -245,7 +245,7 @@ def test_the_user_decides_if_nothing_shows_whether_the_original_exists(
     assert places.origin("b") is origin
 
 
-def test_a_directory_that_may_be_a_copy_reaches_the_volumes_only_if_compose_would() -> None:
+def test_a_possible_copy_gets_the_volumes_only_if_compose_would_share_them() -> None:
     three_ways = ((None, Path("other")), (None, Origin.ORIGINAL, Origin.COPY), (None, False, True))
     for rival, declared, exists, *flags in itertools.product(*three_ways, *[(False, True)] * 3):
         is_recorded, has_name, has_volumes = flags
@@ -279,7 +279,7 @@ def test_a_directory_that_was_put_back_readable_is_private_again_at_its_start(pl
     assert places["a"].stat().st_mode & 0o777 == 0o700
 
 
-def test_a_cluster_in_the_trash_is_the_projects_former_one_unless_it_has_started_there(tmp_path: Path) -> None:
+def test_a_cluster_in_the_trash_counts_as_deleted_unless_it_has_started_there(tmp_path: Path) -> None:
     directories = Directories(tmp_path)
     directories.up("shop")
     if not directory_id(tmp_path).is_proof:

@@ -111,7 +111,7 @@ def test_a_journal_of_an_earlier_release_moves_out_and_survives_a_restart(
     assert (journal_directory(start(tmp_path / "a"), node) / "journal.jsonl").read_text() == "old"
 
 
-def test_output_goes_with_its_task_or_its_node(tmp_path: Path) -> None:
+def test_output_is_deleted_with_its_task_or_its_node(tmp_path: Path) -> None:
     directory = start(tmp_path / "a")
     file = write(directory)
     task(directory).remove()

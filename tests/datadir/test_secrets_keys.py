@@ -8,7 +8,7 @@ from swarmtui.datadir.secrets_keys import share_key
 from tests.promises.released import FORMAT_1
 
 
-def test_managers_get_one_key_and_a_single_good_copy_keeps_it(tmp_path: Path) -> None:
+def test_managers_share_one_key_that_any_intact_copy_restores(tmp_path: Path) -> None:
     directory = FORMAT_1.unpack(tmp_path, "ca/", "cluster.json")
     layout, manifest = Layout(directory), read_manifest(directory)
     for node in manifest.nodes:

@@ -33,7 +33,7 @@ def test_runs_are_of_one_project_if_they_share_a_name_a_directory_or_a_repositor
         assert relation_between(one, one) is Relation.SAME_RUN
 
 
-def test_facts_that_are_unknown_on_both_sides_relate_nothing() -> None:
+def test_two_runs_without_a_name_directory_or_repository_are_unrelated() -> None:
     assert relation_between(ProjectRun(Runner.ONE_OFF), ProjectRun(Runner.OTHER)) is Relation.UNRELATED
 
 

@@ -35,7 +35,7 @@ def connectivity(size: int, cuts: str) -> Connectivity:
         (15, "23", "6 may fail"),  # of eight survivors, n2 and n3 may have the newest logs
     ],
 )
-def test_the_worst_choice_of_failures_is_counted(size, cuts, tolerance):
+def test_tolerance_assumes_that_the_most_important_voters_fail(size, cuts, tolerance):
     found = connectivity(size, cuts)
     assert QuorumState(size, found.reach, held=True, connectivity=found).tolerance == tolerance
 

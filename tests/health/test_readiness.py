@@ -175,6 +175,6 @@ def test_a_server_that_exited_with_0_has_not_completed(has_port, has_check, heal
     ],
     ids=["runs", "frozen", "on a dead node", "starts", "an old task stops", "fits no node"],
 )
-def test_each_policy_ends_its_wait_at_its_own_point(tasks, facts, ready_for) -> None:
+def test_each_policy_has_its_own_condition_for_readiness(tasks, facts, ready_for) -> None:
     verdict = judge_service(WEB, [task(1), *tasks], [], **facts)
     assert [policy for policy in (UP, CHANGE, TEST) if not why_not_ready(verdict, policy, NOW)] == ready_for

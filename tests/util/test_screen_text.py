@@ -33,7 +33,7 @@ RED, RESET = "\x1b[31m", "\x1b[0m"
         ("cut\x1b", "cut"),
     ],
 )
-def test_colours_end_with_their_line_and_nothing_else_passes(printed: str, shown: str) -> None:
+def test_colours_are_reset_at_the_line_end_and_other_sequences_removed(printed: str, shown: str) -> None:
     assert sanitize_for_terminal(printed) == shown
 
 

@@ -23,7 +23,9 @@ TAKE, KEEP = AddressUse.TAKE, AddressUse.KEEP
         ((KEEP, TAKE), 100, [0, 1 + ADDRESS_WAIT_S]),
     ],
 )
-async def test_one_use_is_shared_and_the_other_waits_its_turn(autojump_clock, tmp_path: Path, uses, hold_s, began):
+async def test_the_address_lock_is_shared_within_one_use_and_excludes_the_other(
+    autojump_clock, tmp_path: Path, uses, hold_s, began
+):
     times = []
 
     async def hold(use: AddressUse) -> None:

@@ -117,7 +117,7 @@ async def test_a_directory_without_source_files_is_data(shop: Path, source: str)
 @pytest.mark.parametrize(
     "source", [".", "..", "./src", "./settings", "./a.db", "./sockets", "./sockets/.s.PGSQL.5432", "/tmp", "/dev"]
 )
-async def test_source_single_files_and_sockets_are_shared(shop: Path, source: str) -> None:
+async def test_source_code_single_files_and_sockets_may_be_shared(shop: Path, source: str) -> None:
     assert await verdict(shop, bind(source), source) is WriterVerdict.SHARE
 
 
@@ -163,7 +163,9 @@ async def test_mounts_conflict_if_they_reach_the_same_data(shop: Path, ours: Mou
         ("/srv", "/srv", "pgdata/PG_VERSION", WriterVerdict.REFUSE),
     ],
 )
-async def test_only_evidence_of_a_database_refuses(shop: Path, tmp_path: Path, ours, theirs, file, expected) -> None:
+async def test_a_second_writer_is_refused_only_with_evidence_of_a_database(
+    shop: Path, tmp_path: Path, ours, theirs, file, expected
+) -> None:
     (tmp_path / file).parent.mkdir(exist_ok=True)
     (tmp_path / file).touch()
     assert await verdict(shop, Mount(MountType.BIND, str(tmp_path), ours), str(tmp_path), target=theirs) is expected

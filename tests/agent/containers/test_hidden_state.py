@@ -71,7 +71,7 @@ async def test_a_volume_that_is_bound_to_the_project_is_covered(shop: Path) -> N
     assert (await hidden(shop, mount, volume=volume))["HostConfig"]["Tmpfs"].keys() == {"/v/.swarmtui"}
 
 
-async def test_podman_does_not_copy_the_keys_into_the_cover(shop: Path) -> None:
+async def test_podman_does_not_copy_the_keys_into_the_tmpfs(shop: Path) -> None:
     body = await hidden(shop, bind(shop, "/app"), is_podman=True)
     assert "notmpcopyup" in body["HostConfig"]["Tmpfs"]["/app/.swarmtui"]
 

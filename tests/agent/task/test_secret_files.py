@@ -12,7 +12,7 @@ from swarmtui.agent.task.secret_files import refill_files, set_aside_emptied
 from swarmtui.platforms.selinux import LABEL_ATTRIBUTE, SHARED_LABEL, label_for_containers
 
 
-def test_a_file_passes_to_the_next_task_and_is_empty_in_between(tmp_path: Path) -> None:
+def test_a_mounted_secret_is_emptied_and_refilled_for_the_next_task(tmp_path: Path) -> None:
     for task in ("earlier", "later"):
         path = tmp_path / task / "tls/key"
         path.parent.mkdir(parents=True)

@@ -31,7 +31,7 @@ TASK = Task(id="t1", service_id="s1", service_name="api", spec=TaskSpec(SPEC))
         ("http://host/etc/site", None),
     ],
 )
-def test_only_paths_of_its_own_files_are_replaced(value: str, real: str | None) -> None:
+def test_only_paths_of_the_tasks_own_secrets_are_rewritten(value: str, real: str | None) -> None:
     assert with_real_paths(value, SPEC, Path("/own")) == (real or value)
 
 

@@ -98,7 +98,9 @@ def leftovers(tmp_path: Path, holder: VolumeClaims) -> Iterator[dict[str, subpro
 
 
 @pytest.mark.parametrize(("owner", "is_killed"), [(DataOwner.SERVICE, True), (DataOwner.ANYONE, False)])
-def test_what_a_dead_node_left_on_the_volume_has_ended_before_the_claim(tmp_path, leftovers, owner, is_killed) -> None:
+def test_a_dead_nodes_processes_are_killed_before_their_volume_is_claimed(
+    tmp_path, leftovers, owner, is_killed
+) -> None:
     claims, task = claims_of(tmp_path / "nodes", "n2"), replacement(owner)
     assert claims.try_claim(task, [DATA]) is None
     claims.release(task)
