@@ -139,7 +139,7 @@ def test_only_recently_started_processes_and_threads_are_counted(monkeypatch: py
     me = trees.read_process(os.getpid())
     assert me is not None
     row = trees.Process
-    table = trees.Table()
+    table = trees.ProcessTable()
     table.update({10 + n: row(10 + n, 1, 10, 10, old, False) for n in range(200)})
     table.update({500 + n: row(500 + n, 1, 500, 500, now - n, False, 2) for n in range(150)})
     table[700] = row(700, 1, 700, 700, old, False, 300)
