@@ -65,8 +65,8 @@ COMMON = (
 
 def common_options(command: IndexedCommand | Command) -> list[IndexedParameter]:
     """Return the options common to all commands, except those whose flags this command defines itself."""
-    own = {name for parameter in command.parameters for name in parameter.flags}
-    return [parameter for parameter in COMMON if not own & set(parameter.flags)]
+    command_flags = {name for parameter in command.parameters for name in parameter.flags}
+    return [parameter for parameter in COMMON if not command_flags & set(parameter.flags)]
 
 
 def render_index(commands: Mapping[tuple[str, ...], Command], groups: Mapping[str, str]) -> str:
@@ -88,15 +88,17 @@ def _non_default_fields(kind: type[IndexedCommand | IndexedParameter], entry: An
 
 def _load_index() -> tuple[dict[str, str], dict[tuple[str, ...], IndexedCommand]]:
     with open(FILE, encoding="utf-8") as file:
-        written = json.load(file)
-    entries = [_parse_command(**fields) for fields in written["commands"]]
-    return written["groups"], {entry.name: entry for entry in entries}
+        index = json.load(file)
+    entries = [_parse_command(**fields) for fields in index["commands"]]
+    return index["groups"], {entry.name: entry for entry in entries}
 
 
 def _parse_command(name: list[str], parameters: list[dict[str, Any]] | None = None, **fields: Any) -> IndexedCommand:
-    words = tuple(IndexedParameter(**{**word, "flags": tuple(word.get("flags", ()))}) for word in parameters or ())
+    indexed_parameters = tuple(
+        IndexedParameter(**{**parameter, "flags": tuple(parameter.get("flags", ()))}) for parameter in parameters or ()
+    )
     fields["examples"] = tuple(fields.get("examples", ()))
-    return IndexedCommand(tuple(name), parameters=words, **fields)
+    return IndexedCommand(tuple(name), parameters=indexed_parameters, **fields)
 
 
 GROUPS, INDEX = _load_index()

@@ -10,7 +10,9 @@ from swarmtui.commands.verbs import power, service
 ALIASES = {"service scale": "scale", "resume": "unpause"}
 
 COMMANDS: tuple[Command, ...] = tuple(
-    replace(one, name=(ALIASES[one.words],), summary=f"Alias for {one.words}", examples=(), in_console=False)
-    for one in (*service.COMMANDS, *power.COMMANDS)
-    if one.words in ALIASES
+    replace(
+        command, name=(ALIASES[command.words],), summary=f"Alias for {command.words}", examples=(), in_console=False
+    )
+    for command in (*service.COMMANDS, *power.COMMANDS)
+    if command.words in ALIASES
 )

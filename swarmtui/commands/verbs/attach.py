@@ -49,24 +49,28 @@ async def _show_last_lines(context: Context, task: Task, *, with_prompt: bool) -
 
 
 async def run_attach(context: Context, arguments: Arguments) -> None:
-    task, node, found = await locate_task(context, arguments.value(TARGET), attach=True)
+    task, node, surroundings = await locate_task(context, arguments.value(TARGET), attach=True)
     spec = task.spec.container_spec
-    reads = (spec.tty or spec.open_stdin) if found.container else found.reads
+    accepts_input = (spec.tty or spec.open_stdin) if surroundings.container else surroundings.reads
     keys = None if arguments.get_flag("no_stdin") else arguments.get(DETACH_KEYS)
-    if keys is not None and not reads:
+    if keys is not None and not accepts_input:
         name = task.service_name
         context.out.show(Note(f"{name} does not accept input; set `tty: true` on the service (in TOML `tty = true`)"))
     if context.place.is_terminal:
-        leave = describe_keys(keys) if keys is not None and reads else "Ctrl-C"
-        await _show_last_lines(context, task, with_prompt=bool(found.container))  # a launcher repeats the prompt itself
-        context.out.show(Note(f"attached to {task.name_on(node)}; {leave} detaches and leaves it running"))
+        detach_hint = describe_keys(keys) if keys is not None and accepts_input else "Ctrl-C"
+        await _show_last_lines(
+            context, task, with_prompt=bool(surroundings.container)
+        )  # a launcher repeats the prompt itself
+        context.out.show(Note(f"attached to {task.name_on(node)}; {detach_hint} detaches and leaves it running"))
     try:
-        if found.container:
+        if surroundings.container:
             from swarmtui.commands.machine.container_commands import attach_container
 
-            code = await attach_container(found, is_terminal=spec.tty, detach_keys=keys if reads else None)
+            code = await attach_container(
+                surroundings, is_terminal=spec.tty, detach_keys=keys if accepts_input else None
+            )
         else:
-            code = await context.machine.attach(found.socket, is_terminal=found.is_terminal, keys=keys)
+            code = await context.machine.attach(surroundings.socket, is_terminal=surroundings.is_terminal, keys=keys)
     except BrokenPipeError:
         raise  # the reader closed the pipe, as `head` does, which is not a failure
     except OSError as error:

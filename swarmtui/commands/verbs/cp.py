@@ -37,9 +37,9 @@ async def run_cp(context: Context, arguments: Arguments) -> None:
 
 async def copy_files(context: Context, arguments: Arguments, directory: Path) -> None:
     """Copy files to or from a task of the cluster in `directory`, which need not be running."""
-    ends = [split_path(arguments.get_text(name)) for name in ("source", "destination")]
-    (source, source_path), (destination, destination_path) = ends
-    if bool(source) == bool(destination) or not all(path for _, path in ends):
+    operands = [split_path(arguments.get_text(name)) for name in ("source", "destination")]
+    (source, source_path), (destination, destination_path) = operands
+    if bool(source) == bool(destination) or not all(path for _, path in operands):
         raise WrongUsage("expected one local path and one SERVICE:PATH")
     word = replica_name(source or destination, arguments)
     replicas = await running_tasks(context, [word]) or await _stopped_tasks(context, word)
@@ -48,11 +48,11 @@ async def copy_files(context: Context, arguments: Arguments, directory: Path) ->
         raise WrongUsage("standard input can be copied to only one replica; select it with --index")
     copied: set[trio.Path] = set()  # a second copy of a directory to the same path would end up inside the first
     for replica in _one_per_working_directory(replicas):
-        async with _task_surroundings(context, directory, replica) as found:
-            path = os.path.join(os.fsdecode(found.directory), destination_path)
-            if not found.container and await trio.Path(path).resolve() in copied:
+        async with _task_surroundings(context, directory, replica) as surroundings:
+            path = os.path.join(os.fsdecode(surroundings.directory), destination_path)
+            if not surroundings.container and await trio.Path(path).resolve() in copied:
                 continue
-            command = _copy_command(context, arguments, found, ends)
+            command = _copy_command(context, arguments, surroundings, operands)
             if await context.machine.run_program(command, context.place.environment, GRACE_S, fails_on_signal=True):
                 raise SomeFailed(1)
             copied.add(await trio.Path(path).resolve())
@@ -60,11 +60,11 @@ async def copy_files(context: Context, arguments: Arguments, directory: Path) ->
 
 def _one_per_working_directory(replicas: list[Task]) -> list[Task]:
     """Leave out the processes that certainly share an earlier one's directory, so that their nodes need not respond."""
-    first: dict[str, Task] = {}
+    first_tasks: dict[str, Task] = {}
     for task in replicas:
         directory = task.spec.container_spec.dir
-        first.setdefault(task.id if task.spec.is_container or "{{" in directory else directory, task)
-    return list(first.values())
+        first_tasks.setdefault(task.id if task.spec.is_container or "{{" in directory else directory, task)
+    return list(first_tasks.values())
 
 
 async def _stopped_tasks(context: Context, word: str) -> list[Task]:
@@ -86,8 +86,8 @@ async def _task_surroundings(context: Context, directory: Path, task: Task) -> A
     elif task.spec.is_container:
         from swarmtui.commands.machine.stopped_containers import stopped_container  # loads an HTTP client
 
-        async with stopped_container(directory, context.machine.manifest(directory).id, task) as found:
-            yield found
+        async with stopped_container(directory, context.machine.manifest(directory).id, task) as surroundings:
+            yield surroundings
     elif "{{" in task.spec.container_spec.dir:
         raise CommandFailed(f"{task.name} is not running, and its working directory is a template")
     else:
@@ -96,14 +96,14 @@ async def _task_surroundings(context: Context, directory: Path, task: Task) -> A
 
 
 def _copy_command(
-    context: Context, arguments: Arguments, task: TaskSurroundings, operands: list[tuple[str, str]]
+    context: Context, arguments: Arguments, surroundings: TaskSurroundings, operands: list[tuple[str, str]]
 ) -> list[str]:
     archive, follow = arguments.get_flag("archive"), arguments.get_flag("follow_link")
-    if task.container:
+    if surroundings.container:
         flags = [*(["--archive"] if archive else []), *(["--follow-link"] if follow else [])]
-        paths = [f"{task.container}:{path}" if service else path for service, path in operands]
-        return [*docker_argv_for_engine(task.engine, context.place.environment), "cp", *flags, "--", *paths]
-    paths = [os.path.join(os.fsdecode(task.directory), path) if service else path for service, path in operands]
+        paths = [f"{surroundings.container}:{path}" if service else path for service, path in operands]
+        return [*docker_argv_for_engine(surroundings.engine, context.place.environment), "cp", *flags, "--", *paths]
+    paths = [os.path.join(os.fsdecode(surroundings.directory), path) if service else path for service, path in operands]
     if STREAM in paths:
         raise WrongUsage("- applies only to containers; for a process, use: swarmtui exec SERVICE tar")
     return ["cp", "-Rp" if archive else "-R", "-H" if follow else "-P", "--", *paths]

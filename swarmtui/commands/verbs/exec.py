@@ -30,17 +30,19 @@ async def run_exec(context: Context, arguments: Arguments) -> None:
     command = arguments.get_texts("command")
     if not command:
         raise CommandFailed(f"missing command, for example: swarmtui exec {arguments.value(TARGET)} -- env")
-    task, node, found = await locate_task(context, replica_name(arguments.value(TARGET), arguments), attach=False)
+    task, node, surroundings = await locate_task(
+        context, replica_name(arguments.value(TARGET), arguments), attach=False
+    )
     grace_s = task.spec.container_spec.stop_grace_period_ns / SECOND_NS
-    if found.container:
-        if code := await _exec_in_container(context, found, arguments, grace_s):
+    if surroundings.container:
+        if code := await _exec_in_container(context, surroundings, arguments, grace_s):
             raise FailedWith("", code)
         return
     check_process_options(arguments, task.service_name)
-    environment = dict(os.fsdecode(variable).split("=", 1) for variable in found.environment)
+    environment = dict(os.fsdecode(variable).split("=", 1) for variable in surroundings.environment)
     environment |= {name: value for name in ("TERM",) if (value := context.place.environment.get(name))}
     environment |= env_overrides(arguments, context)
-    directory = os.path.join(os.fsdecode(found.directory), arguments.get_text("workdir"))
+    directory = os.path.join(os.fsdecode(surroundings.directory), arguments.get_text("workdir"))
     if user := arguments.get_text("user") or task.spec.container_spec.user:
         command = context.machine.command_as_user(user, command)
     exit_code: int | None = None
@@ -62,11 +64,15 @@ async def run_exec(context: Context, arguments: Arguments) -> None:
         raise FailedWith("", exit_code)
 
 
-async def _exec_in_container(context: Context, found: TaskSurroundings, arguments: Arguments, grace_s: float) -> int:
-    async def run(mark: Mapping[str, str]) -> int:
-        options, shell = exec_variables({**env_overrides(arguments, context), **mark}, context.place.environment)
-        argv = _docker_exec_command(context, found, arguments, options)
-        return await context.machine.run_program(argv, shell, grace_s, fails_on_signal=True)
+async def _exec_in_container(
+    context: Context, surroundings: TaskSurroundings, arguments: Arguments, grace_s: float
+) -> int:
+    async def run(guard_variables: Mapping[str, str]) -> int:
+        options, docker_environment = exec_variables(
+            {**env_overrides(arguments, context), **guard_variables}, context.place.environment
+        )
+        argv = _docker_exec_command(context, surroundings, arguments, options)
+        return await context.machine.run_program(argv, docker_environment, grace_s, fails_on_signal=True)
 
     if LOCK_VARIABLE not in context.place.environment or arguments.get_flag("detach"):
         return await run({})  # As with Compose, the command outlives an interrupted `exec`.
@@ -74,7 +80,7 @@ async def _exec_in_container(context: Context, found: TaskSurroundings, argument
     from swarmtui.commands.interactive.exec_guard import guard_command  # loads an HTTP client
 
     try:
-        async with guard_command(found.engine, found.container, arguments.get_text("user")) as guard:
+        async with guard_command(surroundings.engine, surroundings.container, arguments.get_text("user")) as guard:
             if not guard.variables:
                 context.out.show(Note("cannot run /bin/sh in the container, so the command may outlive the lock"))
             code = await run(guard.variables)

@@ -66,7 +66,9 @@ async def _choose_explainer(context: Context, words: Sequence[str], facts: Facts
             return partial(explain_event, _find_event(words[1:], facts))
         case (word,) if word.isdecimal():
             return await _entry_explainer(context, _parse_number(word, "entry"), facts)
-        case (word,) if word not in ("term", "entry", "event") or any(one.name == word for one in view.services):
+        case (word,) if word not in ("term", "entry", "event") or any(
+            service.name == word for service in view.services
+        ):
             match resolve(word, view):
                 case NodeTarget(name=name):
                     return partial(explain_node, name)
@@ -115,26 +117,28 @@ async def _gather_facts(context: Context) -> tuple[Facts, TargetView]:
     view = TargetView(status, tables.nodes, tables.services, tables.tasks, tables.stale)
     names = node_names(view)
     standings = {
-        one.name: ReportedRaftState(
-            one.raft_role,
-            one.term,
-            names.get(one.vote, one.vote),
-            names.get(one.leader_id, ""),
-            one.first,
-            one.last,
-            one.commit,
+        report.name: ReportedRaftState(
+            report.raft_role,
+            report.term,
+            names.get(report.vote, report.vote),
+            names.get(report.leader_id, ""),
+            report.first,
+            report.last,
+            report.commit,
         )
-        for one in reports
+        for report in reports
     }
-    best = max((one for one in reports if one.voters), key=lambda one: one.commit, default=None)
+    newest_report = max((report for report in reports if report.voters), key=lambda report: report.commit, default=None)
     facts = Facts(
         now=context.wall(),
         records=(*tables.clusters, *tables.nodes, *tables.services, *tables.tasks),
         events=events,
-        pace=best.pace if best else 1.0,
+        pace=newest_report.pace if newest_report else 1.0,
         standings=standings,
         halted={node.name for node in status.nodes if node.state in ("down", "stopped", "paused")},
-        voters=[name for _, name in best.voters] if best else [node.name for node in cluster.manifest.managers],
+        voters=[name for _, name in newest_report.voters]
+        if newest_report
+        else [node.name for node in cluster.manifest.managers],
         leader=status.leader if status.leader and status.leader in standings else "",
     )
     return facts, view

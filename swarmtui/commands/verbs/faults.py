@@ -83,14 +83,14 @@ def _are_nodes(words: Sequence[str], view: TargetView) -> bool:
 
 def resolve_groups(words: Sequence[str], view: TargetView) -> tuple[tuple[End, ...], ...]:
     """Parse `A B / C D E` into groups of nodes, or of services and tasks."""
-    written: list[list[str]] = [[]]
+    word_groups: list[list[str]] = [[]]
     for word in words:
         if word == GROUP_SEPARATOR:
-            written.append([])
+            word_groups.append([])
         else:
-            written[-1].append(word)
+            word_groups[-1].append(word)
     with as_command_errors():
-        groups = resolve_sides(written, view)
+        groups = resolve_sides(word_groups, view)
     if not all(groups):
         raise WrongUsage("a group is empty; separate groups of nodes with /, for example: partition n1 n2 / n3 n4 n5")
     members = [end for group in groups for end in group]
@@ -190,9 +190,9 @@ async def _report_ended_faults(context: Context, before: HostReport) -> None:
     """Report what the network faults of `before` that have now ended affected and missed."""
     if ids := tuple(fault.id for fault in before.faults if fault.traffic):
         with suppress(ClientError):  # an older cluster does not remember them
-            found = await context.cluster.host.ask(GetFaults(ids), REPORT_TIMEOUT_S)
-            assert isinstance(found, FaultReports)
-            for fault in found.faults:
+            answer = await context.cluster.host.ask(GetFaults(ids), REPORT_TIMEOUT_S)
+            assert isinstance(answer, FaultReports)
+            for fault in answer.faults:
                 if fault.ended is not None:
                     _report_ended_fault(context, fault)
 
@@ -216,8 +216,8 @@ def parse_link_setting(text: str) -> tuple[str, float]:
         return text, 1.0
     key, equals, value = text.partition("=")
     if not equals or key not in LINK_SETTINGS:
-        known = [*(f"{word}=" for word in LINK_SETTINGS), *LINK_FAILURES]
-        raise ValueError(f"unknown link setting {text!r}; {typo_hint(key, known)}")
+        setting_names = [*(f"{word}=" for word in LINK_SETTINGS), *LINK_FAILURES]
+        raise ValueError(f"unknown link setting {text!r}; {typo_hint(key, setting_names)}")
     if key == "loss":
         return "loss", _parse_loss(value)
     milliseconds = parse_duration_s(value) * 1000
@@ -254,9 +254,9 @@ async def run_heal(context: Context, arguments: Arguments) -> None:
     names: list[str] = []
     before = await context.cluster.host.report(REPORT_TIMEOUT_S)
     if words:
-        named = ends_by_argument(fault.traffic for fault in before.faults)
-        view = await _fetch_view_for_targets(context, [word for word in words if word not in named])
-        names = [argument_for(resolve_heal_target(word, view, named)) for word in words]
+        ends_of_faults = ends_by_argument(fault.traffic for fault in before.faults)
+        view = await _fetch_view_for_targets(context, [word for word in words if word not in ends_of_faults])
+        names = [argument_for(resolve_heal_target(word, view, ends_of_faults)) for word in words]
     await _report_healing(context, before, await context.cluster.host.heal_and_report(names), "healed")
 
 
@@ -267,31 +267,31 @@ async def run_undo(context: Context, arguments: Arguments) -> None:
 
 async def _report_healing(context: Context, before: HostReport, answer: Done, default: str) -> None:
     """Report the faults that ended. Raises CommandFailed if a node did not come back."""
-    refused = answer.text.removeprefix(answer.summary).lstrip("; ")  # the nodes that the host could not start
-    exited = [why for why in await _wait_for_started_nodes(context, before) if why not in refused]
+    start_errors = answer.text.removeprefix(answer.summary).lstrip("; ")  # the nodes that the host could not start
+    exited = [why for why in await _wait_for_started_nodes(context, before) if why not in start_errors]
     context.out.show(Line(answer.summary or default, "Text"))
     await _report_ended_faults(context, before)
     await _report_remaining_tasks(context)
-    if failures := "; ".join(filter(None, [refused, *exited])):
+    if failures := "; ".join(filter(None, [start_errors, *exited])):
         raise CommandFailed(await recovery_advice(context.cluster) or failures)
 
 
 async def _wait_for_started_nodes(context: Context, before: HostReport) -> list[str]:
     """Wait for the nodes that have got a process since `before`, and return the errors of those that exit."""
 
-    async def why_failed(name: str) -> str:
+    async def start_error(name: str) -> str:
         try:
             await wait_until_started(context, name)
         except CommandFailed as error:
             return str(error)
         return ""
 
-    off = {node.name: node for node in before.nodes if node.power not in (Power.RUNNING, Power.PAUSED)}
-    if not off:
+    nodes_off = {node.name: node for node in before.nodes if node.power not in (Power.RUNNING, Power.PAUSED)}
+    if not nodes_off:
         return []
     nodes = (await context.cluster.host.report(REPORT_TIMEOUT_S)).nodes
-    started = [node.name for node in nodes if node != off.get(node.name, node)]
-    return list(filter(None, await gather(*(partial(why_failed, name) for name in started))))
+    started_names = [node.name for node in nodes if node != nodes_off.get(node.name, node)]
+    return list(filter(None, await gather(*(partial(start_error, name) for name in started_names))))
 
 
 async def _report_remaining_tasks(context: Context) -> None:

@@ -44,7 +44,7 @@ def _service_selection(arguments: Arguments) -> UpOptions:
 async def run_build(context: Context, arguments: Arguments) -> None:
     options = _service_selection(arguments)
     file, directory = read_project(context, options)
-    of_cluster, _ = read_project(context, attrs.evolve(options, takes_new_name=False))
+    cluster_file, _ = read_project(context, attrs.evolve(options, takes_new_name=False))
     if not built_images(file):
         context.out.show(Note("no services to build"))
     switches = {"no_cache": "--no-cache", "pull_base": "--pull", "quiet": "--quiet"}
@@ -57,8 +57,8 @@ async def run_build(context: Context, arguments: Arguments) -> None:
     elif progress:
         context = _with_build_progress(context, progress)
     await with_built_images(context, file, directory, rebuild=True, message_type=Note, flags=flags)
-    if built_images(of_cluster) != built_images(file):  # or the next `up` would run the old build
-        await with_built_images(context, of_cluster, directory, rebuild=True, message_type=Note, flags=flags)
+    if built_images(cluster_file) != built_images(file):  # or the next `up` would run the old build
+        await with_built_images(context, cluster_file, directory, rebuild=True, message_type=Note, flags=flags)
     if arguments.get_flag("push"):
         await run_push(context, arguments)
 
@@ -91,8 +91,8 @@ async def run_images(context: Context, arguments: Arguments) -> None:
     for name, spec in file.services.items():
         image = tagged_image(spec)
         words = ("image", "inspect", "--format", "{{.Id}} {{.Size}}", image)
-        if image and (found := await docker_output(context.place.environment, *words)):
-            id, size = found.removeprefix("sha256:").split()
+        if image and (id_and_size := await docker_output(context.place.environment, *words)):
+            id, size = id_and_size.removeprefix("sha256:").split()
             values = {"Service": name, "Image": image, "ID": id, "Size": int(size)}
             rows.append(Row(values, {"ID": id[:12], "Size": human_bytes(int(size), 1000)}))
     context.out.show(Listing(COLUMNS, rows))

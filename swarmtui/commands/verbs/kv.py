@@ -138,9 +138,9 @@ async def run_ls(context: Context, arguments: Arguments) -> None:
 
 def _key_row(record: KeyValue, now: float) -> Row:
     text = decode_or_none(record.value)
-    shown = f"({len(record.value)} bytes)" if text is None or _UNREADABLE.search(text) else text.replace("\n", "\\n")
+    preview = f"({len(record.value)} bytes)" if text is None or _UNREADABLE.search(text) else text.replace("\n", "\\n")
     cells = {
-        "value": shown if len(shown) <= VALUE_SHOWN else shown[: VALUE_SHOWN - 1] + "…",
+        "value": preview if len(preview) <= VALUE_SHOWN else preview[: VALUE_SHOWN - 1] + "…",
         "size": str(len(record.value)),
         "updated": time_ago(record.updated_at, now),
     }
@@ -157,8 +157,8 @@ async def run_watch(context: Context, arguments: Arguments) -> None:
         value: Mapping[str, Any]
         if record is None:
             value = {"key": change.key, "value": None, "value_base64": None, "version": None, "deleted": True}
-            what = f"{change.key} deleted" if change.key else "other keys may have changed too; list them again"
-            text = f"{what} (version {change.version})"
+            description = f"{change.key} deleted" if change.key else "other keys may have changed too; list them again"
+            text = f"{description} (version {change.version})"
         else:
             value = {**key_json(record), "deleted": False}
             text = f"{record.id} = {_key_row(record, 0).cell('value')} (version {record.version})"

@@ -19,7 +19,8 @@ async def run_ls(context: Context, arguments: Arguments) -> None:
 
     lessons = [find_lesson(name, context.place.start) for name in packaged_lessons()]
     rows = [
-        Row({"Number": one.number, "Name": one.name, "Title": one.title, "Steps": len(one.steps)}) for one in lessons
+        Row({"Number": lesson.number, "Name": lesson.name, "Title": lesson.title, "Steps": len(lesson.steps)})
+        for lesson in lessons
     ]
     context.out.show(Listing(COLUMNS, rows, quiet="Name"))
     if context.place.is_terminal:
@@ -33,20 +34,20 @@ async def run_show(context: Context, arguments: Arguments) -> None:
         text = lesson_text(arguments.value(LESSON), context.place.start)[2].rstrip()
     else:
         lesson = find_lesson(arguments.value(LESSON), context.place.start)
-        asked = lesson.prediction
+        prediction = lesson.prediction
         parts = [
             {"Lesson": lesson.title, "goal": lesson.goal, "notes": lesson.notes},
-            {"Predict": asked.question, "answer": f"{asked.answers[0]}. {asked.because}"},
+            {"Predict": prediction.question, "answer": f"{prediction.answers[0]}. {prediction.because}"},
             *(
                 {
-                    f"Step {at}": step.text,
+                    f"Step {number}": step.text,
                     "keeps": ", ".join(f"{{{variable}}} as {{{name}}}" for name, variable in step.remember),
                     "runs": "; ".join(step.run),
                     "answer": step.read and f"{{{step.read}}}",
                     "then": step.then,
                     "notes": step.notes,
                 }
-                for at, step in enumerate(lesson.steps, 1)
+                for number, step in enumerate(lesson.steps, 1)
             ),
             {"{...}": "is filled in from the cluster while the lesson runs."},
         ]

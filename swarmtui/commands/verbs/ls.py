@@ -20,15 +20,15 @@ async def run_ls(context: Context, arguments: Arguments) -> None:
     rows = [
         Row(
             {
-                "Name": found.name,
-                "Status": "running" if found.running else "stopped",
-                "Nodes": found.nodes,
-                "ID": found.id,
-                "Directory": str(found.directory),
+                "Name": cluster.name,
+                "Status": "running" if cluster.running else "stopped",
+                "Nodes": cluster.nodes,
+                "ID": cluster.id,
+                "Directory": str(cluster.directory),
             },
-            {"ID": found.id[:12]},
+            {"ID": cluster.id[:12]},
         )
-        for found in clusters
+        for cluster in clusters
     ]
     context.out.show(Listing(CLUSTER_COLUMNS, rows, quiet="ID"))
     if names := _abandoned_names(context):
@@ -38,11 +38,11 @@ async def run_ls(context: Context, arguments: Arguments) -> None:
 
 def _abandoned_names(context: Context) -> list[str]:
     """Leave out the names that another cluster has by now, because -p would select that one, and delete its data."""
-    others = [context.machine.manifest(found.directory) for found in context.machine.clusters()]
+    other_manifests = [context.machine.manifest(cluster.directory) for cluster in context.machine.clusters()]
     abandoned = [record.manifest for record in abandoned_clusters()]
-    others += [record.manifest for record in former_clusters(context.place.start)]
-    taken = {name for other in others for name in (other.name, other.compose_project)}
-    return sorted({manifest.name for manifest in abandoned} - taken)
+    other_manifests += [record.manifest for record in former_clusters(context.place.start)]
+    taken_names = {name for other in other_manifests for name in (other.name, other.compose_project)}
+    return sorted({manifest.name for manifest in abandoned} - taken_names)
 
 
 COMMANDS: tuple[Command, ...] = (

@@ -92,10 +92,10 @@ def _resolve_for_removal(context: Context, word: str, view: TargetView) -> tuple
     try:
         target = resolve_node(word, view)
     except UnknownTarget:
-        here = context.cluster.manifest.node(word)
-        if here is None:
+        entry = context.cluster.manifest.node(word)
+        if entry is None:
             raise
-        return here.id, here.name
+        return entry.id, entry.name
     return target.id, target.name
 
 

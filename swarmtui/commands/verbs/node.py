@@ -60,15 +60,15 @@ async def run_inspect(context: Context, arguments: Arguments) -> None:
 
     tables, status = await gather(fetch_tables, context.state.status)
     view = TargetView(status, tables.nodes)
-    found, missing = look_up_all(
+    nodes, missing = look_up_all(
         arguments.repeated(NODES), lambda word: find_node(_resolve_node_id(word, tables, view), tables.nodes)
     )
-    objects, pretties = [], []
-    for node in found:
+    objects, pretty_texts = [], []
+    for node in nodes:
         reachability = manager_status(node, status)
         objects.append({**to_api_json(node), **manager_fields(node, reachability), **(STALE if tables.stale else {})})
-        pretties.append(pretty_node(node, reachability))
-    context.out.show(Inspection(objects, "\n\n".join(pretties) if arguments.get_flag("pretty") else ""))
+        pretty_texts.append(pretty_node(node, reachability))
+    context.out.show(Inspection(objects, "\n\n".join(pretty_texts) if arguments.get_flag("pretty") else ""))
     report_missing(context, missing)
 
 
@@ -89,7 +89,7 @@ async def run_update(context: Context, arguments: Arguments) -> None:
     word = arguments.value(NODE)
     if arguments.get(ADDRESS) is not None:
         await _change_address(context, word, arguments.get_text("address"))
-        if not any(arguments.by_name(one.name) for one in (AVAILABILITY, LABEL_ADD, LABEL_RM, ROLE)):
+        if not any(arguments.by_name(parameter.name) for parameter in (AVAILABILITY, LABEL_ADD, LABEL_RM, ROLE)):
             context.out.show(Line(word))
             return
     tables = await fetch(context, "node")
@@ -107,10 +107,10 @@ async def run_update(context: Context, arguments: Arguments) -> None:
 
 async def _change_address(context: Context, word: str, address: str) -> None:
     """Change a node's address. This needs no quorum, so it also works when the managers' ports are taken."""
-    here = context.cluster.manifest.node(word)
-    name = here.name if here is not None else find_node(word, (await fetch(context, "node")).nodes).name
-    moved = await context.cluster.nodes.move(name, address)
-    context.out.show(Note(f"{name} will listen on {moved} once it is started: swarmtui start {name}"))
+    entry = context.cluster.manifest.node(word)
+    name = entry.name if entry is not None else find_node(word, (await fetch(context, "node")).nodes).name
+    new_address = await context.cluster.nodes.move(name, address)
+    context.out.show(Note(f"{name} will listen on {new_address} once it is started: swarmtui start {name}"))
 
 
 def _updated_spec(spec: NodeSpec, arguments: Arguments) -> NodeSpec:

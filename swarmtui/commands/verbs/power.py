@@ -79,22 +79,22 @@ _PARAMETERS_WITH_OPTIONAL_TARGETS: Mapping[str, tuple[Parameter, ...]] = {
 async def _apply_action(context: Context, arguments: Arguments, action: PowerAction) -> None:
     """Apply `action` to every target, continuing after failures."""
     words = arguments.get_texts("targets")
-    known = {node.name: node.id for node in context.cluster.manifest.nodes}
-    are_all_known = words and all(word in known for word in words)
-    view = await _try_fetch_view(context) if are_all_known else await _fetch_full_view(context)
+    node_ids = {node.name: node.id for node in context.cluster.manifest.nodes}
+    are_all_nodes = words and all(word in node_ids for word in words)
+    view = await _try_fetch_view(context) if are_all_nodes else await _fetch_full_view(context)
     restarts = Restarts(context)
     skipped = services_to_skip(context, view) if not words and view is not None and action in _START_ACTIONS else ()
 
-    order = secrets.token_hex(4) if len(words) > 1 else ""
+    order_id = secrets.token_hex(4) if len(words) > 1 else ""
 
     async def apply_to_target(word: str) -> None:
-        target = NodeTarget(known[word], word) if view is None else resolve(word, view)
+        target = NodeTarget(node_ids[word], word) if view is None else resolve(word, view)
         if (timeout_s := arguments.if_declared(TIMEOUT)) is not None and not isinstance(target, ServiceTarget):
             raise WrongUsage(f"--timeout applies only to services; {target.name} is a {target.kind}")
         if isinstance(target, NodeTarget) and action in _START_ACTIONS:
             await _start_node(context, target.name, action)
         elif isinstance(target, NodeTarget):
-            await context.cluster.host.power(target.name, action, for_s=arguments.if_declared(FOR), order=order)
+            await context.cluster.host.power(target.name, action, for_s=arguments.if_declared(FOR), order=order_id)
         elif view and isinstance(target, ServiceTarget) and action == "restart" and not target.service.stopped:
             await restarts.request(target.service, view)
             return  # `restarts` shows the name, once the restart is accepted
@@ -103,8 +103,8 @@ async def _apply_action(context: Context, arguments: Arguments, action: PowerAct
             if for_s is not None and action == "stop":
                 raise WrongUsage(f"stop --for applies only to nodes; {target.name} is a {target.kind}")
             # A scheduled job runs early only if it is named.
-            own = "start" if action == "restart" and not words else action
-            apply = partial(_apply_to_service_or_task, context, view, target, own, skipped, for_s)
+            target_action = "start" if action == "restart" and not words else action
+            apply = partial(_apply_to_service_or_task, context, view, target, target_action, skipped, for_s)
             await stop_with_timeout(context, timeout_s, apply, target.id)
         context.out.show(Line(target.name))
 
@@ -193,10 +193,12 @@ async def _kill_project(context: Context, arguments: Arguments) -> None:
     # The console asks for confirmation by a command's targets, so it would not ask here.
     if not is_compose or context.stays_connected or arguments.get(FOR) is not None:
         raise WrongUsage("kill needs a TARGET; to kill all services: swarmtui stop --timeout 0")
-    in_files = read_cluster_project(context, selection, manifest).services
+    file_services = read_cluster_project(context, selection, manifest).services
     services = (await fetch(context, "service")).services
     targets = [
-        service.id for service in services if service.name in in_files and service.run_state is not RunState.LEFT_OUT
+        service.id
+        for service in services
+        if service.name in file_services and service.run_state is not RunState.LEFT_OUT
     ]
     if not targets:
         context.out.show(Note("no services to kill"))

@@ -40,30 +40,32 @@ async def run_ps(context: Context, arguments: Arguments) -> None:
     else:
         tables = await fetch_tables()
         tasks = list(tables.tasks)
-    hidden: set[str] = set()
+    hidden_service_ids: set[str] = set()
     shows_history = arguments.get_flag("all") or has_filter(filters, "desired-state")
     if not shows_history and has_filter(filters, "status"):
-        current = {task.id for task in without_replaced_tasks(tables.tasks)}
-        tasks = [task for task in tasks if task.id in current]
+        current_ids = {task.id for task in without_replaced_tasks(tables.tasks)}
+        tasks = [task for task in tasks if task.id in current_ids]
     elif not shows_history:
-        shown = [task for task in tasks if task.desired_state <= TaskState.RUNNING or not task.status.state.is_terminal]
-        hidden = {task.service_id for task in tasks} - {task.service_id for task in shown}
-        tasks = shown
+        shown_tasks = [
+            task for task in tasks if task.desired_state <= TaskState.RUNNING or not task.status.state.is_terminal
+        ]
+        hidden_service_ids = {task.service_id for task in tasks} - {task.service_id for task in shown_tasks}
+        tasks = shown_tasks
     if arguments.get_flag("services"):
         for name in sorted({task.service_name for task in filter_tasks(arguments, tables, tasks)}):
             context.out.show(Line(name))
         return
     show_tasks(context, arguments, tables, tasks)
     if not arguments.get(QUIET):
-        _explain_hidden_services(context, tables, hidden)
+        _explain_hidden_services(context, tables, hidden_service_ids)
         if not words:
             report_stopped(context, tables.services)
 
 
 def _explain_hidden_services(context: Context, tables: TableSnapshot, service_ids: Collection[str]) -> None:
     """Print the problem, if any, of each service whose tasks are hidden because they have all exited."""
-    hidden = [service for service in tables.services if service.id in service_ids]
-    for trouble in find_troubles(judge_services(hidden, tables.tasks, tables.nodes), None, context.wall()):
+    services = [service for service in tables.services if service.id in service_ids]
+    for trouble in find_troubles(judge_services(services, tables.tasks, tables.nodes), None, context.wall()):
         context.out.show(Note(str(trouble)))
 
 

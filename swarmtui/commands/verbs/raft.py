@@ -84,8 +84,8 @@ async def run_state(context: Context, arguments: Arguments) -> None:
     names = {node.id: node.name for node in context.cluster.manifest.nodes}
     leading = [report for report in reports.values() if report.raft_role == "leader"]
     leader = max(leading, key=lambda report: report.term, default=None)
-    seen = {} if leader is None else {peer.name: peer for peer in leader.peers}
-    rows = [_state_row(node.name, reports.get(node.name), seen.get(node.name), names) for node in managers]
+    peers = {} if leader is None else {peer.name: peer for peer in leader.peers}
+    rows = [_state_row(node.name, reports.get(node.name), peers.get(node.name), names) for node in managers]
     context.out.show(Listing(STATE_COLUMNS, rows, quiet="node"))
 
 
@@ -123,17 +123,17 @@ async def run_log(context: Context, arguments: Arguments) -> None:
     view = await fetch_view(context)
     node = _node_or_leader(arguments.get_text("node"), view)
     count = arguments.value(TAIL)
-    ends: LogLines = await context.cluster.ask(node, LogRange(1, 0))
-    first = max(ends.first, ends.last - count + 1) if not arguments.get_flag("all") else ends.first
+    bounds: LogLines = await context.cluster.ask(node, LogRange(1, 0))
+    first = max(bounds.first, bounds.last - count + 1) if not arguments.get_flag("all") else bounds.first
     lines: list[LogLine] = []
-    while first <= ends.last:
-        answer: LogLines = await context.cluster.ask(node, LogRange(first, min(ends.last, first + LOG_RANGE_MAX - 1)))
+    while first <= bounds.last:
+        answer: LogLines = await context.cluster.ask(node, LogRange(first, min(bounds.last, first + LOG_RANGE_MAX - 1)))
         if not answer.lines:
             break
         lines += answer.lines
         first = answer.lines[-1].index + 1
-    if ends.first > 1 and arguments.get_flag("all"):
-        context.out.show(Note(f"entries before {ends.first} are compacted into a snapshot on {node}"))
+    if bounds.first > 1 and arguments.get_flag("all"):
+        context.out.show(Note(f"entries before {bounds.first} are compacted into a snapshot on {node}"))
     rows = [
         Row(
             {
@@ -171,8 +171,8 @@ async def run_transfer(context: Context, arguments: Arguments) -> None:
     answer = await context.cluster.ask(view.status.leader, call)
     if answer.refused:
         raise CommandFailed(answer.refused)
-    heir = target.name if target is not None else await _wait_for_new_leader(context, view.status.leader)
-    context.out.show(Line(answer.text or heir or "transferred", "Text"))
+    new_leader = target.name if target is not None else await _wait_for_new_leader(context, view.status.leader)
+    context.out.show(Line(answer.text or new_leader or "transferred", "Text"))
 
 
 async def _wait_for_new_leader(context: Context, old_leader: str) -> str:
@@ -192,10 +192,10 @@ async def run_snapshot(context: Context, arguments: Arguments) -> None:
     if answer.refused:
         raise CommandFailed(answer.refused)
     context.out.show(Line(answer.text or node, "Text"))
-    kept = context.cluster.manifest.raft.keep_entries
-    if any(status.name == node and (status.last or 0) <= kept for status in view.status.nodes):
+    keep_entries = context.cluster.manifest.raft.keep_entries
+    if any(status.name == node and (status.last or 0) <= keep_entries for status in view.status.nodes):
         context.out.show(
-            Note(f"the log stays complete, because {node} keeps its last {kept} entries (raft.keep_entries)")
+            Note(f"the log stays complete, because {node} keeps its last {keep_entries} entries (raft.keep_entries)")
         )
 
 
@@ -228,7 +228,9 @@ async def run_snapshot_save(context: Context, arguments: Arguments) -> None:
         context.out.show(Note("secret values cannot be restored from this file; to include them, add --with-secrets"))
     if any((volumes := context.cluster.directory / VOLUMES_DIRECTORY).glob("*")):
         context.out.show(Note(f"volumes are not included; copy {volumes} while their services are stopped"))
-    if names := sorted(one.name for one in tables.services if _has_container_volume(one.spec.task_template)):
+    if names := sorted(
+        service.name for service in tables.services if _has_container_volume(service.spec.task_template)
+    ):
         context.out.show(Note(f"container volumes are not included; back up the data of {', '.join(names)} separately"))
     if stale:
         report = await context.cluster.report(saved.head.saved_by, REPORT_TIMEOUT_S)

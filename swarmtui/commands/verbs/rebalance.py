@@ -61,35 +61,41 @@ async def run_rebalance(context: Context, arguments: Arguments) -> None:
         context.out.show(Note(f"{name} is already spread as evenly as possible; see swarmtui explain {name}"))
         return
     if not dry_run:
-        ordered = Update(attrs.evolve(service, moves=moves), version=service.version)
-        await context.cluster.transact(Transaction((ordered,)))
+        update = Update(attrs.evolve(service, moves=moves), version=service.version)
+        await context.cluster.transact(Transaction((update,)))
     context.out.show(Listing(MOVE_COLUMNS, _rows_for_moves(service, moves, tables), quiet="Name"))
     if dry_run or arguments.get(DETACH):
         return
 
     def is_over(latest: TableSnapshot, _slots: Sequence[SlotProgress]) -> bool:
-        return not latest.stale and not any(one.id == service.id and one.moves for one in latest.services)
+        return not latest.stale and not any(stored.id == service.id and stored.moves for stored in latest.services)
 
     tasks = {task.id: task for task in tables.tasks}
     timeout_s = arguments.value(TIMEOUT) + service.spec.update_config.delay_ns / SECOND_NS
     slots = await _follow_moves(context, name, tables, [tasks[move.task_id] for move in moves], is_over, timeout_s)
-    if left := [slot for slot in slots if slot.mark is not SlotMark.RUNNING]:
-        moved = f"{len(slots) - len(left)} of {counted(len(slots), 'move')}"
-        raise CommandFailed(f"the rebalance of {name} stopped after {moved}: {_describe_first_blocker(left)}")
+    if unfinished := [slot for slot in slots if slot.mark is not SlotMark.RUNNING]:
+        moved = f"{len(slots) - len(unfinished)} of {counted(len(slots), 'move')}"
+        raise CommandFailed(f"the rebalance of {name} stopped after {moved}: {_describe_first_blocker(unfinished)}")
 
 
 def _rows_for_moves(service: Service, moves: Sequence[Move], tables: TableSnapshot) -> list[Row]:
     names = tables.node_names
-    own = {task.id: task for task in tables.tasks if task.service_id == service.id}
-    held = Counter(names.get(task.node_id) for task in own.values() if task.desired_state <= TaskState.RUNNING)
-    over = " and ".join(one.rpartition(".")[2] for one in service.spec.task_template.placement.preferences)
+    service_tasks = {task.id: task for task in tables.tasks if task.service_id == service.id}
+    task_counts = Counter(
+        names.get(task.node_id) for task in service_tasks.values() if task.desired_state <= TaskState.RUNNING
+    )
+    spread_labels = " and ".join(
+        preference.rpartition(".")[2] for preference in service.spec.task_template.placement.preferences
+    )
     rows = []
     for move in moves:
-        task = own[move.task_id]
+        task = service_tasks[move.task_id]
         source, target = names[task.node_id], names[move.node_id]
-        why = f"{source} has {held[source]}, {target} has {held[target]}" + (f"; spread by {over}" if over else "")
+        why = f"{source} has {task_counts[source]}, {target} has {task_counts[target]}" + (
+            f"; spread by {spread_labels}" if spread_labels else ""
+        )
         rows.append(Row({"Name": task.name, "ID": task.id, "From": source, "To": target, "Why": why}))
-        held.update({source: -1, target: 1})
+        task_counts.update({source: -1, target: 1})
     return rows
 
 
@@ -101,12 +107,12 @@ async def wait_for_drain(
     running = [task for task in on_nodes if task.status.state is task.desired_state is TaskState.RUNNING]
     moving: list[Task] = []
     for service in before.services:
-        own = sorted((task for task in running if task.service_id == service.id), key=lambda task: task.slot)
-        if not own or not isinstance(service.mode, ReplicatedMode):
+        service_tasks = sorted((task for task in running if task.service_id == service.id), key=lambda task: task.slot)
+        if not service_tasks or not isinstance(service.mode, ReplicatedMode):
             continue
         if why := why_tasks_cannot_overlap(service.spec):
             context.out.show(Note(f"{service.name} stops first: two of its tasks cannot {why}"))
-        moving += own
+        moving += service_tasks
     if arguments.get(DETACH):
         return
 
@@ -114,9 +120,10 @@ async def wait_for_drain(
         for node in latest.nodes:
             if node.id in node_ids and node.spec.availability is not Availability.DRAIN and not latest.stale:
                 raise CommandFailed(f"the drain was cancelled: {node.name} is set to {node.spec.availability}")
-        up = set(node_ids) - down_nodes(latest.nodes)
+        live_node_ids = set(node_ids) - down_nodes(latest.nodes)
         return all(slot.mark is SlotMark.RUNNING for slot in slots) and not any(
-            task.node_id in up and TaskState.ASSIGNED <= task.status.state <= TaskState.RUNNING for task in latest.tasks
+            task.node_id in live_node_ids and TaskState.ASSIGNED <= task.status.state <= TaskState.RUNNING
+            for task in latest.tasks
         )
 
     names = " ".join(before.node_names[node_id] for node_id in node_ids)
@@ -135,21 +142,21 @@ async def _follow_moves(
     """Show the progress of the moving tasks until `is_over` returns true, and return the final progress."""
     context.interrupted = "tasks are still being replaced; check with: swarmtui ps"
     poller = Poller()
-    history = {task.id for task in before.tasks if task.desired_state > TaskState.RUNNING}
+    retired_ids = {task.id for task in before.tasks if task.desired_state > TaskState.RUNNING}
     async for _ in poller:
         tables = await fetch(context, *TABLES)
         successors: dict[tuple[str, int], list[Task]] = {}
         for task in sorted(tables.tasks, key=lambda task: task.spec_version):
-            if task.desired_state < TaskState.REMOVE and task.id not in history:
+            if task.desired_state < TaskState.REMOVE and task.id not in retired_ids:
                 successors.setdefault((task.service_id, task.slot), []).append(task)
-        found = [(old, tasks) for old in moving if (tasks := successors.get((old.service_id, old.slot)))]
-        slots = tuple(_move_progress(old, tasks, tables, context.wall()) for old, tasks in found)
+        moves = [(old, tasks) for old in moving if (tasks := successors.get((old.service_id, old.slot)))]
+        slots = tuple(_move_progress(old, tasks, tables, context.wall()) for old, tasks in moves)
         moved = sum(slot.mark is SlotMark.RUNNING for slot in slots)
-        poller.observe((tasks[-1] for _, tasks in found if not tasks[-1].failures), moved)
-        over = is_over(tables, slots)
+        poller.observe((tasks[-1] for _, tasks in moves if not tasks[-1].failures), moved)
+        is_done = is_over(tables, slots)
         gives_up = poller.has_stalled(timeout_s)
-        context.out.show(WaitProgress(title, slots, moved, len(slots), done=over or gives_up, word="moved"))
-        if over:
+        context.out.show(WaitProgress(title, slots, moved, len(slots), done=is_done or gives_up, word="moved"))
+        if is_done:
             break
         if gives_up:
             why = (tables.frozen or "there is no quorum") if tables.stale else _describe_first_blocker(slots)
@@ -164,19 +171,21 @@ def _move_progress(old: Task, slot_tasks: Sequence[Task], tables: TableSnapshot,
     source = names.get(old.node_id, "its node")
     if new.spec_version <= old.spec_version:
         return SlotProgress(old.name, SlotMark.WAITING, f"still on {source}")
-    stays = any(task.id == old.id and task.desired_state is TaskState.RUNNING for task in slot_tasks)
+    old_still_runs = any(task.id == old.id and task.desired_state is TaskState.RUNNING for task in slot_tasks)
     text = new.status.state.word.lower() + (f" on {names[new.node_id]}" if new.node_id in names else "")
-    if new.status.state is TaskState.RUNNING and not stays and not new.status.error:
+    if new.status.state is TaskState.RUNNING and not old_still_runs and not new.status.error:
         return SlotProgress(old.name, SlotMark.RUNNING, text)
     errors = [task.status.error for task in slot_tasks if task.spec_version > old.spec_version and task.status.error]
     why = errors[-1] if errors else why_not_running(new, make_lookup(tables.services, tables.tasks, tables.nodes, now))
-    text += (f": {why}" if why else "") + (f"; the old task still runs on {source}" if stays else "")
+    text += (f": {why}" if why else "") + (f"; the old task still runs on {source}" if old_still_runs else "")
     return SlotProgress(old.name, SlotMark.FAILED if errors else SlotMark.MOVING, text, trouble=bool(errors))
 
 
 def _describe_first_blocker(slots: Sequence[SlotProgress]) -> str:
-    left = sorted((slot for slot in slots if slot.mark is not SlotMark.RUNNING), key=lambda slot: not slot.trouble)
-    return f"{left[0].name} {left[0].text}" if left else "tasks are still stopping"
+    unfinished = sorted(
+        (slot for slot in slots if slot.mark is not SlotMark.RUNNING), key=lambda slot: not slot.trouble
+    )
+    return f"{unfinished[0].name} {unfinished[0].text}" if unfinished else "tasks are still stopping"
 
 
 COMMANDS: tuple[Command, ...] = (

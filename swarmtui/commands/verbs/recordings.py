@@ -25,8 +25,8 @@ DURATION = option("--for", "Stop recording after this duration", metavar="DURATI
 
 
 def parse_frame_size(text: str) -> tuple[int, int]:
-    found = re.fullmatch(r"(\d{1,3})x(\d{1,3})", text)
-    size = (int(found[1]), int(found[2])) if found else (0, 0)
+    match = re.fullmatch(r"(\d{1,3})x(\d{1,3})", text)
+    size = (int(match[1]), int(match[2])) if match else (0, 0)
     if not all(low <= cells <= high for low, cells, high in zip(FRAME_SIZE_MIN, size, FRAME_SIZE_MAX, strict=True)):
         raise ValueError("expected columns and rows, from {}x{} to {}x{}".format(*FRAME_SIZE_MIN, *FRAME_SIZE_MAX))
     return size

@@ -66,12 +66,14 @@ def _without_unused_services(
     if rules.protected is None:
         advice = "nothing was removed; name the services to remove"
         raise CommandFailed(f"{problem or 'the project cannot be read'}\n{advice}")
-    unused = [
-        one.name for one in services if selection.files and is_from_project(one) and one.name not in rules.services
+    unused_names = [
+        service.name
+        for service in services
+        if selection.files and is_from_project(service) and service.name not in rules.services
     ]
-    if unused:
-        context.out.show(Note(f"keeping {', '.join(unused)}, {reason}"))
-    return [one for one in services if one.name not in unused]
+    if unused_names:
+        context.out.show(Note(f"keeping {', '.join(unused_names)}, {reason}"))
+    return [service for service in services if service.name not in unused_names]
 
 
 def _confirm_removal(context: Context, arguments: Arguments, services: Iterable[str]) -> None:

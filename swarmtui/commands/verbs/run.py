@@ -75,23 +75,25 @@ async def _run_one_off(context: Context, arguments: Arguments, project: LoadedPr
     from swarmtui.commands.interactive.one_off import Project
 
     name, command = arguments.get_text("service"), arguments.get_texts("command")
-    described = dict(project.file.services) if project.file is not None else {}
-    if project.file is not None and name in described and described[name].task_template.is_container:
+    file_specs = dict(project.file.services) if project.file is not None else {}
+    if project.file is not None and name in file_specs and file_specs[name].task_template.is_container:
         from swarmtui.commands.images.provide import provide_images
 
-        alone = attrs.evolve(project.file, services={name: described[name]})
+        single_service_file = attrs.evolve(project.file, services={name: file_specs[name]})
         options = UpOptions.from_arguments(arguments)
-        described |= (await provide_images(context, alone, project.env_file.parent, options, Note)).services
-    there = await _running_services(context, project.directory) if project.copied is None else {}
-    service = with_overrides(_effective_spec(name, described, there), arguments, context.place.start)
+        file_specs |= (
+            await provide_images(context, single_service_file, project.env_file.parent, options, Note)
+        ).services
+    deployed = await _running_services(context, project.directory) if project.copied is None else {}
+    service = with_overrides(_effective_spec(name, file_specs, deployed), arguments, context.place.start)
     file = str(project.first_path.relative_to(project.base)) if project.first_path is not None else ""
     manifest = (
         context.machine.manifest(project.directory) if project.cluster_exists and project.copied is None else None
     )
     sources = project.file.sources if project.file is not None else ()
     files, withheld = read_task_files(context, service, sources), frozenset(secret_variables(sources))
-    specs = described | {one.name: one.spec for one in there.values()}
-    around = Project(project.base, file, manifest, published_addresses(specs.values()), files, withheld)
+    specs = file_specs | {stored.name: stored.spec for stored in deployed.values()}
+    one_off_project = Project(project.base, file, manifest, published_addresses(specs.values()), files, withheld)
     if service.task_template.is_container:
         from swarmtui.commands.interactive.one_off_container import RunOverrides
         from swarmtui.commands.machine.container_commands import run_container
@@ -99,13 +101,15 @@ async def _run_one_off(context: Context, arguments: Arguments, project: LoadedPr
         is_own_command = not command and arguments.get(ENTRYPOINT) is None
         publishes = is_own_command or arguments.get_flag("service_ports")
         request = RunOverrides(command, env_overrides(arguments, context), wants_terminal(arguments), publishes)
-        if code := await run_container(context, service, request, around):
+        if code := await run_container(context, service, request, one_off_project):
             raise FailedWith("", code)
         return
-    replacement = arguments.get(ENTRYPOINT)
-    entrypoint = _entrypoint_of_process(service, project) if replacement is None else ()
-    command = (*(replacement or ()), *command)
-    with context.machine.prepare_one_off(service, entrypoint, command, around, context.place.environment) as program:
+    entrypoint_override = arguments.get(ENTRYPOINT)
+    entrypoint = _entrypoint_of_process(service, project) if entrypoint_override is None else ()
+    command = (*(entrypoint_override or ()), *command)
+    with context.machine.prepare_one_off(
+        service, entrypoint, command, one_off_project, context.place.environment
+    ) as program:
         for text in program.notes:
             context.out.show(Note(text))
         environment = {**program.env, **env_overrides(arguments, context)}
@@ -158,19 +162,21 @@ async def _running_services(context: Context, directory: Path) -> dict[str, Serv
 
 def _effective_spec(name: str, file_specs: dict[str, ServiceSpec], deployed: dict[str, Service]) -> ServiceSpec:
     """Return the spec that `up` would apply: the file's spec merged with any manual changes."""
-    wanted, stands = file_specs.get(name), deployed.get(name)
-    if wanted is not None and stands is not None:
+    file_spec, service = file_specs.get(name), deployed.get(name)
+    if file_spec is not None and service is not None:
         from swarmtui.commands.apply.file_specs import merge_with_file
 
-        merged, _ = merge_with_file(stands, wanted)
+        merged, _ = merge_with_file(service, file_spec)
         # After a rollback, the name of a built image stands for the version that was rejected.
         return (
-            _with_image(merged, built_image(merged)) if built_image(merged) not in ("", built_image(wanted)) else merged
+            _with_image(merged, built_image(merged))
+            if built_image(merged) not in ("", built_image(file_spec))
+            else merged
         )
-    found = stands.spec if stands is not None else wanted
-    if found is None:
+    spec = service.spec if service is not None else file_spec
+    if spec is None:
         raise CommandFailed(f"no such service: {name}; {typo_hint(name, sorted({*file_specs, *deployed}))}")
-    return found
+    return spec
 
 
 def _with_image(spec: ServiceSpec, image: str) -> ServiceSpec:
@@ -192,7 +198,10 @@ COMMANDS: tuple[Command, ...] = (
         ),
         parameters=(
             # Drop -p (project name), because in Compose's `run` it means --publish.
-            *(replace(one, flags=tuple(word for word in one.flags if word != "-p")) for one in FILE_OPTIONS),
+            *(
+                replace(parameter, flags=tuple(word for word in parameter.flags if word != "-p"))
+                for parameter in FILE_OPTIONS
+            ),
             VARIABLES,
             *COMMAND_OPTIONS,
             *OVERRIDES,

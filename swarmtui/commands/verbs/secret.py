@@ -46,9 +46,9 @@ from swarmtui.project.compose.secrets import ValueSource
 
 FILE = positional("file", "File containing the value; - reads standard input", completes=Completes.FILE)
 FILTERS: Mapping[str, Match[Secret | Config]] = {
-    "id": lambda one, value: one.id.startswith(value),
-    "name": lambda one, value: one.name.startswith(value),
-    "label": lambda one, value: label_matches(one.labels, value),
+    "id": lambda record, value: record.id.startswith(value),
+    "name": lambda record, value: record.name.startswith(value),
+    "label": lambda record, value: label_matches(record.labels, value),
 }
 FOREIGN = dict.fromkeys(("-d", "--driver", "--template-driver"), "values are stored exactly as given")
 
@@ -89,8 +89,8 @@ async def run_update(kind: str, context: Context, arguments: Arguments) -> None:
 
 async def run_ls(kind: str, context: Context, arguments: Arguments) -> None:
     tables = await fetch_for_listing(context, arguments, kind, Service.TABLE)
-    found = apply_filters(newest_by_name(tables.values).values(), arguments.repeated(FILTER), FILTERS)
-    found.sort(key=lambda one: one.name)
+    records = apply_filters(newest_by_name(tables.values).values(), arguments.repeated(FILTER), FILTERS)
+    records.sort(key=lambda record: record.name)
     columns = (
         Column("ID", "ID"),
         Column("NAME", "Name"),
@@ -100,13 +100,14 @@ async def run_ls(kind: str, context: Context, arguments: Arguments) -> None:
         Column("SERVICES", "Services", shrinks=True),
     )
     rows = [
-        Row({**_listing_row(one, tables.services, context.wall()), **(STALE if tables.stale else {})}) for one in found
+        Row({**_listing_row(record, tables.services, context.wall()), **(STALE if tables.stale else {})})
+        for record in records
     ]
     context.out.show(Listing(columns, rows))
-    for one in found:
-        if isinstance(one, Secret) and not one.fingerprint and not arguments.get(QUIET):
-            again = f"set it again with: swarmtui secret update {one.name} FILE"
-            context.out.show(Note(f"{one.name} was restored without its key; {again}"))
+    for record in records:
+        if isinstance(record, Secret) and not record.fingerprint and not arguments.get(QUIET):
+            again = f"set it again with: swarmtui secret update {record.name} FILE"
+            context.out.show(Note(f"{record.name} was restored without its key; {again}"))
 
 
 def _listing_row(record: Secret | Config, services: Sequence[Service], now: float) -> dict[str, str]:
@@ -136,10 +137,10 @@ async def run_inspect(kind: str, context: Context, arguments: Arguments) -> None
         except Refused as error:
             raise CommandFailed(str(error)) from None
 
-    found, missing = look_up_all(arguments.get_texts("names"), find)
-    objects = [{**to_api_json(one), **(STALE if tables.stale else {})} for one in found]
+    records, missing = look_up_all(arguments.get_texts("names"), find)
+    objects = [{**to_api_json(record), **(STALE if tables.stale else {})} for record in records]
     context.out.show(
-        Inspection(objects, "\n\n".join(map(pretty_secret_or_config, found)) if arguments.get_flag("pretty") else "")
+        Inspection(objects, "\n\n".join(map(pretty_secret_or_config, records)) if arguments.get_flag("pretty") else "")
     )
     report_missing(context, missing)
 

@@ -62,11 +62,11 @@ SERVICE = positional("service", completes=Completes.SERVICE)
 
 async def run_inspect(context: Context, arguments: Arguments) -> None:
     tables = await fetch_for_listing(context, arguments, "service", Cluster.TABLE)
-    found, missing = look_up_all(arguments.repeated(SERVICES), lambda word: find_service(word, tables.services))
+    services, missing = look_up_all(arguments.repeated(SERVICES), lambda word: find_service(word, tables.services))
     for settings in tables.clusters:
-        found = [with_defaults(service, settings) for service in found]
-    objects = [{**to_api_json(service), **(STALE if tables.stale else {})} for service in found]
-    pretty = "\n\n".join(pretty_service(service) for service in found) if arguments.get_flag("pretty") else ""
+        services = [with_defaults(service, settings) for service in services]
+    objects = [{**to_api_json(service), **(STALE if tables.stale else {})} for service in services]
+    pretty = "\n\n".join(pretty_service(service) for service in services) if arguments.get_flag("pretty") else ""
     context.out.show(Inspection(objects, pretty))
     report_missing(context, missing)
 
@@ -122,30 +122,30 @@ async def run_update(context: Context, arguments: Arguments) -> None:
 
 async def _update_with_image(context: Context, word: str, change: Callable[[ServiceSpec], ServiceSpec]) -> Service:
     """Update a service for --force or --image, which both resolve the image name again."""
-    found = find_service(word, (await fetch(context, "service", consistent=True)).services)
-    newer = (await newer_images(context, [found])).get(found.id)
-    if newer and uses_same_image(found.spec, change(found.spec)):
-        refuse_image_of_other_checkout(context, found, newer)
-    is_forced = change(found.spec).task_template.force_update != found.spec.task_template.force_update
-    renewal = Renewal.of([found.name]) if is_forced else NO_RENEWAL
+    current = find_service(word, (await fetch(context, "service", consistent=True)).services)
+    newer_image = (await newer_images(context, [current])).get(current.id)
+    if newer_image and uses_same_image(current.spec, change(current.spec)):
+        refuse_image_of_other_checkout(context, current, newer_image)
+    is_forced = change(current.spec).task_template.force_update != current.spec.task_template.force_update
+    renewal = Renewal.of([current.name]) if is_forced else NO_RENEWAL
 
     def updated_service(service: Service) -> Service:
         spec = change(service.spec)
-        if newer and uses_same_image(service.spec, spec):
-            return with_newer_image(service, newer, spec)
+        if newer_image and uses_same_image(service.spec, spec):
+            return with_newer_image(service, newer_image, spec)
         if is_forced:
             return apply_force(service, spec)
         return service if spec == service.spec else with_spec(service, spec)
 
-    return await change_and_renew(context, found, updated_service, renewal)
+    return await change_and_renew(context, current, updated_service, renewal)
 
 
 async def run_rollback(context: Context, arguments: Arguments) -> None:
     word = arguments.value(SERVICE)
-    found = find_service(word, (await fetch(context, "service")).services)
-    await refuse_rollback_without_image(context, found)
+    current = find_service(word, (await fetch(context, "service")).services)
+    await refuse_rollback_without_image(context, current)
     try:
-        service = await roll_back(context.cluster, found)
+        service = await roll_back(context.cluster, current)
     except ValueError as error:
         raise CommandFailed(str(error)) from None
     context.out.show(Line(word))

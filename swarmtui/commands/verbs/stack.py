@@ -71,7 +71,9 @@ async def run_ps(context: Context, arguments: Arguments) -> None:
     """List a stack's tasks, including those that are still stopping after `stack rm`."""
     stack, tables = arguments.value(STACK), await fetch_for_listing(context, arguments, "service", "task", "node")
     ids = {service.id for service in stack_services(stack, tables.services)}
-    tasks = [one for one in tables.tasks if one.service_id in ids or stack_of(one.spec.container_spec.labels) == stack]
+    tasks = [
+        task for task in tables.tasks if task.service_id in ids or stack_of(task.spec.container_spec.labels) == stack
+    ]
     if not ids and not tasks:
         raise empty_stack_error(stack)
     show_tasks(context, arguments, tables, tasks)
@@ -106,7 +108,7 @@ async def run_rm(context: Context, arguments: Arguments) -> None:
 
 def removal_effect(view: TargetView, arguments: Arguments) -> PredictedEffect:
     return predict_service_stop(
-        view, [one for name in arguments.get_texts("stacks") for one in stack_services(name, view.services)]
+        view, [service for name in arguments.get_texts("stacks") for service in stack_services(name, view.services)]
     )
 
 

@@ -42,24 +42,26 @@ COLUMNS = (
 async def run_stats(context: Context, arguments: Arguments) -> None:
     machine_bytes = context.machine.memory_bytes()
     once = arguments.get_flag("no_stream")
-    before: Mapping[str, Usage] = {}
+    previous_usage: Mapping[str, Usage] = {}
     view = await fetch_view(context, "node", "service", "task")
     while True:
         tasks = _running_tasks(view, arguments.get_texts("targets"))
         names = {node.id: node.name for node in view.nodes}
-        if not before:
-            before = await usage_of_tasks(context.machine, context.cluster, tasks, names)
+        if not previous_usage:
+            previous_usage = await usage_of_tasks(context.machine, context.cluster, tasks, names)
             await trio.sleep(SAMPLE_INTERVAL_S)
-        now = await usage_of_tasks(context.machine, context.cluster, tasks, names)
+        usage = await usage_of_tasks(context.machine, context.cluster, tasks, names)
         rows = [
-            _task_row(task, names, _Samples(used, before.get(task.id, used), machine_bytes), arguments.value(NO_TRUNC))
+            _task_row(
+                task, names, _Samples(used, previous_usage.get(task.id, used), machine_bytes), arguments.value(NO_TRUNC)
+            )
             for task in tasks
-            if (used := now.get(task.id))
+            if (used := usage.get(task.id))
         ]
         context.out.show(Listing(COLUMNS, rows, live=not once))
         if once:
             return
-        before = now
+        previous_usage = usage
         await trio.sleep(SAMPLE_INTERVAL_S)
         tables = await fetch(context, "node", "service", "task")  # `fetch_view` would wait for unreachable nodes
         view = attrs.evolve(view, nodes=tables.nodes, services=tables.services, tasks=tables.tasks)
@@ -69,27 +71,27 @@ async def usage_of_tasks(
     machine: Machine, cluster: Cluster, tasks: Sequence[Task], nodes: Mapping[str, str]
 ) -> dict[str, Usage]:
     ids = {task.status.pid: task.id for task in tasks if task.status.pid}
-    found = {ids[pid]: used for pid, used in (await machine.measure_usage(list(ids))).items()} if ids else {}
+    usage = {ids[pid]: used for pid, used in (await machine.measure_usage(list(ids))).items()} if ids else {}
     if containers := [task for task in tasks if task.spec.is_container]:
         from swarmtui.commands.machine.container_commands import container_usage
 
         paused = await paused_nodes(cluster)
-        found |= await container_usage(cluster, [task for task in containers if task.node_id not in paused], nodes)
-    return found
+        usage |= await container_usage(cluster, [task for task in containers if task.node_id not in paused], nodes)
+    return usage
 
 
 def _running_tasks(view: TargetView, words: Sequence[str]) -> list[Task]:
-    wanted: set[str] = set()
+    target_task_ids: set[str] = set()
     for word in words:
         target = resolve(word, view)
         if isinstance(target, (ServiceTarget, NodeTarget)):
-            wanted |= {task.id for task in view.tasks if target.id in (task.service_id, task.node_id)}
+            target_task_ids |= {task.id for task in view.tasks if target.id in (task.service_id, task.node_id)}
         else:
-            wanted.add(target.id)
+            target_task_ids.add(target.id)
     names = {node.id: node.name for node in view.nodes}
     started = (task for task in view.tasks if task.status.state in (TaskState.STARTING, TaskState.RUNNING))
     measurable = (task for task in started if task.status.pid or task.spec.is_container)
-    running = [task for task in measurable if task.id in wanted or not words]
+    running = [task for task in measurable if task.id in target_task_ids or not words]
     return sorted(running, key=lambda task: (natural_sort_key(task_display_name(task, names)), task.id))
 
 
@@ -101,19 +103,19 @@ class _Samples:
 
 
 def _task_row(task: Task, node_names: Mapping[str, str], samples: _Samples, no_trunc: bool) -> Row:
-    used = samples.now
+    usage = samples.now
     limit = task.spec.resources.limits.memory_bytes or samples.machine_bytes
     return Row(
         {
-            "BlockIO": f"{human_bytes(used.read_bytes, 1000)} / {human_bytes(used.written_bytes, 1000)}",
-            "CPUPerc": f"{used.cpu_percent(samples.before):.2f}%",
+            "BlockIO": f"{human_bytes(usage.read_bytes, 1000)} / {human_bytes(usage.written_bytes, 1000)}",
+            "CPUPerc": f"{usage.cpu_percent(samples.before):.2f}%",
             "Container": short_id(task.id, no_trunc),
             "ID": short_id(task.id, no_trunc),
-            "MemPerc": f"{100 * used.memory_bytes / limit:.2f}%",
-            "MemUsage": f"{human_bytes(used.memory_bytes)} / {human_bytes(limit)}",
+            "MemPerc": f"{100 * usage.memory_bytes / limit:.2f}%",
+            "MemUsage": f"{human_bytes(usage.memory_bytes)} / {human_bytes(limit)}",
             "Name": task_display_name(task, node_names),
-            "NetIO": " / ".join(human_bytes(count, 1000) for count in used.network_bytes or ()) or "-- / --",
-            "PIDs": str(used.processes),
+            "NetIO": " / ".join(human_bytes(count, 1000) for count in usage.network_bytes or ()) or "-- / --",
+            "PIDs": str(usage.processes),
             "Node": node_names.get(task.node_id, task.node_id),
             "Restarts": task.restarts,
         }

@@ -39,20 +39,22 @@ async def run_status(context: Context, arguments: Arguments) -> None:
 def _upgrade_note(host: HostReport | None) -> str:
     if host is None or rank(host.version) >= rank(__version__):
         return ""
-    running = host.version or FIRST_RELEASE
-    return f"\nNOTE: the cluster runs an older swarmtui ({running}); upgrade it to {__version__} with: swarmtui up"
+    cluster_version = host.version or FIRST_RELEASE
+    return (
+        f"\nNOTE: the cluster runs an older swarmtui ({cluster_version}); upgrade it to {__version__} with: swarmtui up"
+    )
 
 
 def _describe_waiting_services(
     tables: TableSnapshot, verdicts: Sequence[ServiceVerdict], now: float
 ) -> tuple[str, ...]:
     """Describe what each service's tasks are waiting for, as in `api waits for db to be healthy`."""
-    known = make_lookup(tables.services, tables.tasks, tables.nodes, now)
+    lookup = make_lookup(tables.services, tables.tasks, tables.nodes, now)
     waits = {verdict.convergence.no_node_note for verdict in verdicts} - {""}
-    if held := sorted(one.name for one in tables.services if one.run_state is RunState.HELD):
-        waits.add(f"up has not started {', '.join(held)} yet; if it has ended, run: swarmtui up")
+    if held_names := sorted(service.name for service in tables.services if service.run_state is RunState.HELD):
+        waits.add(f"up has not started {', '.join(held_names)} yet; if it has ended, run: swarmtui up")
     for task in tables.tasks:
-        if why := why_not_running(task, known):
+        if why := why_not_running(task, lookup):
             verb = "is " if cause_of(task.status) == TaskCause.AWAITS_HEALTH else ""
             waits.add(f"{task.service_name} {verb}{why}")
     return tuple(sorted(waits))

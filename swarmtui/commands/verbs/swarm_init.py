@@ -58,37 +58,43 @@ def plan_recovery(surveys: Sequence[ManagerSurvey], node_name: str, *, force: bo
 
     With `force`, proceed even if a quorum could be restored.
     """
-    usable = [one for one in surveys if one.condition in (DirectoryCondition.INTACT, DirectoryCondition.RUNNING)]
-    older = [one for one in surveys if one.condition is DirectoryCondition.OLDER]  # restored from a copy; a last resort
+    usable = [
+        survey for survey in surveys if survey.condition in (DirectoryCondition.INTACT, DirectoryCondition.RUNNING)
+    ]
+    older = [
+        survey for survey in surveys if survey.condition is DirectoryCondition.OLDER
+    ]  # restored from a copy; a last resort
     if not usable and not older:
-        what = "; ".join(f"{one.name}: {one.text or one.condition}" for one in surveys)
-        raise CommandFailed(f"no manager is left to recover from ({what}); restore a backup: {RESTORE}")
-    best = max(usable or older, key=lambda one: (one.rank, one.condition is DirectoryCondition.RUNNING))
-    chosen = next((one for one in surveys if one.name == node_name), None) if node_name else best
+        conditions = "; ".join(f"{survey.name}: {survey.text or survey.condition}" for survey in surveys)
+        raise CommandFailed(f"no manager is left to recover from ({conditions}); restore a backup: {RESTORE}")
+    best = max(usable or older, key=lambda survey: (survey.rank, survey.condition is DirectoryCondition.RUNNING))
+    chosen = next((survey for survey in surveys if survey.name == node_name), None) if node_name else best
     if chosen is None:
-        raise CommandFailed(f"no such manager: {node_name}; the managers are {' '.join(one.name for one in surveys)}")
+        raise CommandFailed(
+            f"no such manager: {node_name}; the managers are {' '.join(survey.name for survey in surveys)}"
+        )
     if chosen not in (*usable, *older):
         raise CommandFailed(f"cannot recover the cluster from {chosen.name}: {chosen.text or chosen.condition}")
     if usable and not force:
         _refuse_if_quorum_recoverable(best, usable)
-    others = tuple(one for one in surveys if one is not chosen)
+    others = tuple(survey for survey in surveys if survey is not chosen)
     return RecoveryPlan(chosen, others, best if best.rank > chosen.rank else None)
 
 
 def _refuse_if_quorum_recoverable(most_up_to_date: ManagerSurvey, usable: Sequence[ManagerSurvey]) -> None:
     """Raise if the usable managers are a majority of the voters (during a membership change, of old and new)."""
-    here = {one.id for one in usable}
-    halves = [half for half in (most_up_to_date.voters, most_up_to_date.outgoing) if half]
-    if halves == [(most_up_to_date.id,)]:
+    usable_ids = {survey.id for survey in usable}
+    voter_sets = [voter_set for voter_set in (most_up_to_date.voters, most_up_to_date.outgoing) if voter_set]
+    if voter_sets == [(most_up_to_date.id,)]:
         raise CommandFailed(f"{most_up_to_date.name} is the only voter of its cluster; start it with: swarmtui up")
-    if all(len(here & set(half)) >= majority(len(half)) for half in halves):
+    if all(len(usable_ids & set(voter_set)) >= majority(len(voter_set)) for voter_set in voter_sets):
         voters, needed = len(most_up_to_date.voters), majority(len(most_up_to_date.voters))
-        names = ", ".join(f"{one.name} {_describe_manager_state(one)}" for one in usable)
+        names = ", ".join(f"{survey.name} {_describe_manager_state(survey)}" for survey in usable)
         # Suggest `heal` if a manager is running: it also ends pauses and network cuts, but needs the host process.
-        back = "heal" if any(one.condition is DirectoryCondition.RUNNING for one in usable) else "up"
+        command = "heal" if any(survey.condition is DirectoryCondition.RUNNING for survey in usable) else "up"
         raise CommandFailed(
-            f"{len(here)} of {voters} managers are recoverable ({names}) and a quorum needs {needed}; bring them "
-            f"back with: swarmtui {back}; to abandon them instead, use --force"
+            f"{len(usable_ids)} of {voters} managers are recoverable ({names}) and a quorum needs {needed}; bring them "
+            f"back with: swarmtui {command}; to abandon them instead, use --force"
         )
 
 
@@ -97,17 +103,17 @@ def _describe_manager_state(survey: ManagerSurvey) -> str:
 
 
 def describe_recovery(plan: RecoveryPlan, cluster: str, contents: str) -> list[str]:
-    one = plan.survivor
-    uncertain = one.last_index - one.commit
+    survivor = plan.survivor
+    uncertain = survivor.last_index - survivor.commit
     tail = f", including {uncertain} not known to be committed" if uncertain else ""
     lines = [
-        f"{one.name} will become the only manager of {cluster}:",
-        f"  kept: its log up to index {one.last_index}, term {one.term}{tail}{f': {contents}' if contents else ''}",
-        f"  may be lost: any writes that a majority without {one.name} acknowledged after index {one.last_index}",
+        f"{survivor.name} will become the only manager of {cluster}:",
+        f"  kept: its log up to index {survivor.last_index}, term {survivor.term}{tail}{f': {contents}' if contents else ''}",
+        f"  may be lost: any writes that a majority without {survivor.name} acknowledged after index {survivor.last_index}",
         "  locks: one acquired after that index is free again, so first end the commands that hold locks",
     ]
-    if one.condition is DirectoryCondition.OLDER:
-        lines.append(f"  certainly lost: what {one.name} lost when its directory was restored from a copy")
+    if survivor.condition is DirectoryCondition.OLDER:
+        lines.append(f"  certainly lost: what {survivor.name} lost when its directory was restored from a copy")
     if plan.better is not None:
         lines.append(f"  certainly lost: the later entries on {plan.better.name}, up to index {plan.better.last_index}")
     lines += [f"  excluded: {other.name}, {_describe_exclusion(other)}" for other in plan.others]
@@ -143,7 +149,9 @@ async def run_init(context: Context, arguments: Arguments) -> None:
         _refuse_if_quorum_exists(await cluster.status())
         plan = await _plan_and_confirm(context, arguments, directory)
         _refuse_if_quorum_exists(await cluster.status())  # a manager may have returned during the prompt
-        running = [one.name for one in (*plan.others, plan.survivor) if one.condition is DirectoryCondition.RUNNING]
+        running = [
+            survey.name for survey in (*plan.others, plan.survivor) if survey.condition is DirectoryCondition.RUNNING
+        ]
         await _stop_nodes(cluster, running)
         epoch = await _force_new_cluster(context, directory, plan)
         await cluster.host.power(plan.survivor.name, "start")
@@ -155,20 +163,20 @@ async def run_init(context: Context, arguments: Arguments) -> None:
 def _refuse_if_quorum_exists(status: ClusterStatus) -> None:
     quorum = status.quorum
     if quorum.held or quorum.reachable >= quorum.needed:
-        leads = f"{status.leader} is the leader, " if status.leader else ""
+        leader_text = f"{status.leader} is the leader, " if status.leader else ""
         managers = f"{quorum.reachable} of {quorum.voters} managers reachable, {quorum.needed} needed"
-        raise CommandFailed(f"there is a quorum: {leads}{managers}; there is nothing to recover")
+        raise CommandFailed(f"there is a quorum: {leader_text}{managers}; there is nothing to recover")
 
 
 async def _plan_and_confirm(context: Context, arguments: Arguments, directory: Path) -> RecoveryPlan:
     surveys = await trio.to_thread.run_sync(context.machine.survey_managers, directory)
     if context.connected_cluster is not None:
-        members = {node_of(one.id): one.id for one in surveys}
+        members = {node_of(survey.id): survey.id for survey in surveys}
         surveys = [
-            await _survey_running_manager(context.connected_cluster, one, members)
-            if one.condition is DirectoryCondition.RUNNING
-            else one
-            for one in surveys
+            await _survey_running_manager(context.connected_cluster, survey, members)
+            if survey.condition is DirectoryCondition.RUNNING
+            else survey
+            for survey in surveys
         ]
     force = arguments.get_flag("force")
     plan = plan_recovery(surveys, arguments.get_text("node"), force=force)
@@ -211,8 +219,8 @@ async def _count_objects(context: Context, survivor: ManagerSurvey) -> str:
         answer = await context.connected_cluster.ask(survivor.name, ListRecords(COUNTED_TABLES, Consistency.STALE))
     except ExpectedError:
         return ""
-    count = {table: sum(table == record.TABLE for record in answer.records) for table in COUNTED_TABLES}
-    return ", ".join(counted(number, table) for table, number in count.items() if number)
+    counts = {table: sum(table == record.TABLE for record in answer.records) for table in COUNTED_TABLES}
+    return ", ".join(counted(number, table) for table, number in counts.items() if number)
 
 
 async def _stop_nodes(cluster: Cluster, names: Sequence[str]) -> None:
@@ -225,7 +233,7 @@ async def _end_faults_of_excluded(cluster: Cluster, plan: RecoveryPlan) -> None:
     """End their kills and stops, so that nothing advises `heal`. They refuse to start, and `status` says why."""
     if plan.others:
         with suppress(ExpectedError):  # The recovery has succeeded, and must be reported.
-            await cluster.host.heal_and_report([one.name for one in plan.others])
+            await cluster.host.heal_and_report([survey.name for survey in plan.others])
 
 
 async def _force_new_cluster(context: Context, directory: Path, plan: RecoveryPlan) -> Epoch:

@@ -28,9 +28,11 @@ Process = tuple[str, int, str]  # user, pid, command
 async def run_top(context: Context, arguments: Arguments) -> None:
     rows = []
     for task in await running_tasks(context, arguments.repeated(SERVICES)):
-        _, node, found = await locate_task(context, task.id, attach=False)
+        _, node, surroundings = await locate_task(context, task.id, attach=False)
         for user, pid, command in (
-            await _container_processes(context, found) if found.container else _process_tree(task.status.pid)
+            await _container_processes(context, surroundings)
+            if surroundings.container
+            else _process_tree(task.status.pid)
         ):
             rows.append(Row({"Task": task.name_on(node), "User": user, "PID": pid, "Command": command}))
     context.out.show(Listing(COLUMNS, rows, quiet="PID"))
@@ -38,12 +40,12 @@ async def run_top(context: Context, arguments: Arguments) -> None:
 
 async def _container_processes(context: Context, surroundings: TaskSurroundings) -> list[Process]:
     """List a container's processes. Docker and Podman both print the user and PID first, and the command last."""
-    shell = context.place.environment
-    command = (*docker_argv_for_engine(surroundings.engine, shell), "top", surroundings.container)
-    done = await run_docker(shell, command, capture_stdout=True, capture_stderr=True)
-    if done.returncode:
-        raise CommandFailed(f"cannot list the processes: {done.stderr.decode(errors='replace').strip()}")
-    heading, *lines = done.stdout.decode(errors="replace").splitlines()
+    environment = context.place.environment
+    command = (*docker_argv_for_engine(surroundings.engine, environment), "top", surroundings.container)
+    result = await run_docker(environment, command, capture_stdout=True, capture_stderr=True)
+    if result.returncode:
+        raise CommandFailed(f"cannot list the processes: {result.stderr.decode(errors='replace').strip()}")
+    heading, *lines = result.stdout.decode(errors="replace").splitlines()
     rows = (line.split(maxsplit=len(heading.split()) - 1) for line in lines)
     return [(row[0], int(row[1]), row[-1].rstrip()) for row in rows]
 
