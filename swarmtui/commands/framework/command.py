@@ -163,12 +163,12 @@ class Arguments(Struct, frozen=True):
     values: Mapping[str, Any]
 
     @classmethod
-    def of(cls, parameters: Iterable[Parameter], **given: Any) -> Arguments:
+    def of(cls, parameters: Iterable[Parameter], **values: Any) -> Arguments:
         """Return the arguments of a command line that sets only the `given` parameters."""
-        omitted = {one.name: one.value_if_omitted for one in parameters}
-        if undeclared := given.keys() - omitted.keys():
+        defaults = {parameter.name: parameter.value_if_omitted for parameter in parameters}
+        if undeclared := values.keys() - defaults.keys():
             raise UndeclaredArgument(f"the command declares no parameter {min(undeclared)!r}")
-        return cls(omitted | given)
+        return cls(defaults | values)
 
     def get_text(self, name: str) -> str:
         """Return the value as a string, or "". Use the `get_*` methods when no `Parameter` object is available."""

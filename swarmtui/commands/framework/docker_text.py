@@ -17,13 +17,13 @@ def counted(number: int, noun: str) -> str:
 
 def human_duration(seconds: float) -> str:
     """Format a duration as Docker does (docker/go-units, duration.go)."""
-    whole = int(max(0.0, seconds))
-    minutes, hours = whole // 60, int(seconds / 3600 + 0.5)
+    whole_seconds = int(max(0.0, seconds))
+    minutes, hours = whole_seconds // 60, int(seconds / 3600 + 0.5)
     days = hours // 24
     for limit_reached, text in (
-        (whole < 1, "Less than a second"),
-        (whole == 1, "1 second"),
-        (whole < 60, f"{whole} seconds"),
+        (whole_seconds < 1, "Less than a second"),
+        (whole_seconds == 1, "1 second"),
+        (whole_seconds < 60, f"{whole_seconds} seconds"),
         (minutes == 1, "About a minute"),
         (minutes < 60, f"{minutes} minutes"),
         (hours == 1, "About an hour"),

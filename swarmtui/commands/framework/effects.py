@@ -95,10 +95,10 @@ def predict_node_loss(
     view: TargetView, names: Collection[str], task_ids: Collection[str] = (), action: PowerAction = "kill"
 ) -> PredictedEffect:
     """Predict the effect of applying `action` to these nodes and tasks."""
-    now = connectivity_from_status(view.status)
-    lost = [name for name in names if name in now.live]
+    current_links = connectivity_from_status(view.status)
+    lost = [name for name in names if name in current_links.live]
     endings = _predict_endings(view, names, task_ids, action, nodes_return=action == "restart")
-    return _build_effect(view, now, now.without(lost), lost, "a node comes back", endings)
+    return _build_effect(view, current_links, current_links.without(lost), lost, "a node comes back", endings)
 
 
 def _predict_endings(
@@ -121,30 +121,31 @@ def _predict_endings(
         running.setdefault(task.service_id, []).append(task)
     endings = []
     for service in chain.from_iterable(starting_order(view.services)):
-        own = running.get(service.id, [])
-        lost = [task for task in own if task.node_id in node_ids or task.id in task_ids]
-        if not lost:
+        running_tasks = running.get(service.id, [])
+        lost_tasks = [task for task in running_tasks if task.node_id in node_ids or task.id in task_ids]
+        if not lost_tasks:
             continue
         is_replaced = any(
-            _is_ever_restarted(task) if task.node_id in node_ids else _is_replaced_after(action, task) for task in lost
+            _is_ever_restarted(task) if task.node_id in node_ids else _is_replaced_after(action, task)
+            for task in lost_tasks
         )
         if not any(meets_placement(node, service.spec.task_template.placement) for node in nodes_left):
             why = NO_NODE
-        elif action == "pause" and any(task.node_id in node_ids and _may_have_volumes(task) for task in lost):
+        elif action == "pause" and any(task.node_id in node_ids and _may_have_volumes(task) for task in lost_tasks):
             why = VOLUME_IN_USE
         else:
             why = str(find_obstacle(service, view, view.now) or "") if is_replaced else NO_RESTART
         if why:
-            view = _with_tasks_ended(view, {task.id for task in lost})
-        if len(lost) == len(own):
-            wanted = service.mode.replicas if isinstance(service.mode, ReplicatedMode) else len(own)
-            endings.append(ServiceOutage(service.name, len(own), wanted, comes_back=not why, why=why))
+            view = _with_tasks_ended(view, {task.id for task in lost_tasks})
+        if len(lost_tasks) == len(running_tasks):
+            wanted_count = service.mode.replicas if isinstance(service.mode, ReplicatedMode) else len(running_tasks)
+            endings.append(ServiceOutage(service.name, len(running_tasks), wanted_count, comes_back=not why, why=why))
     return tuple(sorted(endings, key=lambda ending: ending.service))
 
 
 def _available_nodes(view: TargetView, without: Collection[str]) -> list[Node]:
-    gone = {*without, *(node.name for node in view.status.nodes if node.state in ("down", "stopped"))}
-    return [node for node in view.nodes if node.name not in gone and is_available(node)]
+    gone_names = {*without, *(node.name for node in view.status.nodes if node.state in ("down", "stopped"))}
+    return [node for node in view.nodes if node.name not in gone_names and is_available(node)]
 
 
 def _with_tasks_ended(view: TargetView, task_ids: Collection[str]) -> TargetView:
@@ -183,8 +184,8 @@ def predict_service_stop(
     view: TargetView, services: Collection[Service], duration_text: str = "permanently"
 ) -> PredictedEffect:
     ids = {service.id for service in services}
-    ended = {task.id for task in view.tasks if task.service_id in ids}
-    endings = tuple(attrs.evolve(ending, comes_back=False) for ending in _predict_endings(view, (), ended, "stop"))
+    task_ids = {task.id for task in view.tasks if task.service_id in ids}
+    endings = tuple(attrs.evolve(ending, comes_back=False) for ending in _predict_endings(view, (), task_ids, "stop"))
     text = "; ".join(f"{ending.service}: {_describe_ended_tasks(ending.running)} {duration_text}" for ending in endings)
     return PredictedEffect(text, endings=endings)
 
@@ -198,35 +199,35 @@ def predict_demotion(view: TargetView, names: Collection[str]) -> PredictedEffec
     lost = sorted(voters & set(names))
     if not lost:
         return PredictedEffect()
-    after, needed = len(voters) - len(lost), majority(len(voters) - len(lost))
-    left = replace(connectivity_from_status(view.status).without(lost), needed=needed)
-    if left.writes is WriteAvailability.STOP:
-        text = f"{after} managers would be left, {needed} needed, {left.reach} reachable: no quorum"
+    voters_after, needed = len(voters) - len(lost), majority(len(voters) - len(lost))
+    new_links = replace(connectivity_from_status(view.status).without(lost), needed=needed)
+    if new_links.writes is WriteAvailability.STOP:
+        text = f"{voters_after} managers would be left, {needed} needed, {new_links.reach} reachable: no quorum"
         return PredictedEffect(text, loses_quorum=True)
-    spare = _describe_outlook(after, left.reach, left)
-    leads = f"{view.status.leader} is the leader and transfers leadership; " if view.status.leader in lost else ""
-    text = f"{leads}managers {len(voters)} -> {after}; {needed} needed: {spare}"
-    return PredictedEffect(text, may_stop_writes=left.writes is WriteAvailability.MAY_STOP)
+    outlook = _describe_outlook(voters_after, new_links.reach, new_links)
+    leader_text = f"{view.status.leader} is the leader and transfers leadership; " if view.status.leader in lost else ""
+    text = f"{leader_text}managers {len(voters)} -> {voters_after}; {needed} needed: {outlook}"
+    return PredictedEffect(text, may_stop_writes=new_links.writes is WriteAvailability.MAY_STOP)
 
 
 def predict_promotion(view: TargetView, names: Collection[str]) -> PredictedEffect:
     voters = {node.name for node in view.status.nodes if node.role == "manager"}
-    new = set(names) - voters
-    if not new:
+    new_voters = set(names) - voters
+    if not new_voters:
         return PredictedEffect()
-    after = len(voters | new)
-    now = connectivity_from_status(view.status)
-    then = replace(now, live=now.live | new, needed=majority(after))
-    spare = _describe_outlook(after, then.reach, then)
-    return PredictedEffect(f"managers {len(voters)} -> {after}; {majority(after)} needed: {spare}")
+    voters_after = len(voters | new_voters)
+    current_links = connectivity_from_status(view.status)
+    new_links = replace(current_links, live=current_links.live | new_voters, needed=majority(voters_after))
+    outlook = _describe_outlook(voters_after, new_links.reach, new_links)
+    return PredictedEffect(f"managers {len(voters)} -> {voters_after}; {majority(voters_after)} needed: {outlook}")
 
 
 def predict_node_removal(view: TargetView, names: Collection[str]) -> PredictedEffect:
     """Predict the effect of removing these nodes from the swarm: managers are demoted, and all their tasks end."""
     effect = predict_demotion(view, names)
     endings = _predict_endings(view, names)
-    joined = "; ".join(filter(None, [effect.text, _describe_last_task_losses(endings)]))
-    return attrs.evolve(effect, text=joined, endings=endings)
+    text = "; ".join(filter(None, [effect.text, _describe_last_task_losses(endings)]))
+    return attrs.evolve(effect, text=text, endings=endings)
 
 
 def predict_partition(view: TargetView, groups: Sequence[Collection[str]]) -> PredictedEffect:
@@ -234,31 +235,38 @@ def predict_partition(view: TargetView, groups: Sequence[Collection[str]]) -> Pr
 
     Unlisted nodes join the last group or, if there is only one group, form a second one.
     """
-    now = connectivity_from_status(view.status)
+    current_links = connectivity_from_status(view.status)
     sides = complete_sides(groups, [node.name for node in view.status.nodes])
-    largest = max(sides, key=lambda side: now.within(side).reach)
-    then = now.with_cuts(cuts_between(sides))
+    largest = max(sides, key=lambda side: current_links.within(side).reach)
+    new_links = current_links.with_cuts(cuts_between(sides))
     return _build_effect(
-        view, now, then, sorted(now.live.difference(largest)), "it is healed", _endings_after_cuts(view, then)
+        view,
+        current_links,
+        new_links,
+        sorted(current_links.live.difference(largest)),
+        "it is healed",
+        _endings_after_cuts(view, new_links),
     )
 
 
 def predict_link_cut(view: TargetView, pairs: Iterable[tuple[str, str]]) -> PredictedEffect:
     """Predict the effect of cutting these links. A one-way cut counts as two-way, because calls need both ways."""
-    now = connectivity_from_status(view.status)
+    current_links = connectivity_from_status(view.status)
     cut = frozenset(map(frozenset, pairs))
-    touched = sorted(name for pair in cut for name in pair if name in now.live)
-    then = now.with_cuts(cut)
-    return _build_effect(view, now, then, touched, "it is healed", _endings_after_cuts(view, then))
+    touched_names = sorted(name for pair in cut for name in pair if name in current_links.live)
+    new_links = current_links.with_cuts(cut)
+    return _build_effect(
+        view, current_links, new_links, touched_names, "it is healed", _endings_after_cuts(view, new_links)
+    )
 
 
-def _endings_after_cuts(view: TargetView, then: Connectivity) -> tuple[ServiceOutage, ...]:
+def _endings_after_cuts(view: TargetView, new_links: Connectivity) -> tuple[ServiceOutage, ...]:
     """Return the services that stay down because the leader gives up the nodes that it can no longer hear from.
 
     The other services lose nothing: a task on such a node keeps running, and gets a replacement.
     """
-    before = _cut_off_nodes(view, connectivity_from_status(view.status))
-    endings = _predict_endings(view, _cut_off_nodes(view, then) - before, nodes_return=True)
+    already_cut_off = _cut_off_nodes(view, connectivity_from_status(view.status))
+    endings = _predict_endings(view, _cut_off_nodes(view, new_links) - already_cut_off, nodes_return=True)
     return tuple(ending for ending in endings if not ending.comes_back)
 
 
@@ -271,15 +279,17 @@ def _cut_off_nodes(view: TargetView, links: Connectivity) -> set[str]:
 
 def predict_drain(view: TargetView, names: Collection[str], *, stops_first: bool = True) -> PredictedEffect:
     """Predict the effect of draining these nodes on the services that would stay down."""
-    losing = _predict_endings(view, names)
-    endings = tuple(one for one in losing if one.why == NO_NODE or (stops_first and not one.comes_back))
-    stranded = [one.service for one in endings if one.why == NO_NODE]
+    outages = _predict_endings(view, names)
+    endings = tuple(ending for ending in outages if ending.why == NO_NODE or (stops_first and not ending.comes_back))
+    stranded = [ending.service for ending in endings if ending.why == NO_NODE]
     down = f"{', '.join(stranded)} will stay down" if stranded else ""
     if view.nodes and not _available_nodes(view, without=names):
         sentences = ["no other node is active and ready: its tasks cannot be replaced", down]
     else:
         sentences = [f"{down}: {NO_NODE}" if down else ""]
-    sentences += [f"{one.service} will stay down: {one.why}" for one in endings if one.service not in stranded]
+    sentences += [
+        f"{ending.service} will stay down: {ending.why}" for ending in endings if ending.service not in stranded
+    ]
     return PredictedEffect("; ".join(filter(None, sentences)), endings=endings)
 
 
@@ -305,28 +315,32 @@ def describe_tolerance(status: ClusterStatus) -> str:
 
 def _build_effect(
     view: TargetView,
-    now: Connectivity,
-    then: Connectivity,
+    current_links: Connectivity,
+    new_links: Connectivity,
     lost: Sequence[str],
     recovery: str,
     endings: tuple[ServiceOutage, ...],
 ) -> PredictedEffect:
     quorum = view.status.quorum
-    up_before = min(quorum.reachable, now.reach) if now.cuts else quorum.reachable  # a new cut may be unnoticed
-    up_after = max(0, up_before - max(0, now.reach - then.reach))
+    up_before = (
+        min(quorum.reachable, current_links.reach) if current_links.cuts else quorum.reachable
+    )  # a new cut may be unnoticed
+    up_after = max(0, up_before - max(0, current_links.reach - new_links.reach))
     sentences = []
     leader = view.status.leader
     if leader is not None and leader in lost:
         sentences.append(f"{leader} is the leader")
-    loses = up_after < quorum.needed
-    may_stop = bool(lost) and not loses and then.writes is WriteAvailability.MAY_STOP
+    loses_quorum = up_after < quorum.needed
+    may_stop = bool(lost) and not loses_quorum and new_links.writes is WriteAvailability.MAY_STOP
     if up_before != up_after or sentences or may_stop:
         sentences.append(f"reachable voters {up_before} of {quorum.voters} -> {up_after} of {quorum.voters}")
-        outcome = f"writes stop until {recovery}" if loses else _describe_outlook(quorum.voters, up_after, then)
+        outcome = (
+            f"writes stop until {recovery}" if loses_quorum else _describe_outlook(quorum.voters, up_after, new_links)
+        )
         sentences.append(f"{quorum.needed} needed: {outcome}")
     text = "; ".join(filter(None, [*sentences, _describe_last_task_losses(endings)]))
     change = Voters(up_before, up_after, quorum.voters, quorum.needed) if up_before != up_after else None
-    return PredictedEffect(text, loses and (up_before != up_after or bool(lost)), endings, change, may_stop)
+    return PredictedEffect(text, loses_quorum and (up_before != up_after or bool(lost)), endings, change, may_stop)
 
 
 def _describe_last_task_losses(endings: Sequence[ServiceOutage]) -> str:

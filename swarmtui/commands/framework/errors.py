@@ -60,6 +60,6 @@ class SomeFailed(FailedWith):
     def of(cls, errors: Iterable[ExpectedError]) -> SomeFailed:
         """Stand for the error with the highest exit code."""
         worst = max(errors, key=lambda error: error.exit_code)
-        failed = cls(worst.exit_code)
-        failed.is_temporary, failed.is_uncertain = worst.is_temporary, worst.is_uncertain
-        return failed
+        combined = cls(worst.exit_code)
+        combined.is_temporary, combined.is_uncertain = worst.is_temporary, worst.is_uncertain
+        return combined
