@@ -48,15 +48,15 @@ _FIELDS = {
 
 def with_health_options(container: ContainerSpec, arguments: Arguments, is_container: bool) -> ContainerSpec:
     """Apply the given health check options to `container`, keeping the other settings. Raises WrongUsage."""
-    written = {field: value for field, name in _FIELDS.items() if (value := arguments.by_name(name)) is not None}
+    changes = {field: value for field, name in _FIELDS.items() if (value := arguments.by_name(name)) is not None}
     if arguments.get_flag("no_healthcheck"):
-        if written:
+        if changes:
             raise WrongUsage("--no-healthcheck cannot be used with --health-* options")
         # Without a check of its own, a container has its image's.
         return attrs.evolve(container, healthcheck=HealthConfig((CheckKind.NONE,)) if is_container else None)
-    if not written:
+    if not changes:
         return container
-    health = attrs.evolve(container.healthcheck or HealthConfig(), **written)
+    health = attrs.evolve(container.healthcheck or HealthConfig(), **changes)
     if not health.test and not is_container:
         raise WrongUsage("the service has no health check; set one with --health-cmd")
     return attrs.evolve(container, healthcheck=health)

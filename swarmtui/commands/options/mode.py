@@ -45,12 +45,12 @@ def with_job_options(spec: ServiceSpec, arguments: Arguments) -> ServiceSpec:
     mode = spec.mode
     if isinstance(mode, JobMode) and arguments.get(SCHEDULE) == "":
         mode = with_setting(mode, "timezone", "")
-    for one in JOB:
-        if (value := arguments.get(one)) is not None:
+    for parameter in JOB:
+        if (value := arguments.get(parameter)) is not None:
             try:
-                mode = with_setting(mode, one.name, value)
+                mode = with_setting(mode, parameter.name, value)
             except ValueError as error:
-                raise WrongUsage(f"{one.flags[0]} {error}; {spec.name} is {mode.WORD}") from None
+                raise WrongUsage(f"{parameter.flags[0]} {error}; {spec.name} is {mode.WORD}") from None
     spec = attrs.evolve(spec, mode=mode)
     try:
         check_job(spec)

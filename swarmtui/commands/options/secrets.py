@@ -36,7 +36,9 @@ def _remove_option(kind: str) -> Parameter:
 
 
 CREATE_FILES = tuple(_add_option(kind, f"--{kind}") for kind in KINDS)
-UPDATE_FILES = tuple(one for kind in KINDS for one in (_add_option(kind, f"--{kind}-add"), _remove_option(kind)))
+UPDATE_FILES = tuple(
+    parameter for kind in KINDS for parameter in (_add_option(kind, f"--{kind}-add"), _remove_option(kind))
+)
 
 
 def with_secret_options(container: ContainerSpec, arguments: Arguments) -> ContainerSpec:
@@ -44,8 +46,8 @@ def with_secret_options(container: ContainerSpec, arguments: Arguments) -> Conta
     secrets = _edit_references(container.secrets, SECRET, arguments)
     configs = _edit_references(container.configs, CONFIG, arguments)
     changed = attrs.evolve(container, secrets=secrets, configs=configs)
-    if fault := next(reference_errors(changed), ""):
-        raise WrongUsage(fault)
+    if problem := next(reference_errors(changed), ""):
+        raise WrongUsage(problem)
     return changed
 
 
@@ -62,11 +64,13 @@ def _added_references(kind: str, arguments: Arguments) -> tuple[FileReference, .
     return tuple(arguments.if_declared(kind) or arguments.if_declared(f"{kind}_add") or ())
 
 
-def _edit_references(current: tuple[FileReference, ...], kind: str, arguments: Arguments) -> tuple[FileReference, ...]:
+def _edit_references(
+    references: tuple[FileReference, ...], kind: str, arguments: Arguments
+) -> tuple[FileReference, ...]:
     removed: tuple[str, ...] = arguments.if_declared(f"{kind}_rm") or ()
     added = _added_references(kind, arguments)
     for name in removed:
-        if all(one.name != name for one in current):
+        if all(reference.name != name for reference in references):
             raise CommandFailed(f"the service has no {kind} {name!r} to remove")
-    kept = [one for one in current if one.name not in removed]
-    return tuple({(one.name, one.target): one for one in (*kept, *added)}.values())
+    remaining = [reference for reference in references if reference.name not in removed]
+    return tuple({(reference.name, reference.target): reference for reference in (*remaining, *added)}.values())

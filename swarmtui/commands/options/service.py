@@ -89,8 +89,8 @@ def _short_form(text: str, is_container: bool) -> str:
     if "=" not in text:
         return text
     fields = dict(pair.partition("=")[::2] for pair in text.split(","))
-    unknown = set(fields) - {"published", "target", "protocol", "mode"}
-    if unknown or ("target" if is_container else "published") not in fields:
+    unknown_keys = set(fields) - {"published", "target", "protocol", "mode"}
+    if unknown_keys or ("target" if is_container else "published") not in fields:
         raise ValueError(f'invalid port {text!r}: expected "published=8080,target=80" or 8080:80')
     if fields.get("mode", "ingress") != "ingress":
         raise ValueError(f"invalid port {text!r}: only mode=ingress is supported")
@@ -232,7 +232,7 @@ NO_SURROUNDINGS = ServiceInputs({})
 def build_spec(
     arguments: Arguments,
     name: str,
-    surroundings: ServiceInputs = NO_SURROUNDINGS,
+    inputs: ServiceInputs = NO_SURROUNDINGS,
     warn: Callable[[str], None] = lambda text: None,
 ) -> Spec:
     """Build the spec for `service create`, passing warnings to `warn`. Raises WrongUsage or CommandFailed."""
@@ -254,8 +254,8 @@ def build_spec(
                 image=image,
                 args=args,
                 env=merge_env(
-                    _env_from_files(arguments.get_texts("env_file"), surroundings, warn),
-                    _env_from_arguments(arguments.get_texts("env"), surroundings),
+                    _env_from_files(arguments.get_texts("env_file"), inputs, warn),
+                    _env_from_arguments(arguments.get_texts("env"), inputs),
                 ),
                 labels=dict(arguments.repeated(CONTAINER_LABEL)),
                 tty=arguments.get_flag("tty"),
@@ -276,18 +276,18 @@ def build_spec(
     return _check_fixed_port(attrs.evolve(spec, task_template=with_image_label(template)))
 
 
-def updated_spec(spec: Spec, arguments: Arguments, surroundings: ServiceInputs = NO_SURROUNDINGS) -> Spec:
+def updated_spec(spec: Spec, arguments: Arguments, inputs: ServiceInputs = NO_SURROUNDINGS) -> Spec:
     """Apply the options of `service update` to `spec`. Raises WrongUsage."""
     container = spec.task_template.container_spec
     args = arguments.get_texts("command") or arguments.get(ARGS) or ()
     _check_command(args)
-    changed = attrs.evolve(
+    new_container = attrs.evolve(
         container,
         args=args or container.args,
         image=arguments.get_text("image") or container.image,
         env=merge_env(
             _without_keys(container.env, arguments.get_texts("env_rm")),
-            _env_from_arguments(arguments.get_texts("env_add"), surroundings),
+            _env_from_arguments(arguments.get_texts("env_add"), inputs),
         ),
         labels=_edit_labels(container.labels, arguments, "container_label"),
     )
@@ -298,12 +298,14 @@ def updated_spec(spec: Spec, arguments: Arguments, surroundings: ServiceInputs =
         preferences=_edit_list(placement.preferences, arguments, "placement_pref"),
     )
     force_update = spec.task_template.force_update + arguments.get_flag("force")
-    template = attrs.evolve(spec.task_template, container_spec=changed, placement=placement, force_update=force_update)
-    spec_new = attrs.evolve(spec, labels=_edit_labels(spec.labels, arguments, "label"), task_template=template)
-    spec_new = _with_common_options(spec_new, arguments)
-    spec_new = _with_ports(spec_new, _edited_ports(spec, arguments))
-    template = with_image_label(spec_new.task_template, before=spec.task_template)
-    return _check_fixed_port(attrs.evolve(spec_new, task_template=template))
+    template = attrs.evolve(
+        spec.task_template, container_spec=new_container, placement=placement, force_update=force_update
+    )
+    new_spec = attrs.evolve(spec, labels=_edit_labels(spec.labels, arguments, "label"), task_template=template)
+    new_spec = _with_common_options(new_spec, arguments)
+    new_spec = _with_ports(new_spec, _edited_ports(spec, arguments))
+    template = with_image_label(new_spec.task_template, before=spec.task_template)
+    return _check_fixed_port(attrs.evolve(new_spec, task_template=template))
 
 
 def scaled_spec(spec: Spec, replicas: int) -> Spec:
@@ -375,9 +377,9 @@ def _parse_ports(texts: Iterable[str], is_container: bool) -> tuple[PortConfig, 
 
 def _with_ports(spec: Spec, ports: tuple[PortConfig, ...]) -> Spec:
     published = [port.binding for port in ports if not port.published_range]
-    twice = next((port[0] for port in published if published.count(port) > 1), None)
-    if twice is not None:
-        raise WrongUsage(f"port {twice} is published twice")
+    duplicate = next((port[0] for port in published if published.count(port) > 1), None)
+    if duplicate is not None:
+        raise WrongUsage(f"port {duplicate} is published twice")
     return attrs.evolve(spec, endpoint_spec=attrs.evolve(spec.endpoint_spec, ports=ports))
 
 
@@ -390,14 +392,14 @@ def _edited_ports(spec: Spec, arguments: Arguments) -> tuple[PortConfig, ...]:
     added = [_as_fixed(port) for port in _parse_ports(arguments.repeated(PUBLISH_ADD), spec.task_template.is_container)]
     removed = set(arguments.repeated(PUBLISH_RM))
     replaced = {(port.published_port, port.protocol) for port in added}
-    published = removed - {port.target_port for port in spec.endpoint_spec.ports}
+    removed_published = removed - {port.target_port for port in spec.endpoint_spec.ports}
     remaining = (
         port
         for port in spec.endpoint_spec.ports
-        if port.target_port not in removed and port.published_port not in published
+        if port.target_port not in removed and port.published_port not in removed_published
     )
-    kept = [port for port in remaining if (port.published_port, port.protocol) not in replaced]
-    return (*kept, *added)
+    kept_ports = [port for port in remaining if (port.published_port, port.protocol) not in replaced]
+    return (*kept_ports, *added)
 
 
 def _as_fixed(port: PortConfig) -> PortConfig:
@@ -415,11 +417,11 @@ def _edit_list(
     for value in removed:
         if meaning(value) not in map(meaning, values):
             raise CommandFailed(f"there is no {option_name.replace('_', ' ')} {value!r} to remove")
-    kept = [value for value in values if meaning(value) not in map(meaning, removed)]
+    new_values = [value for value in values if meaning(value) not in map(meaning, removed)]
     for value in arguments.get_texts(f"{option_name}_add"):
-        if meaning(value) not in map(meaning, kept):
-            kept.append(value)
-    return tuple(kept)
+        if meaning(value) not in map(meaning, new_values):
+            new_values.append(value)
+    return tuple(new_values)
 
 
 def _edit_labels(labels: Mapping[str, str], arguments: Arguments, option_name: str) -> dict[str, str]:
@@ -428,34 +430,34 @@ def _edit_labels(labels: Mapping[str, str], arguments: Arguments, option_name: s
     for key in removed:
         if key not in labels:
             raise CommandFailed(f"there is no label {key!r} to remove")
-    kept = {key: value for key, value in labels.items() if key not in removed}
-    return kept | dict(arguments.by_name(f"{option_name}_add") or ())
+    remaining = {key: value for key, value in labels.items() if key not in removed}
+    return remaining | dict(arguments.by_name(f"{option_name}_add") or ())
 
 
-def _env_from_arguments(entries: Iterable[str], surroundings: ServiceInputs) -> tuple[str, ...]:
+def _env_from_arguments(entries: Iterable[str], inputs: ServiceInputs) -> tuple[str, ...]:
     """Expand --env entries as Docker does: a bare KEY is copied from the caller's environment, or dropped if unset."""
-    written = []
+    variables = []
     for entry in entries:
         if "=" in entry:
-            written.append(entry)
-        elif (value := surroundings.environment.get(entry)) is not None:
+            variables.append(entry)
+        elif (value := inputs.environment.get(entry)) is not None:
             if invalid_utf8_message(value):
                 raise WrongUsage(f"the variable {entry} is not valid UTF-8")
-            written.append(f"{entry}={as_template(value)}")
-    return tuple(written)
+            variables.append(f"{entry}={as_template(value)}")
+    return tuple(variables)
 
 
-def _env_from_files(names: Iterable[str], surroundings: ServiceInputs, warn: Callable[[str], None]) -> tuple[str, ...]:
+def _env_from_files(names: Iterable[str], inputs: ServiceInputs, warn: Callable[[str], None]) -> tuple[str, ...]:
     entries: list[str] = []
     for name in names:
         try:
-            text = surroundings.read_file(name) if surroundings.read_file else ""
-            read = read_env_file(text, surroundings.environment)
-            if read.faults:
-                raise ValueError(read.faults[0])
-            for note in read.notes:
+            text = inputs.read_file(name) if inputs.read_file else ""
+            env_file = read_env_file(text, inputs.environment)
+            if env_file.faults:
+                raise ValueError(env_file.faults[0])
+            for note in env_file.notes:
                 warn(f"--env-file {name}: {note}")
-            for key, value in read.variables.items():
+            for key, value in env_file.variables.items():
                 if invalid_utf8_message(value):
                     raise ValueError(f"{key} is not valid UTF-8; save the file as UTF-8")
                 entries.append(parse_env(f"{key}={as_template(value)}"))

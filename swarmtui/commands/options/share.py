@@ -20,10 +20,10 @@ class ShareAddress:
 
 
 def parse_share_address(text: str) -> ShareAddress:
-    found = re.fullmatch(r"(\[[0-9a-f:.]+\]|(?![0-9]+(?::|$))[a-z0-9.-]+)(?::([0-9]{1,5}))?", text.lower())
-    if found is None or int(found[2] or 0) > PORT_MAX:
+    match = re.fullmatch(r"(\[[0-9a-f:.]+\]|(?![0-9]+(?::|$))[a-z0-9.-]+)(?::([0-9]{1,5}))?", text.lower())
+    if match is None or int(match[2] or 0) > PORT_MAX:
         raise ValueError("expected HOST or HOST:PORT, such as 0.0.0.0, 192.168.1.5:8000 or [::1]:8000")
-    return ShareAddress(found[1].strip("[]"), int(found[2] or 0))
+    return ShareAddress(match[1].strip("[]"), int(match[2] or 0))
 
 
 SHARE_ADDRESS = option(

@@ -68,16 +68,16 @@ class UpOptions:
         if self.build and self.no_build:
             raise WrongUsage("--build cannot be combined with --no-build")
         if (self.detach or self.wait) and self.in_foreground:
-            other = next(name for name in FOREGROUND_OPTIONS if getattr(self, name)).replace("_", "-")
-            raise WrongUsage(f"{'--detach' if self.detach else '--wait'} cannot be combined with --{other}")
+            foreground_option = next(name for name in FOREGROUND_OPTIONS if getattr(self, name)).replace("_", "-")
+            raise WrongUsage(f"{'--detach' if self.detach else '--wait'} cannot be combined with --{foreground_option}")
         if self.watch and self.in_foreground:
             raise WrongUsage("--watch cannot be combined with --foreground; see the output with: swarmtui logs -f")
 
     @classmethod
     def from_arguments(cls, arguments: Arguments) -> UpOptions:
         """Read the options. Other commands than `up` declare only some of them, and the rest keep their defaults."""
-        given: dict[str, Any] = {name: arguments.if_declared(name) for name in attrs.fields_dict(cls)}
-        options = cls(**{name: value for name, value in given.items() if value is not None})
+        values: dict[str, Any] = {name: arguments.if_declared(name) for name in attrs.fields_dict(cls)}
+        options = cls(**{name: value for name, value in values.items() if value is not None})
         return attrs.evolve(options, force_recreate=options.force_recreate or options.renew_anon_volumes)
 
     @property

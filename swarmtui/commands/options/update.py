@@ -94,19 +94,19 @@ def with_update_options(spec: ServiceSpec, arguments: Arguments) -> ServiceSpec:
 
 
 def _with_given_options(config: UpdateConfig, arguments: Arguments, option_prefix: str) -> UpdateConfig:
-    written = {field: arguments.by_name(f"{option_prefix}_{name}") for field, name in _FIELDS.items()}
-    return attrs.evolve(config, **{field: value for field, value in written.items() if value is not None})
+    values = {field: arguments.by_name(f"{option_prefix}_{name}") for field, name in _FIELDS.items()}
+    return attrs.evolve(config, **{field: value for field, value in values.items() if value is not None})
 
 
 def changed_options(arguments: Arguments) -> list[str]:
     """Return the names of the given `service update` options that change the spec."""
-    others = {"rollback", "service", "detach", "quiet", "yes"}
-    values = {name: arguments.by_name(name) for name in arguments.values if name not in others}
+    ignored_names = {"rollback", "service", "detach", "quiet", "yes"}
+    values = {name: arguments.by_name(name) for name in arguments.values if name not in ignored_names}
     return [name for name, value in values.items() if value is not None and value is not False]
 
 
 def refuse_changes_with_rollback(arguments: Arguments) -> None:
     """Reject other changes alongside --rollback, which restores a whole spec and would overwrite them."""
-    if others := changed_options(arguments):
-        option = "the command" if others[0] == "command" else f"--{others[0].replace('_', '-')}"
+    if changed_names := changed_options(arguments):
+        option = "the command" if changed_names[0] == "command" else f"--{changed_names[0].replace('_', '-')}"
         raise WrongUsage(f"--rollback cannot be combined with other changes: leave out {option}")
