@@ -40,15 +40,15 @@ def is_interactive() -> bool:
 async def _confirm(context: Context, command: Command, arguments: Arguments) -> None:
     """Prompt for a risky effect, and prompt again if the effect changed while the user was deciding."""
     assert context.confirm is not None
-    answered = ""
+    confirmed_text = ""
     while True:
         effect = await _fetch_and_predict(context, command, arguments)
-        if not effect.needs_confirmation or effect.text == answered:
+        if not effect.needs_confirmation or effect.text == confirmed_text:
             return
         context.out.show(Note(effect.text))
         if not context.confirm("Continue?"):
             raise CommandFailed("nothing was changed")
-        answered = effect.text
+        confirmed_text = effect.text
 
 
 async def _fetch_and_predict(context: Context, command: Command, arguments: Arguments) -> PredictedEffect:

@@ -34,6 +34,6 @@ def container_state(task: Task, down_nodes: Collection[str]) -> ContainerState:
 def without_replaced_tasks(tasks: Iterable[Task]) -> list[Task]:
     """Drop the finished tasks that have a successor in their slot, since Compose has one container per replica."""
     tasks = sorted(tasks, key=lambda task: (task.desired_state <= TaskState.RUNNING, task.spec_version))
-    newest = {(task.service_id, task.slot or task.node_id): task.id for task in tasks}
-    current = set(newest.values())
-    return [task for task in tasks if task.id in current or not task.status.state.is_terminal]
+    newest_id_by_slot = {(task.service_id, task.slot or task.node_id): task.id for task in tasks}
+    current_ids = set(newest_id_by_slot.values())
+    return [task for task in tasks if task.id in current_ids or not task.status.state.is_terminal]

@@ -14,15 +14,17 @@ from swarmtui.util.errors import ErrorWithAdvice
 
 async def drain_warnings(context: Context, node_id: str) -> list[ErrorWithAdvice]:
     """Warn about each service whose tasks on this node would not be replaced (restart condition `none`)."""
-    before = await fetch(context, "service", "task", node_id=node_id)
-    replicated = {service.id for service in before.services if isinstance(service.mode, ReplicatedMode)}
-    on_node = (task for task in before.tasks if task.node_id == node_id and task.service_id in replicated)
-    wanted = (task for task in on_node if task.desired_state is TaskState.RUNNING)
-    lost = Counter(task.service_name for task in wanted if task.spec.restart_policy.condition is RestartCondition.NONE)
+    tables = await fetch(context, "service", "task", node_id=node_id)
+    replicated_ids = {service.id for service in tables.services if isinstance(service.mode, ReplicatedMode)}
+    on_node = (task for task in tables.tasks if task.node_id == node_id and task.service_id in replicated_ids)
+    live_tasks = (task for task in on_node if task.desired_state is TaskState.RUNNING)
+    lost_counts = Counter(
+        task.service_name for task in live_tasks if task.spec.restart_policy.condition is RestartCondition.NONE
+    )
     return [
         ErrorWithAdvice(
             f"{name} loses {counted(count, 'task')} because it is set not to restart",
             advice=f"start it again with: swarmtui restart {name}",
         )
-        for name, count in sorted(lost.items())
+        for name, count in sorted(lost_counts.items())
     ]

@@ -24,12 +24,12 @@ EVENT_FILTER = option("-f --filter", "Only KEY=VALUE", metavar="FILTER", repeate
 
 def event_filter(arguments: Arguments) -> Callable[[Event], bool]:
     """Return the predicate for --filter. Raises WrongUsage."""
-    wanted = arguments.repeated(EVENT_FILTER)
-    for key, value in wanted:
+    filters = arguments.repeated(EVENT_FILTER)
+    for key, value in filters:
         if key in ("kind", "type") and value not in EVENT_KINDS:
             raise WrongUsage(f"invalid filter {key}={value}; {typo_hint(value, EVENT_KINDS)}")
-    apply_filters((), wanted, FILTERS)  # reject unknown keys now, not at the first event
-    return lambda event: bool(apply_filters((event,), wanted, FILTERS))
+    apply_filters((), filters, FILTERS)  # reject unknown keys now, not at the first event
+    return lambda event: bool(apply_filters((event,), filters, FILTERS))
 
 
 def event_line(event: Event, now: float) -> str:

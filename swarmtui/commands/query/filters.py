@@ -33,25 +33,25 @@ def parse_filter(text: str) -> tuple[str, str]:
 
 def apply_filters(objects: Iterable[T], filters: Iterable[tuple[str, str]], matches: Mapping[str, Match[T]]) -> list[T]:
     """Return the objects that match the filters. Raises WrongUsage for an unknown key or an impossible value."""
-    wanted: dict[str, list[str]] = {}
+    values_by_key: dict[str, list[str]] = {}
     for key, value in filters:
         if key not in matches:
             raise WrongUsage(f"invalid filter {key!r}; {typo_hint(key, sorted(matches))}")
         value = value.lower() if key in VALUES else value
         if value not in VALUES.get(key, (value,)):
             raise WrongUsage(f"invalid filter '{key}={value}'; {typo_hint(value, VALUES[key])}")
-        wanted.setdefault(key, []).append(value)
+        values_by_key.setdefault(key, []).append(value)
 
     def is_match(item: T, key: str) -> bool:
         combine = all if key.endswith("label") else any
-        return combine(matches[key](item, value) for value in wanted[key])
+        return combine(matches[key](item, value) for value in values_by_key[key])
 
-    return [item for item in objects if all(is_match(item, key) for key in wanted)]
+    return [item for item in objects if all(is_match(item, key) for key in values_by_key)]
 
 
-def label_matches(labels: Mapping[str, str], wanted: str) -> bool:
+def label_matches(labels: Mapping[str, str], label_filter: str) -> bool:
     """Whether the labels match a filter such as `tier=front`, or `tier` for any value."""
-    key, equals, value = wanted.partition("=")
+    key, equals, value = label_filter.partition("=")
     return key in labels and (not equals or labels[key] == value)
 
 

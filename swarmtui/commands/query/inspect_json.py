@@ -66,8 +66,8 @@ def to_api_json(record: Record) -> dict[str, Any]:
 
 def with_defaults(service: Service, cluster: Cluster) -> Service:
     """Fill in the cluster's defaults for unset fields, like Docker's insertDefaults=true."""
-    before = service.previous_spec
-    previous = None if before is None else _spec_with_defaults(before, cluster)
+    previous_spec = service.previous_spec
+    previous = None if previous_spec is None else _spec_with_defaults(previous_spec, cluster)
     return attrs.evolve(service, spec=_spec_with_defaults(service.spec, cluster), previous_spec=previous)
 
 
@@ -95,7 +95,7 @@ def format_api_time(seconds: float) -> str:
 
 def service_spec_json(spec: ServiceSpec) -> dict[str, Any]:
     """Convert to the API's ServiceSpec, extended with DependsOn."""
-    shown: dict[str, Any] = {
+    fields: dict[str, Any] = {
         "Name": spec.name,
         "Labels": dict(spec.labels),
         "TaskTemplate": task_spec_json(spec.task_template),
@@ -105,8 +105,8 @@ def service_spec_json(spec: ServiceSpec) -> dict[str, Any]:
         "EndpointSpec": _endpoint_spec_json(spec.endpoint_spec),
     }
     if spec.depends_on:
-        shown["DependsOn"] = [_dependency_json(dependency) for dependency in spec.depends_on]
-    return shown
+        fields["DependsOn"] = [_dependency_json(dependency) for dependency in spec.depends_on]
+    return fields
 
 
 def task_spec_json(spec: TaskSpec) -> dict[str, Any]:
@@ -136,11 +136,15 @@ def task_spec_json(spec: TaskSpec) -> dict[str, Any]:
 
 def _networks_json(spec: ContainerSpec) -> dict[str, Any]:
     networks = [
-        {"Target": one.network.name or one.network.key, "Aliases": list(one.aliases), "Addresses": one.addresses}
-        for one in spec.networks
+        {
+            "Target": attachment.network.name or attachment.network.key,
+            "Aliases": list(attachment.aliases),
+            "Addresses": attachment.addresses,
+        }
+        for attachment in spec.networks
     ]
-    shown = {"Networks": networks, "NetworkMode": spec.network_mode, "Links": list(spec.links)}
-    return {key: value for key, value in shown.items() if value}
+    fields = {"Networks": networks, "NetworkMode": spec.network_mode, "Links": list(spec.links)}
+    return {key: value for key, value in fields.items() if value}
 
 
 def node_spec_json(spec: NodeSpec) -> dict[str, Any]:
@@ -153,7 +157,7 @@ def node_spec_json(spec: NodeSpec) -> dict[str, Any]:
 
 
 def _container_spec_json(spec: ContainerSpec) -> dict[str, Any]:
-    shown: dict[str, Any] = {
+    fields: dict[str, Any] = {
         "Image": spec.image,
         "Labels": dict(spec.labels),
         "Args": list(spec.args),
@@ -164,14 +168,14 @@ def _container_spec_json(spec: ContainerSpec) -> dict[str, Any]:
         **container_fields(spec),
     }
     for kind, reference in references_of(spec):
-        shown.setdefault(f"{kind.title()}s", []).append(_reference_json(kind.title(), reference))
+        fields.setdefault(f"{kind.title()}s", []).append(_reference_json(kind.title(), reference))
     if spec.tty:
-        shown["TTY"] = True
+        fields["TTY"] = True
     if spec.open_stdin:
-        shown["OpenStdin"] = True
+        fields["OpenStdin"] = True
     if spec.healthcheck is not None:
-        shown["Healthcheck"] = _healthcheck_json(spec.healthcheck)
-    return shown
+        fields["Healthcheck"] = _healthcheck_json(spec.healthcheck)
+    return fields
 
 
 def _reference_json(kind: str, reference: FileReference) -> dict[str, Any]:
@@ -276,34 +280,38 @@ def manager_fields(node: Node, status: str) -> dict[str, Any]:
 
 
 def _service_json(service: Service) -> dict[str, Any]:
-    shown: dict[str, Any] = {"Spec": service_spec_json(service.spec)}
+    fields: dict[str, Any] = {"Spec": service_spec_json(service.spec)}
     if service.previous_spec is not None:
-        shown["PreviousSpec"] = service_spec_json(service.previous_spec)
+        fields["PreviousSpec"] = service_spec_json(service.previous_spec)
     endpoint = _endpoint_spec_json(service.spec.endpoint_spec)
     if service.spec.task_template.is_container:  # `Spec` stays `vip`, because Docker refuses `dnsrr` with a port
         endpoint["Mode"] = "dnsrr"
-    shown["Endpoint"] = {"Spec": endpoint, "Ports": endpoint["Ports"]}
+    fields["Endpoint"] = {"Spec": endpoint, "Ports": endpoint["Ports"]}
     if service.update_status is not None:
-        shown["UpdateStatus"] = _update_status_json(service.update_status)
+        fields["UpdateStatus"] = _update_status_json(service.update_status)
     if service.job_status is not None:
-        shown["JobStatus"] = _job_status_json(service.job_status)
-    return shown
+        fields["JobStatus"] = _job_status_json(service.job_status)
+    return fields
 
 
 def _job_status_json(status: JobStatus) -> dict[str, Any]:
-    coming = {"NextExecution": format_api_time(status.next_at)} if status.next_at else {}
-    return {"JobIteration": {"Index": status.iteration}, "LastExecution": format_api_time(status.started_at), **coming}
+    next_execution = {"NextExecution": format_api_time(status.next_at)} if status.next_at else {}
+    return {
+        "JobIteration": {"Index": status.iteration},
+        "LastExecution": format_api_time(status.started_at),
+        **next_execution,
+    }
 
 
 def _update_status_json(status: UpdateStatus) -> dict[str, Any]:
-    shown = {"State": status.state.value, "StartedAt": format_api_time(status.started_at), "Message": status.message}
+    fields = {"State": status.state.value, "StartedAt": format_api_time(status.started_at), "Message": status.message}
     if status.completed_at:
-        shown["CompletedAt"] = format_api_time(status.completed_at)
-    return shown
+        fields["CompletedAt"] = format_api_time(status.completed_at)
+    return fields
 
 
 def _task_json(task: Task) -> dict[str, Any]:
-    shown: dict[str, Any] = {
+    fields: dict[str, Any] = {
         "Name": task.name,
         "Labels": {},
         "Spec": task_spec_json(task.spec),
@@ -314,29 +322,29 @@ def _task_json(task: Task) -> dict[str, Any]:
         "DesiredState": task.desired_state.name.lower(),
     }
     if not task.slot:
-        del shown["Slot"]
+        del fields["Slot"]
     if task.job_iteration:
-        shown["JobIteration"] = {"Index": task.job_iteration}
-    return shown
+        fields["JobIteration"] = {"Index": task.job_iteration}
+    return fields
 
 
 def _task_status_json(status: TaskStatus) -> dict[str, Any]:
-    shown: dict[str, Any] = {
+    fields: dict[str, Any] = {
         "Timestamp": format_api_time(status.timestamp),
         "State": status.state.name.lower(),
         "Message": status.message,
     }
     if status.error:
-        shown["Err"] = status.error
+        fields["Err"] = status.error
     if status.pid or status.container_id or status.exit_code is not None:
-        shown["ContainerStatus"] = {
+        fields["ContainerStatus"] = {
             "ContainerID": status.container_id,
             "PID": status.pid,
             "ExitCode": status.exit_code or 0,
         }
     own_port = PortConfig(published_port=status.port, target_port=status.port)
-    shown["PortStatus"] = {"Ports": [_port_json(own_port, "host")]} if status.port else {}
-    return shown
+    fields["PortStatus"] = {"Ports": [_port_json(own_port, "host")]} if status.port else {}
+    return fields
 
 
 def _secret_json(secret: Secret) -> dict[str, Any]:

@@ -47,16 +47,18 @@ def filter_tasks(arguments: Arguments, tables: TableSnapshot, tasks: Sequence[Ta
 def show_tasks(context: Context, arguments: Arguments, tables: TableSnapshot, tasks: Iterable[Task]) -> None:
     """Print Docker's table of these tasks, honouring --filter, --no-trunc and --no-resolve."""
     resolve = not arguments.get(NO_RESOLVE)
-    wanted = filter_tasks(arguments, tables, list(tasks))
+    shown_tasks = filter_tasks(arguments, tables, list(tasks))
     now, by_service = context.wall(), tables.tasks_by_service()
-    crashing: dict[str, str] = {}
+    crash_loops: dict[str, str] = {}
     for service in tables.services:
-        crashing |= _describe_crash_loops(account_for_slots(service, by_service[service.id], tables.nodes), now)
-    known = make_lookup(tables.services, tables.tasks, tables.nodes, now)
-    reasons = {task.id: why_not_running(task, known) or crashing.get(task.id, "") for task in wanted}
-    shown = tables.row_format(context, arguments)
-    closed = closed_slot_ports(wanted)
-    context.out.show(task_listing(wanted, tables.nodes, shown, resolve=resolve, reasons=reasons, closed_ports=closed))
+        crash_loops |= _describe_crash_loops(account_for_slots(service, by_service[service.id], tables.nodes), now)
+    lookup = make_lookup(tables.services, tables.tasks, tables.nodes, now)
+    reasons = {task.id: why_not_running(task, lookup) or crash_loops.get(task.id, "") for task in shown_tasks}
+    row_format = tables.row_format(context, arguments)
+    closed_ports = closed_slot_ports(shown_tasks)
+    context.out.show(
+        task_listing(shown_tasks, tables.nodes, row_format, resolve=resolve, reasons=reasons, closed_ports=closed_ports)
+    )
 
 
 def _describe_crash_loops(slots: Iterable[SlotAccount], now: float) -> dict[str, str]:
@@ -72,14 +74,14 @@ def _describe_crash_loops(slots: Iterable[SlotAccount], now: float) -> dict[str,
 
 def look_up_all(words: Iterable[str], find: Callable[[str], T]) -> tuple[list[T], list[str]]:
     """Call `find` for each argument. Return the objects found and the error messages."""
-    found: list[T] = []
+    objects: list[T] = []
     missing: list[str] = []
     for word in words:
         try:
-            found.append(find(word))
+            objects.append(find(word))
         except CommandFailed as error:
             missing.append(str(error))
-    return found, missing
+    return objects, missing
 
 
 def report_missing(context: Context, missing: Sequence[str]) -> None:

@@ -104,14 +104,14 @@ def _host_name(node: Node) -> str:
 
 def manager_status(node: Node, status: ClusterStatus) -> str:
     """Return Leader, Reachable, Unreachable or Unknown for a manager, and "" for a worker or a removed manager."""
-    seen = next((entry for entry in status.nodes if entry.id == node.id), None)
-    if seen is None or seen.role != "manager" or seen.removed:
+    node_status = next((entry for entry in status.nodes if entry.id == node.id), None)
+    if node_status is None or node_status.role != "manager" or node_status.removed:
         return ""
-    if seen.name == status.leader:
+    if node_status.name == status.leader:
         return "Leader"
-    if seen.state == "unknown" and not status.quorum.known:
+    if node_status.state == "unknown" and not status.quorum.known:
         return "Unknown"
-    return "Reachable" if seen.state in (*LIVE_MANAGER_STATES, "learner") else "Unreachable"
+    return "Reachable" if node_status.state in (*LIVE_MANAGER_STATES, "learner") else "Unreachable"
 
 
 def service_listing(
@@ -120,12 +120,12 @@ def service_listing(
     down = down_nodes(nodes)
     rows = []
     for service in sorted(services, key=lambda service: natural_sort_key(service.name)):
-        own = [task for task in tasks if task.service_id == service.id]
+        service_tasks = [task for task in tasks if task.service_id == service.id]
         values = {
             "ID": short_id(service.id, row_format.no_trunc),
             "Name": service.name,
             "Mode": service.mode.WORD,
-            "Replicas": format_replicas(service, own, down),
+            "Replicas": format_replicas(service, service_tasks, down),
             "Image": row_format.format_image(service.spec.task_template.container_spec.image),
             "Ports": _service_ports(service, row_format),
             **row_format.stale_marker_fields,
@@ -137,15 +137,15 @@ def service_listing(
 def format_replicas(service: Service, tasks: Iterable[Task], down_node_ids: Collection[str] = ()) -> str:
     """Format the REPLICAS column: `3/5`, `3/5 (max 2 per node)`, `0/5 (stopped)` or `0/1 (1/1 completed)`."""
     tasks = list(tasks)
-    running, wanted = docker_replica_counts(service, tasks, down_node_ids)
+    running, desired = docker_replica_counts(service, tasks, down_node_ids)
     if service.stopped:
         return f"{running}/{replicas_of(service.mode) or 0} (stopped)"
     if service.is_job:
-        return f"{running}/{wanted} ({describe_job(service, run_progress(service, tasks))})"
+        return f"{running}/{desired} ({describe_job(service, run_progress(service, tasks))})"
     if completed := completed_slot_count(service, tasks):
-        return f"{running}/{wanted} ({completed}/{max(wanted, completed)} completed)"
+        return f"{running}/{desired} ({completed}/{max(desired, completed)} completed)"
     most = service.spec.task_template.placement.max_replicas
-    return f"{running}/{wanted}" + (f" (max {most} per node)" if most else "")
+    return f"{running}/{desired}" + (f" (max {most} per node)" if most else "")
 
 
 def task_listing(
@@ -167,7 +167,7 @@ def task_listing(
     node_names = {node.id: node.name for node in nodes}
     down = down_nodes(nodes)
     names = {task.id: task_display_name(task, node_names if resolve else {}) for task in tasks}
-    rows, previous = [], None
+    rows, previous_name = [], None
 
     def sort_key(task: Task) -> tuple[object, ...]:
         return (
@@ -179,7 +179,7 @@ def task_listing(
 
     for task in sorted(tasks, key=sort_key):
         name = names[task.id]
-        runs = task.status.state is TaskState.RUNNING and task.status.pid > 0 and task.node_id not in down
+        has_process = task.status.state is TaskState.RUNNING and task.status.pid > 0 and task.node_id not in down
         state = f"{task.status.state.word} {time_ago(task.status.timestamp, row_format.now)}".rstrip()
         values = {
             "ID": short_id(task.id, row_format.no_trunc),
@@ -193,7 +193,7 @@ def task_listing(
             if task.status.state is TaskState.RUNNING and task.node_id not in down
             else "",
             "NodeID": task.node_id,
-            "PID": task.status.pid if runs else None,
+            "PID": task.status.pid if has_process else None,
             "ContainerID": short_id(task.status.container_id, row_format.no_trunc),
             "Service": task.service_name,
             "State": container_state(task, down).value,
@@ -201,7 +201,7 @@ def task_listing(
             "ExitCode": task.status.exit_code or 0,
             **row_format.stale_marker_fields,
         }
-        cells = {"Name": f" \\_ {values['Name']}"} if name == previous else {}
+        cells = {"Name": f" \\_ {values['Name']}"} if name == previous_name else {}
         if container_state(task, down) is ContainerState.PAUSED:  # Docker's task states have no word for it
             cells["CurrentState"] = f"Paused {time_ago(task.status.paused_at, row_format.now)}"
         if not task.status.error and task.desired_state <= TaskState.RUNNING and (reason := reasons.get(task.id)):
@@ -209,10 +209,10 @@ def task_listing(
         table_cells = {}
         if container_state(task, down) is ContainerState.RUNNING and task.status.health in HEALTH_WORDS:
             table_cells["CurrentState"] = f"{state} ({HEALTH_WORDS[task.status.health]})"
-        if runs and task.id in closed_ports:
+        if has_process and task.id in closed_ports:
             table_cells["Ports"] = _format_process_ports(task, without=closed_ports[task.id])
         rows.append(Row(values, cells, table_cells))
-        previous = name
+        previous_name = name
     return Listing(TASK_COLUMNS, rows)
 
 

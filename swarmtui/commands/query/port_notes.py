@@ -24,7 +24,11 @@ async def show_assigned_ports(context: Context) -> None:
 
 def pending_ports(report: HostReport) -> list[int]:
     """Return the published ports that are not listening yet but have no error."""
-    return [one.port for one in report.published if not (one.listening or one.trouble or one.is_killed)]
+    return [
+        published.port
+        for published in report.published
+        if not (published.listening or published.trouble or published.is_killed)
+    ]
 
 
 def port_problems(report: HostReport, ports: Collection[int] | None = None) -> list[str]:

@@ -58,11 +58,11 @@ def pretty_service(service: Service, *, on_docker: bool = False) -> str:
     lines += [("RestartPolicy", ""), (" Condition", restart.condition.value), (" Delay", delay)]
     lines += [(" MaxAttempts", str(restart.max_attempts))] if restart.max_attempts else []
     lines += [("DependsOn", "")] if spec.depends_on else []
-    lines += [(f" {one.service}", one.condition.value) for one in spec.depends_on]
+    lines += [(f" {dependency.service}", dependency.condition.value) for dependency in spec.depends_on]
     lines += [("Resources", "")]
     lines += _resource_lines(" Reservations", template.resources.reservations)
     lines += _resource_lines(" Limits", template.resources.limits)
-    networks = ", ".join(" ".join((one.network.key, *one.addresses)) for one in container.networks)
+    networks = ", ".join(" ".join((attachment.network.key, *attachment.addresses)) for attachment in container.networks)
     lines += [("Networks", networks)] if networks else []
     lines += [("NetworkMode", container.network_mode)] if container.network_mode else []
     if spec.task_template.is_container and not (on_docker or container.network_mode):
@@ -121,14 +121,14 @@ def _health_lines(health: HealthConfig | None) -> list[tuple[str, str]]:
     """Describe the effective health check, including defaults."""
     if health is None:
         return []
-    pace = health_timing(health)
+    timing = health_timing(health)
     return [
         ("Healthcheck", ""),
         (" Test", shlex.join(health.test)),
-        (" Interval", f"{pace.interval_s:g}s"),
-        (" Timeout", f"{pace.timeout_s:g}s"),
-        (" Retries", str(pace.retries)),
-        *([(" StartPeriod", f"{pace.start_period_s:g}s")] if pace.start_period_s else []),
+        (" Interval", f"{timing.interval_s:g}s"),
+        (" Timeout", f"{timing.timeout_s:g}s"),
+        (" Retries", str(timing.retries)),
+        *([(" StartPeriod", f"{timing.start_period_s:g}s")] if timing.start_period_s else []),
     ]
 
 
@@ -157,6 +157,6 @@ def _resource_lines(title: str, resources: Resources) -> list[tuple[str, str]]:
 
 
 def _align_columns(lines: Iterable[tuple[str, str]]) -> str:
-    shown = [(f"{title}:", one_line(text)) for title, text in lines]
-    width = max(len(title) for title, _ in shown) + 1
-    return "\n".join(f"{title:<{width}}{text}".rstrip() for title, text in shown)
+    rows = [(f"{title}:", one_line(text)) for title, text in lines]
+    width = max(len(title) for title, _ in rows) + 1
+    return "\n".join(f"{title:<{width}}{text}".rstrip() for title, text in rows)

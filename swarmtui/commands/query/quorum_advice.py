@@ -44,16 +44,16 @@ async def quorum_advice(cluster: Cluster, status: ClusterStatus | None = None) -
         return ""
     if states.recovery_text:
         return states.recovery_text
-    lost = {one.name for one in states.lost}
-    here = [node for node in states.voters if node.name not in lost]
-    off = [node.name for node in here if node.power in OFF]
-    if states.has_faults or any(node.power is Power.EXITED for node in here):
+    lost_names = {survey.name for survey in states.lost}
+    recoverable = [node for node in states.voters if node.name not in lost_names]
+    off_names = [node.name for node in recoverable if node.power in OFF]
+    if states.has_faults or any(node.power is Power.EXITED for node in recoverable):
         return "restore the quorum with: swarmtui heal"
-    if off:
-        return f"restore the quorum with: swarmtui start {' '.join(off)}"
-    if refused := [node for node in here if node.power is Power.REFUSED]:
+    if off_names:
+        return f"restore the quorum with: swarmtui start {' '.join(off_names)}"
+    if refused := [node for node in recoverable if node.power is Power.REFUSED]:
         return "; ".join(f"{node.name} is refused: {node.text}" for node in refused)
-    silent = [node for node in here if await cluster.report(node.name) is None]
+    silent = [node for node in recoverable if await cluster.report(node.name) is None]
     if not silent:
         return ""
     if reading := await managers_reading_logs(cluster, silent):
@@ -80,13 +80,13 @@ class _VoterStates(Struct, frozen=True):
     def recovery_text(self) -> str:
         if len(self.voters) - len(self.lost) >= self.needed:
             return ""
-        why = "; ".join(f"{one.name}: {one.text}" for one in self.lost)
-        lost = f"{_names_with_verb(one.name for one in self.lost)} permanently lost ({why})"
+        why = "; ".join(f"{survey.name}: {survey.text}" for survey in self.lost)
+        problem = f"{_names_with_verb(survey.name for survey in self.lost)} permanently lost ({why})"
         if len(self.lost) == len(self.voters) and all(
-            one.condition is not DirectoryCondition.OLDER for one in self.lost
+            survey.condition is not DirectoryCondition.OLDER for survey in self.lost
         ):
-            return f"{lost}: restore a backup in another directory, or here, which deletes the volumes: {RESTORE}"
-        return f"{lost}: recover from a surviving manager: {FORCE_NEW_CLUSTER}"
+            return f"{problem}: restore a backup in another directory, or here, which deletes the volumes: {RESTORE}"
+        return f"{problem}: recover from a surviving manager: {FORCE_NEW_CLUSTER}"
 
 
 async def _inspect_voters(cluster: Cluster, status: ClusterStatus | None) -> _VoterStates | None:
@@ -108,18 +108,18 @@ async def _find_voters(cluster: Cluster, managers: Sequence[NodePower]) -> Seque
     """Return the voters according to the first manager that responds, or all managers if none does."""
     for node in managers:
         if node.power is Power.RUNNING and (report := await cluster.report(node.name)) is not None and report.voters:
-            ids = {id for id, _ in report.voters}
-            return [each for each in managers if each.node_id in ids]
+            voter_ids = {id for id, _ in report.voters}
+            return [manager for manager in managers if manager.node_id in voter_ids]
     return managers
 
 
 def _lost_voters(cluster: Cluster, voters: Sequence[NodePower]) -> Sequence[ManagerSurvey]:
     from swarmtui.host.provision.recovery import lost_managers
 
-    off = [node.name for node in voters if node.power in OFF]
+    off_names = [node.name for node in voters if node.power in OFF]
     refused = [node.name for node in voters if node.power is Power.REFUSED]
     try:
-        return lost_managers(cluster.directory, off, refused) if off or refused else ()
+        return lost_managers(cluster.directory, off_names, refused) if off_names or refused else ()
     except UnreadableCluster:
         return ()  # advice is optional; other commands report an unreadable manifest
 

@@ -66,7 +66,7 @@ async def locate_task(context: Context, word: str, attach: bool) -> tuple[Task, 
     node = node_names(view).get(task.node_id, "")
     if not has_process(task):
         raise CommandFailed(f"{task.name_on(node)} is not running")
-    found: TaskSurroundings = await context.cluster.ask(node, EnterTask(task.id, attach))
-    if found.refused:
-        raise CommandFailed(found.refused)
-    return task, node, found
+    surroundings: TaskSurroundings = await context.cluster.ask(node, EnterTask(task.id, attach))
+    if surroundings.refused:
+        raise CommandFailed(surroundings.refused)
+    return task, node, surroundings

@@ -26,7 +26,7 @@ def status_json(status: ClusterStatus, troubles: Sequence[Trouble] = ()) -> dict
     """Return the JSON object of `status`, whose fields scripts rely on. A healthy service's `trouble` is ""."""
     values: dict[str, Any] = attrs.asdict(status)
     for service in values["services"]:
-        service["trouble"] = "; ".join(one.text for one in troubles if one.service == service["name"])
+        service["trouble"] = "; ".join(trouble.text for trouble in troubles if trouble.service == service["name"])
     return values
 
 
@@ -34,7 +34,10 @@ def headline_text(status: ClusterStatus, troubles: Sequence[Trouble] = (), fault
     quorum = quorum_from_status(status)
     if quorum.health is QuorumHealth.UNKNOWN:
         return str(quorum.health.value)
-    replicas = (Replicas(one.name, one.running, one.wanted, one.completed, bool(one.job)) for one in status.services)
+    replicas = (
+        Replicas(service.name, service.running, service.wanted, service.completed, bool(service.job))
+        for service in status.services
+    )
     return str(headline(quorum, troubles, replicas, faults))
 
 
@@ -56,17 +59,17 @@ def format_status(
         f"{status.name}: {headline_text(status, troubles, faults)}{leader}{term}",
         f"{quorum.reachable} of {quorum.voters} managers reachable, {quorum.needed} needed: {_describe_writes(status)}",
     ]
-    is_plain = is_local and quorum.voters == 1 and quorum.held  # hide Raft details for a single manager
-    if is_plain:
+    is_single_manager = is_local and quorum.voters == 1 and quorum.held  # hide Raft details for a single manager
+    if is_single_manager:
         lines = [f"{status.name}: {headline_text(status, troubles, faults)}"]
     if status.stale and not is_unread:
         lines.append("stale: showing the last known state, which may be out of date")
     lines += [f"NOTE: {node.disk}" for node in status.nodes if node.disk]
-    told = {trouble.text for trouble in troubles}
-    lines += [f"NOTE: {text}" for text in status.ports if text not in told]
+    trouble_texts = {trouble.text for trouble in troubles}
+    lines += [f"NOTE: {text}" for text in status.ports if text not in trouble_texts]
     if not advice:  # the advice already says why each node is off
         lines += [f"NOTE: {node.name}: {node.why}" for node in status.nodes if node.why]
-    hidden = RAFT_HEADINGS if is_plain else () if is_local else LOCAL_HEADINGS
+    hidden = RAFT_HEADINGS if is_single_manager else () if is_local else LOCAL_HEADINGS
     shown = [heading not in hidden for heading in HEADINGS]
     rows = [list(compress(row, shown)) for row in (HEADINGS, *(_node_row(node, status.stale) for node in status.nodes))]
     widths = [max(len(row[column]) for row in rows) for column in range(sum(shown))]

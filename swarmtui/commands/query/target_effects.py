@@ -42,20 +42,20 @@ def predict_effect(command: Command, view: TargetView, arguments: Arguments) -> 
         return PredictedEffect()
     with suppress(CommandFailed):
         return effect(view, arguments)
-    targets = next((one for one in command.parameters if one.repeated and not one.flags), None)
+    targets = next((parameter for parameter in command.parameters if parameter.repeated and not parameter.flags), None)
     if targets is None:
         return PredictedEffect()
 
     def with_targets(*words: object) -> Arguments:
         return Arguments({**arguments.values, targets.name: words})
 
-    found = []
+    valid_words = []
     for word in arguments.values[targets.name]:
         with suppress(CommandFailed):
             effect(view, with_targets(word))
-            found.append(word)
+            valid_words.append(word)
     with suppress(CommandFailed):  # valid targets can still conflict, like a node on both sides of a cut
-        return effect(view, with_targets(*found)) if found else PredictedEffect()
+        return effect(view, with_targets(*valid_words)) if valid_words else PredictedEffect()
     return PredictedEffect()
 
 
@@ -82,13 +82,21 @@ def restart_effect(view: TargetView, arguments: Arguments, action: PowerAction =
 
 def stop_effect(view: TargetView, arguments: Arguments) -> PredictedEffect:
     """Like `power_off_effect`, but a stopped service stays down, even a global one."""
-    targets = [resolve(word, view) for word in arguments.get_texts("targets") or [one.id for one in view.services]]
-    stopped = predict_service_stop(
+    targets = [
+        resolve(word, view) for word in arguments.get_texts("targets") or [service.id for service in view.services]
+    ]
+    services_effect = predict_service_stop(
         view, [target.service for target in targets if isinstance(target, ServiceTarget)], "until it is started again"
     )
-    rest = restart_effect(view, arguments, "stop")
-    others = tuple(ending for ending in rest.endings if ending.service not in stopped.last_replicas)
-    return attrs.evolve(rest, text="; ".join(filter(None, (rest.text, stopped.text))), endings=stopped.endings + others)
+    other_effect = restart_effect(view, arguments, "stop")
+    other_endings = tuple(
+        ending for ending in other_effect.endings if ending.service not in services_effect.last_replicas
+    )
+    return attrs.evolve(
+        other_effect,
+        text="; ".join(filter(None, (other_effect.text, services_effect.text))),
+        endings=services_effect.endings + other_endings,
+    )
 
 
 def removal_effect(view: TargetView, arguments: Arguments) -> PredictedEffect:
@@ -114,8 +122,8 @@ def update_effect(view: TargetView, arguments: Arguments) -> PredictedEffect:
 def rollback_effect(view: TargetView, arguments: Arguments) -> PredictedEffect:
     """Predict the effect of `service rollback`, whose previous spec may have zero replicas."""
     service = find_service(arguments.get_text("service"), view.services)
-    before = service.previous_spec
-    if before is None or not attrs.evolve(service, spec=before).wants_none:
+    previous_spec = service.previous_spec
+    if previous_spec is None or not attrs.evolve(service, spec=previous_spec).wants_none:
         return PredictedEffect()
     return predict_service_stop(view, [service])
 

@@ -84,8 +84,8 @@ def find_node(word: str, nodes: Sequence[Node]) -> Node:
 
 
 def _suggest_names(word: str, names: Iterable[str]) -> str:
-    known = sorted(set(names))
-    close = did_you_mean(word, known, cutoff=LOOSELY_SIMILAR)
-    if close:
-        return f"; {close}"
-    return f"; available: {', '.join(known[:8])}" if known and len(known) <= 8 else ""
+    unique_names = sorted(set(names))
+    suggestion = did_you_mean(word, unique_names, cutoff=LOOSELY_SIMILAR)
+    if suggestion:
+        return f"; {suggestion}"
+    return f"; available: {', '.join(unique_names[:8])}" if unique_names and len(unique_names) <= 8 else ""

@@ -54,10 +54,10 @@ class TableSnapshot(Struct, frozen=True):
 
     def tasks_by_service(self) -> Mapping[str, Sequence[Task]]:
         """Group the tasks by service ID. A service without tasks maps to an empty list."""
-        found: defaultdict[str, list[Task]] = defaultdict(list)
+        by_service: defaultdict[str, list[Task]] = defaultdict(list)
         for task in self.tasks:
-            found[task.service_id].append(task)
-        return found
+            by_service[task.service_id].append(task)
+        return by_service
 
     def verdicts(self) -> list[ServiceVerdict]:
         from swarmtui.health.verdict import judge_services  # listings do not need it
@@ -97,17 +97,17 @@ async def fetch(
 
 
 def tables_from_records(records: Records) -> TableSnapshot:
-    found = records.records
+    all_records = records.records
     return TableSnapshot(
         index=records.index,
         stale=records.stale,
-        nodes=tuple(record for record in found if isinstance(record, Node)),
-        services=tuple(record for record in found if isinstance(record, Service)),
-        tasks=tuple(record for record in found if isinstance(record, Task)),
-        clusters=tuple(record for record in found if isinstance(record, Cluster)),
+        nodes=tuple(record for record in all_records if isinstance(record, Node)),
+        services=tuple(record for record in all_records if isinstance(record, Service)),
+        tasks=tuple(record for record in all_records if isinstance(record, Task)),
+        clusters=tuple(record for record in all_records if isinstance(record, Cluster)),
         answering=records.node,
         frozen=records.frozen,
-        values=tuple(record for record in found if isinstance(record, Secret | Config)),
+        values=tuple(record for record in all_records if isinstance(record, Secret | Config)),
     )
 
 
@@ -133,5 +133,5 @@ async def fetch_view(context: Context, *tables: str) -> TargetView:
     async def fetch_tables() -> TableSnapshot:
         return await fetch(context, *tables) if tables else TableSnapshot(0, False)
 
-    status, of_store = await gather(context.state.status, fetch_tables)
-    return TargetView(status, of_store.nodes, of_store.services, of_store.tasks, of_store.stale, context.wall())
+    status, snapshot = await gather(context.state.status, fetch_tables)
+    return TargetView(status, snapshot.nodes, snapshot.services, snapshot.tasks, snapshot.stale, context.wall())
