@@ -76,39 +76,41 @@ class LinePrinter:
     def show(self, source: LogSource, line: OutputLine) -> None:
         self.any = True
         key = (source.task.id, line.stream)
-        _, before = self._unfinished.pop(key, (source, None))
-        whole = line if before is None else _join_parts(before, line)
-        is_partial = line.partial and len(whole.text) < JOINED_CHARACTERS_MAX
+        _, earlier_part = self._unfinished.pop(key, (source, None))
+        joined_line = line if earlier_part is None else _join_parts(earlier_part, line)
+        is_partial = line.partial and len(joined_line.text) < JOINED_CHARACTERS_MAX
         if is_partial:
-            self._unfinished[key] = (source, whole)
+            self._unfinished[key] = (source, joined_line)
         else:
             self._previewed.pop(key, None)
         shade = self._shades.setdefault(source.task.service_id, len(self._shades))
-        shown = _make_document(source, line, whole, self._request, is_partial=is_partial)
-        self._context.out.show(replace(shown, shade=shade))
+        document = _make_document(source, line, joined_line, self._request, is_partial=is_partial)
+        self._context.out.show(replace(document, shade=shade))
 
     async def preview_unfinished_lines(self) -> None:
         """Periodically show unfinished lines, such as prompts. Each is printed again in full when it ends."""
         while True:
-            before = dict(self._unfinished)
+            earlier_lines = dict(self._unfinished)
             await trio.sleep(PREVIEW_S)
-            for key, (source, line) in before.items():
-                if self._unfinished.get(key) is before[key] and (new := line.text[self._previewed.get(key, 0) :]):
+            for key, (source, line) in earlier_lines.items():
+                if self._unfinished.get(key) is earlier_lines[key] and (
+                    new := line.text[self._previewed.get(key, 0) :]
+                ):
                     self._previewed[key] = len(line.text)
-                    shown = _make_document(source, line, attrs.evolve(line, text=f"{new}…", raw=b""), self._request)
-                    self._context.out.show(replace(shown, value={}, shade=self._shades[source.task.service_id]))
+                    document = _make_document(source, line, attrs.evolve(line, text=f"{new}…", raw=b""), self._request)
+                    self._context.out.show(replace(document, value={}, shade=self._shades[source.task.service_id]))
 
     def finish(self) -> None:
         """Print the lines that were never finished."""
         for source, line in self._unfinished.values():
-            known = _make_document(source, line, line, self._request)
-            self._context.out.show(replace(known, value={}))  # JSON and templates already got its parts
+            document = _make_document(source, line, line, self._request)
+            self._context.out.show(replace(document, value={}))  # JSON and templates already got its parts
         self._unfinished.clear()
 
 
-def _join_parts(before: OutputLine, line: OutputLine) -> OutputLine:
-    raw = before.written + line.written if before.raw or line.raw else b""
-    return attrs.evolve(line, text=before.text + line.text, raw=raw)
+def _join_parts(earlier_part: OutputLine, line: OutputLine) -> OutputLine:
+    raw = earlier_part.written + line.written if earlier_part.raw or line.raw else b""
+    return attrs.evolve(line, text=earlier_part.text + line.text, raw=raw)
 
 
 def _make_document(

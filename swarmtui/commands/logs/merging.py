@@ -91,7 +91,7 @@ class PastMerger:
 
     async def show_all(self, timeout_s: float) -> list[LogSource]:
         """Print the past lines of all tasks. Return the tasks that were dropped because they timed out."""
-        left_out: list[LogSource] = []
+        dropped_sources: list[LogSource] = []
         while self._backlogs:
             if not self._awaited:
                 self._show_next()
@@ -102,10 +102,10 @@ class PastMerger:
                 await self._changed.wait()
             if timeout.cancelled_caught:
                 for backlog in silent or list(self._awaited.values()):
-                    left_out.append(backlog.source)
+                    dropped_sources.append(backlog.source)
                     self._drop_backlog(backlog)
         self._shown.set()
-        return left_out
+        return dropped_sources
 
     def show_held(self) -> None:
         """Print the buffered lines without waiting for possibly earlier ones."""

@@ -25,7 +25,7 @@ class ReadPosition:
 
     def advance(self, lines: Sequence[OutputLine]) -> list[OutputLine]:
         """Advance the position and return the lines that were not read before."""
-        fresh = []
+        new_lines = []
         for line in lines:
             if self._to_skip and line.time == self.time:
                 self._to_skip -= 1
@@ -33,5 +33,5 @@ class ReadPosition:
             self._to_skip = 0
             self.count = self.count + 1 if line.time == self.time else 1
             self.time = line.time
-            fresh.append(line)
-        return fresh
+            new_lines.append(line)
+        return new_lines

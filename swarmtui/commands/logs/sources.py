@@ -51,16 +51,16 @@ def resolve_sources(
     names = {node.id: node.name for node in view.status.nodes}
     if not words:
         return sources_for_tasks(view.tasks, names, arguments, since)
-    wanted: list[Task] = []
-    named: list[Task] = []
+    selected_tasks: list[Task] = []
+    named_tasks: list[Task] = []
     for word in with_stacks_expanded(words, view, kinds):
         target = resolve(word, view, kinds)
-        wanted += tasks_of(view, target)
+        selected_tasks += tasks_of(view, target)
         if isinstance(target, TaskTarget):
-            named.append(target.task)
-    found = {source.task.id: source for source in sources_for_tasks(wanted, names, arguments, since)}
-    found |= {source.task.id: source for source in sources_for_tasks(named, names, arguments)}
-    return sorted(found.values(), key=_age_key)
+            named_tasks.append(target.task)
+    sources = {source.task.id: source for source in sources_for_tasks(selected_tasks, names, arguments, since)}
+    sources |= {source.task.id: source for source in sources_for_tasks(named_tasks, names, arguments)}
+    return sorted(sources.values(), key=_age_key)
 
 
 def with_stacks_expanded(
@@ -69,11 +69,11 @@ def with_stacks_expanded(
     """Replace each stack name with its services. A node or service of that name wins, except for `stack/NAME`."""
     if TargetKind.NODE not in kinds:  # `service logs` takes one service or task, as in Docker
         return list(words)
-    taken = {*NODE_ROLES, *node_names(view).values(), *(service.name for service in view.services)}
+    taken_names = {*NODE_ROLES, *node_names(view).values(), *(service.name for service in view.services)}
     expanded = []
     for word in words:
-        stack = "" if word in taken else word.removeprefix(STACK_PREFIX)
-        services = [one for one in view.services if stack and stack_of(one.spec.labels) == stack]
+        stack = "" if word in taken_names else word.removeprefix(STACK_PREFIX)
+        services = [service for service in view.services if stack and stack_of(service.spec.labels) == stack]
         if not services and word.startswith(STACK_PREFIX):
             raise UnknownTarget(f"no such stack: {stack}; see: swarmtui stack ls")
         expanded += [f"{TargetKind.SERVICE}/{service.name}" for service in services] or [word]
@@ -89,8 +89,10 @@ def sources_for_tasks(
 ) -> list[LogSource]:
     """Return the tasks that have run at any time after `since`, oldest first. `names` maps node IDs to names."""
     started = (task for task in tasks if task.node_id and task.status.state >= TaskState.STARTING)
-    ran = {task.id: task for task in started if not (task.status.state.is_terminal and task.status.timestamp < since)}
-    return sorted((make_source(task, names, arguments, since) for task in ran.values()), key=_age_key)
+    recent_tasks = {
+        task.id: task for task in started if not (task.status.state.is_terminal and task.status.timestamp < since)
+    }
+    return sorted((make_source(task, names, arguments, since) for task in recent_tasks.values()), key=_age_key)
 
 
 def make_source(task: Task, names: Mapping[str, str], arguments: Arguments, since: float = 0.0) -> LogSource:

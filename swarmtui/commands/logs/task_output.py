@@ -73,46 +73,46 @@ async def show_logs(
     SomeFailed at the end if a node's output could not be read.
     """
     request = LogRequest.of(arguments, context.wall(), as_docker)
-    lines = LinePrinter(context, request)
-    is_all = as_docker or arguments.if_declared("all") or request.span.since is not None
-    started_at = 0.0 if is_all else await _cluster_start_time(context)
+    printer = LinePrinter(context, request)
+    shows_all = as_docker or arguments.if_declared("all") or request.span.since is not None
+    started_at = 0.0 if shows_all else await _cluster_start_time(context)
 
-    def find(now: TargetView, targets: Sequence[str] = words) -> list[LogSource]:
-        return resolve_sources(targets, now, arguments, kinds, started_at)
+    def find(latest_view: TargetView, targets: Sequence[str] = words) -> list[LogSource]:
+        return resolve_sources(targets, latest_view, arguments, kinds, started_at)
 
     notes = _MissingOutputNotes(context)
     if request.follow:
         view = await fetch_view(context, "node", "service", "task")
 
-        def find_remaining(now: TargetView) -> list[LogSource]:
-            found: list[LogSource] = []
+        def find_remaining(latest_view: TargetView) -> list[LogSource]:
+            sources: list[LogSource] = []
             for targets in [[word] for word in words] or [[]]:
                 with suppress(ExpectedError):  # this target is gone, and the others are still followed
-                    found += find(now, targets)
-            return found
+                    sources += find(latest_view, targets)
+            return sources
 
-        await _follow_logs(context, request, view, find(view), find_remaining, lines, notes)
+        await _follow_logs(context, request, view, find(view), find_remaining, printer, notes)
     elif words:
         sources = find(await fetch_view(context, "node", "service", "task"))
-        await _show_from_nodes(context, request, sources, lines.show, notes)
+        await _show_from_nodes(context, request, sources, printer.show, notes)
     else:  # the status is needed only to resolve targets, and fetching it polls every node
         tables = await fetch(context, "node", "task")
         sources = sources_for_tasks(tables.tasks, tables.node_names, arguments, started_at)
-        await _show_from_nodes(context, request, sources, lines.show, notes)
-    lines.finish()
+        await _show_from_nodes(context, request, sources, printer.show, notes)
+    printer.finish()
     notes.raise_if_unread()
-    if started_at and request.tail and not (lines.any or notes.concern_running_task):
+    if started_at and request.tail and not (printer.any or notes.concern_running_task):
         context.out.show(Note("no output since the cluster started; for earlier output, use: logs --all"))
 
 
 async def show_stored_logs(context: Context, arguments: Arguments, stream: Stream, started_at: float) -> None:
     """Run `logs` on a stopped cluster, ignoring -f."""
     request = attrs.evolve(LogRequest.of(arguments, context.wall(), split_streams=False), follow=False)
-    lines, view = LinePrinter(context, request), await fetch_view(context, "node", "service", "task")
+    printer, view = LinePrinter(context, request), await fetch_view(context, "node", "service", "task")
     since = 0.0 if arguments.get_flag("all") or request.span.since is not None else started_at
     sources = resolve_sources(arguments.get_texts("targets"), view, arguments, since=since)
-    await _show_past_output(request, sources, lines.show, _MissingOutputNotes(context), stream, math.inf)
-    lines.finish()
+    await _show_past_output(request, sources, printer.show, _MissingOutputNotes(context), stream, math.inf)
+    printer.finish()
 
 
 async def _cluster_start_time(context: Context) -> float:
@@ -147,10 +147,10 @@ async def _show_past_output(
 
     async def read(source: LogSource) -> None:
         if request.needs_client_side_tail:
-            last: deque[OutputLine] = deque(maxlen=request.tail)
+            last_lines: deque[OutputLine] = deque(maxlen=request.tail)
             async for response in _stream_task_output(notes, request, source, stream):
-                last.extend(response.lines)
-            await past.hold(source, last)
+                last_lines.extend(response.lines)
+            await past.hold(source, last_lines)
         else:
             async for response in _stream_task_output(notes, request, source, stream):
                 await past.hold(source, response.lines)
@@ -171,18 +171,18 @@ async def _follow_logs(
     view: TargetView,
     sources: Sequence[LogSource],
     find: Callable[[TargetView], list[LogSource]],
-    lines: LinePrinter,
+    printer: LinePrinter,
     notes: _MissingOutputNotes,
 ) -> None:
-    seen = {source.task.id for source in sources}
-    past, live = PastMerger(lines.show, sources), LiveMerger(lines.show)
+    followed_ids = {source.task.id for source in sources}
+    past, live = PastMerger(printer.show, sources), LiveMerger(printer.show)
     limit_s = math.inf if request.span.until is None else request.span.until - context.wall() + UNTIL_GRACE_S
 
-    had_started = {task.id for task in view.tasks if task.status.state >= TaskState.RUNNING} | seen
+    started_ids = {task.id for task in view.tasks if task.status.state >= TaskState.RUNNING} | followed_ids
 
-    async def follow_one(source: LogSource) -> None:
-        wanted = request if source.task.id in had_started else attrs.evolve(request, tail=OUTPUT_TAIL_MAX)
-        async for response in _stream_task_output(notes, wanted, source, context.cluster.stream):
+    async def follow_task(source: LogSource) -> None:
+        task_request = request if source.task.id in started_ids else attrs.evolve(request, tail=OUTPUT_TAIL_MAX)
+        async for response in _stream_task_output(notes, task_request, source, context.cluster.stream):
             if not past.is_merging(source):
                 live.hold(source, response.lines)
                 continue
@@ -196,18 +196,18 @@ async def _follow_logs(
         while True:
             await trio.sleep(NEW_TASKS_POLL_S)
             for source in await _refresh_sources(context, view, find):
-                if source.task.id not in seen:
-                    seen.add(source.task.id)
-                    nursery.start_soon(follow_one, source)
+                if source.task.id not in followed_ids:
+                    followed_ids.add(source.task.id)
+                    nursery.start_soon(follow_task, source)
 
     with trio.move_on_after(max(0.0, limit_s)):
         async with trio.open_nursery() as nursery:
             for source in sources:
-                nursery.start_soon(follow_one, source)
+                nursery.start_soon(follow_task, source)
             await past.show_all(FOLLOW_FIRST_RESPONSE_TIMEOUT_S)
             nursery.start_soon(live.run)
             if not request.raw:  # programs that parse raw output need whole lines
-                nursery.start_soon(lines.preview_unfinished_lines)
+                nursery.start_soon(printer.preview_unfinished_lines)
             await notes.flush()
             nursery.start_soon(poll_new_tasks)
     past.show_held()  # --until may have cancelled the merge
@@ -265,9 +265,9 @@ class _MissingOutputNotes:
             self._held.append((source, missing))
 
     async def flush(self) -> None:
-        held, self._held = self._held or (), None
+        held_notes, self._held = self._held or (), None
         await self._print_notes(
-            [(source, missing) for source, missing in held if source.task.service_id not in self._with_output]
+            [(source, missing) for source, missing in held_notes if source.task.service_id not in self._with_output]
         )
 
     async def _print_notes(self, sources_without_output: Sequence[tuple[LogSource, str]]) -> None:
@@ -282,12 +282,12 @@ class _MissingOutputNotes:
                 self._printed.add(text)
                 self._context.out.show(Note(text))
 
-    async def _fetch_task_errors(self, services: set[str]) -> dict[str, str]:
+    async def _fetch_task_errors(self, service_ids: set[str]) -> dict[str, str]:
         """Fetch the current error of each task by ID, since tasks may have failed after they were selected."""
-        if not services:
+        if not service_ids:
             return {}
         try:
-            tables = await fetch(self._context, "task", service_id=min(services) if len(services) == 1 else "")
+            tables = await fetch(self._context, "task", service_id=min(service_ids) if len(service_ids) == 1 else "")
         except ExpectedError:
             return {}
         return {task.id: task.status.error for task in tables.tasks}
