@@ -20,17 +20,19 @@ from swarmtui.util.errors import ExpectedError
 
 def in_dependency_order(words: Sequence[str], action: str, view: Names) -> list[str]:
     """Reorder the services in `words` so that dependencies start first and stop last. Others keep their place."""
-    named = {}
+    services_by_word = {}
     for word in words:
         with suppress(Refused):  # reported when its turn comes
             if isinstance(target := resolve(word, view), ServiceTarget):
-                named[word] = target.service
-    groups = starting_order(named.values(), view.services)
+                services_by_word[word] = target.service
+    groups = starting_order(services_by_word.values(), view.services)
     rank = {
         service.id: -number if action == "stop" else number for number, group in enumerate(groups) for service in group
     }
-    ordered = iter(sorted((word for word in words if word in named), key=lambda word: rank[named[word].id]))
-    return [next(ordered) if word in named else word for word in words]
+    ordered = iter(
+        sorted((word for word in words if word in services_by_word), key=lambda word: rank[services_by_word[word].id])
+    )
+    return [next(ordered) if word in services_by_word else word for word in words]
 
 
 async def for_all_services(
@@ -42,9 +44,15 @@ async def for_all_services(
     before_raising: Callable[[], Awaitable[None]] | None = None,
 ) -> None:
     """Call `handler` with each service's ID. Skip services that `up` left out, and never run a scheduled job early."""
-    every = (await fetch(context, "service")).services
-    included = (one for one in every if one.run_state is not RunState.LEFT_OUT and one.name not in skipped)
-    services = {one.name: one for one in included if action == "stop" or one.stopped or not one.schedule}
+    all_services = (await fetch(context, "service")).services
+    included = (
+        service
+        for service in all_services
+        if service.run_state is not RunState.LEFT_OUT and service.name not in skipped
+    )
+    services = {
+        service.name: service for service in included if action == "stop" or service.stopped or not service.schedule
+    }
     errors = []
 
     async def attempt(name: str) -> None:
@@ -54,7 +62,7 @@ async def for_all_services(
             errors.append(error)
             context.out.show(Failure(str(error) or f"cannot {action} {name}"))
 
-    groups = list(topological_groups(services, dependency_graph(one.spec for one in services.values())))
+    groups = list(topological_groups(services, dependency_graph(service.spec for service in services.values())))
     for group in reversed(groups) if action == "stop" else groups:
         async with trio.open_nursery() as nursery:
             for name in group:

@@ -75,7 +75,7 @@ class HealthOutcome(Struct, frozen=True):
 
     @property
     def failures(self) -> tuple[Failure, ...]:
-        return (*map(Failure, self.lost_nodes), *(Failure(str(one), one.text) for one in self.troubles))
+        return (*map(Failure, self.lost_nodes), *(Failure(str(trouble), trouble.text) for trouble in self.troubles))
 
 
 class _ServiceState(Struct, frozen=True):
@@ -150,12 +150,12 @@ class HealthWait:
 
     def _report_port_holders(self, troubles: Sequence[Trouble]) -> None:
         """Report which process holds the port of each service for which the host or the program found it taken."""
-        troubled = {one.service for one in troubles}
-        crashed = (one for one in troubles if one.kind is not TroubleKind.UNREACHABLE)
-        lacking = {one.service for one in crashed if PROGRAM_FINDS_PORT_TAKEN in one.text.lower()}
-        lacking |= troubled & self._with_taken_port
+        troubled = {trouble.service for trouble in troubles}
+        crashed = (trouble for trouble in troubles if trouble.kind is not TroubleKind.UNREACHABLE)
+        lacking_port = {trouble.service for trouble in crashed if PROGRAM_FINDS_PORT_TAKEN in trouble.text.lower()}
+        lacking_port |= troubled & self._with_taken_port
         for name, port in self._ports:
-            if name in lacking and (holder := self._context.machine.describe_port_holder(port)):
+            if name in lacking_port and (holder := self._context.machine.describe_port_holder(port)):
                 self._context.out.show(Note(f"port {port} is taken by {holder}"))
 
     async def _poll(self) -> HealthOutcome | None:
@@ -176,51 +176,55 @@ class HealthWait:
         if tables.frozen:  # a task that has exited would still seem to run
             raise CommandFailed(f"the tasks' states are not known: {tables.frozen}")
         self._ports = [
-            (one.name, port.published_port) for one in tables.services for port in one.spec.endpoint_spec.ports
+            (service.name, port.published_port)
+            for service in tables.services
+            for port in service.spec.endpoint_spec.ports
         ]
         self._with_taken_port = frozenset(port.service for port in report.published if port.is_taken)
         by_service = tables.tasks_by_service()
         now, unready = context.wall(), {node.name for node in status.nodes if not _is_ready(node)}
-        known = make_lookup(tables.services, tables.tasks, tables.nodes, now)
-        one_shots = unfinished_one_shots(filter(self._is_awaited, tables.services), known)
-        every = [_service_state(verdict, known, one_shots) for verdict in tables.verdicts()]
-        states = [one for one in every if self._is_awaited(one.service)]
-        all_tasks = [task for one in states for task in one.tasks]
+        lookup = make_lookup(tables.services, tables.tasks, tables.nodes, now)
+        one_shots = unfinished_one_shots(filter(self._is_awaited, tables.services), lookup)
+        all_states = [_service_state(verdict, lookup, one_shots) for verdict in tables.verdicts()]
+        states = [state for state in all_states if self._is_awaited(state.service)]
+        all_tasks = [task for state in states for task in state.tasks]
         self._poller.observe(
-            all_tasks, status.leader, frozenset(unready), one_shot_runs=is_any_service_running(one_shots, known)
+            all_tasks, status.leader, frozenset(unready), one_shot_runs=is_any_service_running(one_shots, lookup)
         )
         self._on_progress(self._poller.progress_at)
-        away = {node.name: explain_lost_node(node, report, now) for node in report.nodes if node.name in unready}
-        lost_nodes = tuple(filter(None, away.values()))
+        why_lost = {node.name: explain_lost_node(node, report, now) for node in report.nodes if node.name in unready}
+        lost_nodes = tuple(filter(None, why_lost.values()))
         troubles = self._find_troubles(states, tables, report)
         nodes = nodes_line(len(status.nodes) - len(unready), len(lost_nodes), len(status.nodes))
-        stopped = (one.service for one in every if one.must_complete and one.service.stopped)
-        incomplete = filter(None, (diagnose_unmet(one, known, tables.nodes) for one in stopped))
+        stopped = (state.service for state in all_states if state.must_complete and state.service.stopped)
+        incomplete = filter(None, (diagnose_unmet(service, lookup, tables.nodes) for service in stopped))
         if fatal := (*self._fatal_troubles(troubles, states), *incomplete):
             self._show_progress(nodes, states, fatal)
             return HealthOutcome(lost_nodes, fatal, counted_status)
-        waiting = self._reasons_to_wait(status, report, states, [name for name in unready if not away.get(name)])
-        recoverable = [one for one in troubles if one.kind in (TroubleKind.CRASHING, TroubleKind.NOT_STARTING)]
-        unproven = (one.service for one in recoverable if one.kind is TroubleKind.CRASHING)
-        waiting += [f"{name} crashed recently and is being monitored" for name in unproven]
+        waiting = self._reasons_to_wait(status, report, states, [name for name in unready if not why_lost.get(name)])
+        recoverable = [
+            trouble for trouble in troubles if trouble.kind in (TroubleKind.CRASHING, TroubleKind.NOT_STARTING)
+        ]
+        crashed_names = (trouble.service for trouble in recoverable if trouble.kind is TroubleKind.CRASHING)
+        waiting += [f"{name} crashed recently and is being monitored" for name in crashed_names]
         if waiting:
             self._healthy_since = None
-        stable = not waiting and self._is_stable(states)
-        if stable and (waiting := await self._reasons_to_wait_for_ports(states)):
-            stable = False
-        self.reasons = [*waiting, *lost_nodes] if waiting else [] if stable else ["tasks are not stable yet"]
-        lasting = tuple(one for one in troubles if one not in recoverable)
-        self._show_progress(nodes, states, lasting if stable else ())
-        if not stable:
+        is_stable = not waiting and self._is_stable(states)
+        if is_stable and (waiting := await self._reasons_to_wait_for_ports(states)):
+            is_stable = False
+        self.reasons = [*waiting, *lost_nodes] if waiting else [] if is_stable else ["tasks are not stable yet"]
+        lasting = tuple(trouble for trouble in troubles if trouble not in recoverable)
+        self._show_progress(nodes, states, lasting if is_stable else ())
+        if not is_stable:
             return None
         for text in outdated_env_notes(
             self._env_file, tables.services, by_service, withheld_names(context.cluster.directory)
         ):
             context.out.show(Note(text))
-        for task in (task for one in states for task in one.tasks):
+        for task in (task for state in states for task in state.tasks):
             if task.status.state is TaskState.COMPLETE and task.status.error and task.status.timestamp >= self._began:
                 context.out.show(Note(f"{task.name} exited: {task.status.error}"))
-        self._show_nonfatal_notes([one for one in every if not self._is_awaited(one.service)], report)
+        self._show_nonfatal_notes([state for state in all_states if not self._is_awaited(state.service)], report)
         for state in states:
             for text in _notes_on_success(state.verdict, self._began, now):
                 context.out.show(Note(text))
@@ -237,11 +241,15 @@ class HealthWait:
         self, states: Sequence[_ServiceState], tables: TableSnapshot, report: HostReport
     ) -> tuple[Trouble, ...]:
         now = self._context.wall()
-        found = [one.verdict.trouble(now) for one in states]
+        troubles = [state.verdict.trouble(now) for state in states]
         if self._earlier_exits is None:
-            self._earlier_exits = {end.task_id for state in states for end in state.exits if end.at < self._began}
-        found += [find_rollback_since(one.service, self._began) for one in states]
-        return worst_first([*filter(None, found), *self._lasting_port_troubles(port_troubles(report, tables.services))])
+            self._earlier_exits = {
+                task_exit.task_id for state in states for task_exit in state.exits if task_exit.at < self._began
+            }
+        troubles += [find_rollback_since(state.service, self._began) for state in states]
+        return worst_first(
+            [*filter(None, troubles), *self._lasting_port_troubles(port_troubles(report, tables.services))]
+        )
 
     def _fatal_troubles(self, troubles: Sequence[Trouble], states: Sequence[_ServiceState]) -> Iterator[Trouble]:
         by_name = {state.service.name: state for state in states}
@@ -250,16 +258,20 @@ class HealthWait:
                 yield trouble
                 continue
             state = by_name[trouble.service]
-            has_new_exit = any(end.task_id not in (self._earlier_exits or ()) for end in state.exits)
+            has_new_exit = any(task_exit.task_id not in (self._earlier_exits or ()) for task_exit in state.exits)
             if is_fatal(trouble, state.verdict, UP, has_new_exit=has_new_exit):
                 yield trouble
 
     def _lasting_port_troubles(self, troubles: Sequence[Trouble]) -> list[Trouble]:
         now = trio.current_time()
         self._taken_since = {
-            one.text: self._taken_since.get(one.text, now) for one in troubles if self._is_selected(one.service)
+            trouble.text: self._taken_since.get(trouble.text, now)
+            for trouble in troubles
+            if self._is_selected(trouble.service)
         }
-        return [one for one in troubles if now - self._taken_since.get(one.text, now) >= PORT_TAKEN_TIMEOUT_S]
+        return [
+            trouble for trouble in troubles if now - self._taken_since.get(trouble.text, now) >= PORT_TAKEN_TIMEOUT_S
+        ]
 
     def _reasons_to_wait(
         self, status: ClusterStatus, report: HostReport, states: Sequence[_ServiceState], nodes: Collection[str]
@@ -283,12 +295,18 @@ class HealthWait:
 
         After LISTEN_TIMEOUT_S, show a note and stop waiting, because a program need not use its port.
         """
-        silent = await silent_tasks([(one.service, one.tasks) for one in states], self._context.machine.is_port_open)
+        silent = await silent_tasks(
+            [(state.service, state.tasks) for state in states], self._context.machine.is_port_open
+        )
         self._silent_since = self._silent_since or trio.current_time()
         keeps_waiting = trio.current_time() - self._silent_since < LISTEN_TIMEOUT_S
-        self._silent_ports = {one.task.service_name: one.port for one in silent if keeps_waiting}
+        self._silent_ports = {
+            silent_task.task.service_name: silent_task.port for silent_task in silent if keeps_waiting
+        }
         if keeps_waiting:
-            return [f"{one.task.name} is not listening on port {one.port} yet" for one in silent]
+            return [
+                f"{silent_task.task.name} is not listening on port {silent_task.port} yet" for silent_task in silent
+            ]
         for one in {
             one.task.service_id: one for one in reversed(silent)
         }.values():  # one note per service, for its first task
@@ -303,14 +321,16 @@ class HealthWait:
         now, wall = trio.current_time(), self._context.wall()
         if self._healthy_since is None:
             self._healthy_since = now
-        running = (task for one in states for task in one.tasks if task.status.state is TaskState.RUNNING)
-        runs = [task.status for task in running if enabled_health_check(task.spec.container_spec) is None]
-        ages = [wall - status.timestamp for status in runs]
+        running = (task for state in states for task in state.tasks if task.status.state is TaskState.RUNNING)
+        statuses = [task.status for task in running if enabled_health_check(task.spec.container_spec) is None]
+        ages = [wall - status.timestamp for status in statuses]
         return now - self._healthy_since >= HEALTHY_AFTER_S or all(age >= HEALTHY_AFTER_S for age in ages)
 
     def _show_progress(self, nodes: ProgressLine, states: Sequence[_ServiceState], troubles: Sequence[Trouble]) -> None:
-        lines = {one.service.name: self._progress_line(one) for one in states if not one.service.stopped}
-        lines |= {one.service: trouble_line(one) for one in reversed(troubles)}  # reversed, so the worst trouble wins
+        lines = {state.service.name: self._progress_line(state) for state in states if not state.service.stopped}
+        lines |= {
+            trouble.service: trouble_line(trouble) for trouble in reversed(troubles)
+        }  # reversed, so the worst trouble wins
         self._progress.update(nodes, lines.values())
 
     def _progress_line(self, state: _ServiceState) -> ProgressLine:
@@ -329,12 +349,12 @@ class HealthWait:
             quiet_pull=quiet,
         )
 
-    def _show_nonfatal_notes(self, others: Sequence[_ServiceState], report: HostReport) -> None:
+    def _show_nonfatal_notes(self, other_states: Sequence[_ServiceState], report: HostReport) -> None:
         """Show notes that do not fail `up`: other services' troubles, scheduled runs and waiting connections."""
         now = self._context.wall()
-        troubles = [one.verdict.trouble(now) for one in others]
-        coming = [next_run_text(one.service) for one in others if job_status_of(one.service).next_at]
-        for text in [*map(str, filter(None, troubles)), *coming, *port_problems(report)]:
+        troubles = [state.verdict.trouble(now) for state in other_states]
+        next_runs = [next_run_text(state.service) for state in other_states if job_status_of(state.service).next_at]
+        for text in [*map(str, filter(None, troubles)), *next_runs, *port_problems(report)]:
             self._context.out.show(Note(text))
 
 
@@ -346,8 +366,8 @@ def _notes_on_success(verdict: ServiceVerdict, began: float, now: float) -> Iter
         yield f"{name} crashed recently but is running now"
     if verdict.convergence.no_node_note:
         yield verdict.convergence.no_node_note
-    if replaced := describe_replaced_script(verdict, began):
-        yield replaced
+    if note := describe_replaced_script(verdict, began):
+        yield note
 
 
 def _is_ready(node: NodeStatus) -> bool:
@@ -379,5 +399,5 @@ async def final_status_line(context: Context, outcome: HealthOutcome, rejected_c
     # A problem ends the wait early, so other tasks may be about to run, or run without being healthy.
     placed = (state for state in TaskState if TaskState.PENDING < state < TaskState.RUNNING)
     unready = sum(status.tasks.get(state.name.lower(), 0) for state in placed)
-    rest = f", {unready} not ready yet" if names and unready else ""
-    return f"{verdict}: {leader}{ready} of {len(status.nodes)} nodes ready, {running} running{rest}"
+    unready_text = f", {unready} not ready yet" if names and unready else ""
+    return f"{verdict}: {leader}{ready} of {len(status.nodes)} nodes ready, {running} running{unready_text}"

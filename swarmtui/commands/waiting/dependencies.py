@@ -28,27 +28,29 @@ async def wait_for_one_shots(context: Context, service_ids: Sequence[str], *, qu
     poller = Poller()
     async for _ in poller:
         tables = await fetch(context, "service", "task", "node")
-        known = make_lookup(tables.services, tables.tasks, tables.nodes, context.wall())
-        services = [one for one in tables.services if one.id in service_ids]
-        names = unfinished_one_shots(services, known) & {one.name for one in services}
+        lookup = make_lookup(tables.services, tables.tasks, tables.nodes, context.wall())
+        services = [service for service in tables.services if service.id in service_ids]
+        names = unfinished_one_shots(services, lookup) & {service.name for service in services}
         if not names:
             return
-        one_shots, first = [one for one in services if one.name in names], min(names)
-        _raise_if_failed(one_shots, tables, known)
+        one_shots, first_name = [service for service in services if service.name in names], min(names)
+        _raise_if_failed(one_shots, tables, lookup)
         if not quiet:
-            context.out.show(WaitProgress(first, (), 0, 1, text=f"waiting for {first} to complete", word="completed"))
-        runs = not tables.stale and is_any_service_running(names, known)
-        poller.observe(_tasks_of(one_shots, known), one_shot_runs=runs)
+            context.out.show(
+                WaitProgress(first_name, (), 0, 1, text=f"waiting for {first_name} to complete", word="completed")
+            )
+        is_running = not tables.stale and is_any_service_running(names, lookup)
+        poller.observe(_tasks_of(one_shots, lookup), one_shot_runs=is_running)
         if poller.has_stalled(STALL_TIMEOUT_S):
-            raise CommandFailed(f"{first} has not completed", advice=f"see: swarmtui service ps {first}")
+            raise CommandFailed(f"{first_name} has not completed", advice=f"see: swarmtui service ps {first_name}")
 
 
 def observe_with_dependencies(poller: Poller, service: Service, tables: TableSnapshot, lookup: RecordLookup) -> None:
     """Record a poll of a service, with the progress of its unmet dependencies. Raises CommandFailed if one fails."""
-    needed = _unmet_dependencies(service, lookup)
-    _raise_if_failed(needed, tables, lookup)
-    one_shots = unfinished_one_shots([service, *needed], lookup) if needed and not tables.stale else set()
-    tasks = _tasks_of([service, *needed], lookup)
+    dependencies = _unmet_dependencies(service, lookup)
+    _raise_if_failed(dependencies, tables, lookup)
+    one_shots = unfinished_one_shots([service, *dependencies], lookup) if dependencies and not tables.stale else set()
+    tasks = _tasks_of([service, *dependencies], lookup)
     poller.observe(tasks, tables.stale, service.spec_version, one_shot_runs=is_any_service_running(one_shots, lookup))
 
 
@@ -57,9 +59,9 @@ def unfinished_one_shots(dependents: Iterable[Service], lookup: RecordLookup) ->
 
     This includes dependents that are already running, because Compose's `up` also waits for a rerun of a migration.
     """
-    dependencies = (one for service in dependents if not service.wants_none for one in service.awaited)
-    on_completion = (one for one in dependencies if one.condition is Condition.COMPLETED)
-    return {one.service for one in on_completion if seconds_until_met(one, lookup) > 0}
+    dependencies = (dependency for service in dependents if not service.wants_none for dependency in service.awaited)
+    on_completion = (dependency for dependency in dependencies if dependency.condition is Condition.COMPLETED)
+    return {dependency.service for dependency in on_completion if seconds_until_met(dependency, lookup) > 0}
 
 
 def is_any_service_running(names: Iterable[str], lookup: RecordLookup) -> bool:

@@ -40,17 +40,17 @@ def outdated_env_notes(
         text = decode_text(read_user_file(path))
     except OSError:
         return []
-    named = read_env_file(text).variables.keys()
+    defined_names = read_env_file(text).variables.keys()
     outdated: set[str] = set()
     variables: set[str] = set()
     for service in services:
         if NO_DOT_ENV_LABEL in service.spec.task_template.container_spec.labels:
             continue
-        own = {entry.partition("=")[0] for entry in service.spec.task_template.container_spec.env}
+        overridden = {entry.partition("=")[0] for entry in service.spec.task_template.container_spec.env}
         names: set[str] = set()
         for task in tasks[service.id]:
             if task.status.state is TaskState.RUNNING and task.status.timestamp < changed_at:
-                names |= _changed_variables(text, named, task.status.pid).difference(own, withheld)
+                names |= _changed_variables(text, defined_names, task.status.pid).difference(overridden, withheld)
         if names:
             outdated.add(service.name)
             variables |= names
@@ -58,25 +58,27 @@ def outdated_env_notes(
 
 
 def _describe(services: list[str], variables: list[str], path: Path) -> str:
-    shown = variables[:NAMES_SHOWN_MAX]
+    shown_names = variables[:NAMES_SHOWN_MAX]
     if len(variables) > NAMES_SHOWN_MAX:
-        shown.append("…")
+        shown_names.append("…")
     verb = "is" if len(services) == 1 else "are"
-    problem = f"{', '.join(services)} {verb} running with outdated values from {path.name} ({', '.join(shown)})"
+    problem = f"{', '.join(services)} {verb} running with outdated values from {path.name} ({', '.join(shown_names)})"
     return f"{problem}; apply the new ones with: swarmtui restart {' '.join(services)}"
 
 
 def _changed_variables(env_text: str, defined_names: Collection[str], pid: int) -> set[str]:
     """Return the env file's variables that are missing or different in the process, as far as it can be inspected."""
     try:
-        given = psutil.Process(pid).environ()
+        process_env = psutil.Process(pid).environ()
     except UNREADABLE:
         return set()
-    if "SWARMTUI_SERVICE" not in given:  # the process has overwritten its environment, or the PID was reused
+    if "SWARMTUI_SERVICE" not in process_env:  # the process has overwritten its environment, or the PID was reused
         return set()
-    shell = {name: value for name, value in given.items() if name not in defined_names}
-    wanted = read_env_file(env_text, shell).variables
+    shell = {name: value for name, value in process_env.items() if name not in defined_names}
+    file_values = read_env_file(env_text, shell).variables
     # The last line of a wrapped base64 value reads as a variable, whose name is part of that value.
-    wanted = {name: value for name, value in wanted.items() if not _END_OF_BASE64.fullmatch(f"{name}={value}")}
-    changed = (name for name, value in wanted.items() if given.get(name) != value)
+    file_values = {
+        name: value for name, value in file_values.items() if not _END_OF_BASE64.fullmatch(f"{name}={value}")
+    }
+    changed = (name for name, value in file_values.items() if process_env.get(name) != value)
     return {name for name in changed if not name.startswith("SWARMTUI_") and name not in _SET_BY_AGENT}

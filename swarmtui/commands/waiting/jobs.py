@@ -34,11 +34,11 @@ async def wait_for_job(context: Context, service: Service, *, quiet: bool) -> No
         if service.stopped:
             context.out.show(Note(f"{name} is stopped; start it with: swarmtui start {name}"))
             return
-        is_seen = status.spec_version == service.spec_version and not is_run_requested(service)
-        if service.schedule and is_seen and status.next_at and status.ordered_by != service.spec_version:
+        is_current = status.spec_version == service.spec_version and not is_run_requested(service)
+        if service.schedule and is_current and status.next_at and status.ordered_by != service.spec_version:
             context.out.show(Note(next_run_text(service)))
             return
-        done = run.is_over and is_seen and (not service.schedule or status.next_at > 0)
+        done = run.is_over and is_current and (not service.schedule or status.next_at > 0)
         why = _waiting_reason(run, tables, context.wall())
         if not quiet and (done or not run.is_over):
             slots = tuple(_slot_progress(task, tables.node_names) for task in run.active)
@@ -48,8 +48,8 @@ async def wait_for_job(context: Context, service: Service, *, quiet: bool) -> No
         if done:
             return
         poller.observe(run.active, tables.stale, run.completed, run.failed)
-        works = not tables.stale and any(task.status.state >= TaskState.STARTING for task in run.active)
-        if not works and poller.has_stalled(STUCK_S if run.scheduling_errors else STALL_TIMEOUT_S):
+        is_working = not tables.stale and any(task.status.state >= TaskState.STARTING for task in run.active)
+        if not is_working and poller.has_stalled(STUCK_S if run.scheduling_errors else STALL_TIMEOUT_S):
             raise CommandFailed(f"{name}: {run}: {why or 'no progress'}", advice=f"see: swarmtui service ps {name}")
 
 
@@ -60,9 +60,9 @@ def next_run_text(service: Service) -> str:
 
 async def _fetch_job(context: Context, service: Service) -> tuple[Service, TableSnapshot]:
     tables = await fetch(context, "service", "task", "node", service_id="" if service.spec.depends_on else service.id)
-    for now in tables.services:
-        if now.id == service.id:
-            return now, tables
+    for stored in tables.services:
+        if stored.id == service.id:
+            return stored, tables
     raise CommandFailed(f"{service.name} was removed before it completed")
 
 
@@ -92,8 +92,8 @@ def _find_endless_retries(service: Service, slots: Sequence[SlotAccount]) -> Cra
 def _waiting_reason(run: JobRun, tables: TableSnapshot, wall: float) -> str:
     if tables.stale:
         return tables.why_stale
-    known = make_lookup(tables.services, tables.tasks, tables.nodes, wall)
-    return next(filter(None, (*run.scheduling_errors, *(why_not_running(task, known) for task in run.active))), "")
+    lookup = make_lookup(tables.services, tables.tasks, tables.nodes, wall)
+    return next(filter(None, (*run.scheduling_errors, *(why_not_running(task, lookup) for task in run.active))), "")
 
 
 def _slot_progress(task: Task, node_names: Mapping[str, str]) -> SlotProgress:

@@ -63,14 +63,14 @@ class Poller:
         """
         now = trio.current_time()
         tasks = self._without_failing_slots(list(tasks))
-        seen = frozenset([*others, *((task.id, task.status.state, _pull_progress(task)) for task in tasks)])
+        snapshot = frozenset([*others, *((task.id, task.status.state, _pull_progress(task)) for task in tasks)])
         starting = [task for task in tasks if task.status.state is TaskState.STARTING]
         self._starting_since = {task.id: self._starting_since.get(task.id, now) for task in starting}
         is_slow = one_shot_runs or any(
             now - self._starting_since[task.id] < _max_start_time_s(task) for task in starting
         )
-        if seen != self._seen or (is_slow and self._allows_slow_starts):
-            self._seen, self.progress_at = seen, now
+        if snapshot != self._seen or (is_slow and self._allows_slow_starts):
+            self._seen, self.progress_at = snapshot, now
 
     def _without_failing_slots(self, tasks: Sequence[Task]) -> list[Task]:
         exited = [task for task in tasks if unrequested_exit(task) is not None]
@@ -91,11 +91,13 @@ def _max_start_time_s(task: Task) -> float:
     container = task.spec.container_spec
     if is_unhealthy(task) or task.desired_state is not TaskState.RUNNING:
         return 0.0
-    own = container.healthcheck or HealthConfig()
-    if enabled_health_check(container) is None and (own.test or not task.spec.is_container):  # it has no health check
+    health_check = container.healthcheck or HealthConfig()
+    if enabled_health_check(container) is None and (
+        health_check.test or not task.spec.is_container
+    ):  # it has no health check
         return 0.0
-    own_s = _max_time_to_unhealthy_s(health_timing(own))
-    return max(IMAGE_CHECK_S, own_s) if task.spec.is_container else own_s  # the image supplies the unset timings
+    check_s = _max_time_to_unhealthy_s(health_timing(health_check))
+    return max(IMAGE_CHECK_S, check_s) if task.spec.is_container else check_s  # the image supplies the unset timings
 
 
 def _max_time_to_unhealthy_s(timing: HealthTiming) -> float:

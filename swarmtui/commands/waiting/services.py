@@ -66,43 +66,47 @@ async def wait_for_service(
 ) -> None:
     """Wait for one service. With a `slot`, such as `web.1`, other replicas that have failed for good are no error."""
     wait = _ServiceWait(outcome, until_updated, stall_timeout_s)
-    only = service_id
+    only_service_id = service_id
     async for _ in wait.poller:
-        tables = await fetch(context, "service", "task", "node", service_id=only)
+        tables = await fetch(context, "service", "task", "node", service_id=only_service_id)
         service = next((service for service in tables.services if service.id == service_id), None)
         if service is None:
             raise CommandFailed(f"service {service_id[:12]} was removed before it converged")
         if service.is_job:
             await wait_for_job(context, service, quiet=quiet)
             return
-        if only and service.spec.depends_on:  # the tasks of its dependencies are needed too
-            only = ""
+        if only_service_id and service.spec.depends_on:  # the tasks of its dependencies are needed too
+            only_service_id = ""
             tables = await fetch(context, "service", "task", "node")
         verdict = judge_service(service, tables.tasks, tables.nodes)
-        own = verdict.tasks
-        standing = verdict.convergence
-        outcome.observe(service, own, standing)
+        tasks = verdict.tasks
+        convergence = verdict.convergence
+        outcome.observe(service, tasks, convergence)
         if slot:
-            of_slot = judge_service(service, (task for task in own if task.name == slot), tables.nodes)
-            standing = replace(standing, failures=of_slot.convergence.failures)
-            verdict = replace(verdict, convergence=standing)
+            slot_verdict = judge_service(service, (task for task in tasks if task.name == slot), tables.nodes)
+            convergence = replace(convergence, failures=slot_verdict.convergence.failures)
+            verdict = replace(verdict, convergence=convergence)
         wait.fail_if_tasks_failed(verdict, context.wall())
-        done = wait.is_done(service, standing, not tables.stale and not why_not_ready(verdict, CHANGE, context.wall()))
-        known = make_lookup(tables.services, tables.tasks, tables.nodes, context.wall())
-        waits = next(filter(None, (why_not_running(task, known) for task in own)), "")
-        progress = _build_progress(service, standing, done, wait.has_converged, tables.why_stale, waits)
-        if done and standing.running and not quiet and await _must_complete(context, service):
+        done = wait.is_done(
+            service, convergence, not tables.stale and not why_not_ready(verdict, CHANGE, context.wall())
+        )
+        lookup = make_lookup(tables.services, tables.tasks, tables.nodes, context.wall())
+        wait_reason = next(filter(None, (why_not_running(task, lookup) for task in tasks)), "")
+        progress = _build_progress(service, convergence, done, wait.has_converged, tables.why_stale, wait_reason)
+        if done and convergence.running and not quiet and await _must_complete(context, service):
             progress = replace(progress, text=f"{service.name} is running, and has not completed yet")
         if not quiet:
             context.out.show(progress)
         if done:
-            _raise_if_failed(service, standing, outcome)
-            for text in filter(None, (standing.no_node_note, describe_replaced_script(verdict, _changed_at(service)))):
+            _raise_if_failed(service, convergence, outcome)
+            for text in filter(
+                None, (convergence.no_node_note, describe_replaced_script(verdict, _changed_at(service)))
+            ):
                 context.out.show(Note(text))
             await show_port_problems(context, {port.published_port for port in service.spec.endpoint_spec.ports})
             return
-        observe_with_dependencies(wait.poller, service, tables, known)
-        wait.fail_if_stalled(service, standing, tables.why_stale or waits)
+        observe_with_dependencies(wait.poller, service, tables, lookup)
+        wait.fail_if_stalled(service, convergence, tables.why_stale or wait_reason)
 
 
 async def _must_complete(context: Context, service: Service) -> bool:
@@ -158,11 +162,13 @@ class _ServiceWait:
 
     def fail_if_tasks_failed(self, verdict: ServiceVerdict, now: float) -> None:
         """Raise CommandFailed if the tasks cannot recover."""
-        ended = {end.task_id for end in list_exits(verdict.slots)}
+        exited_ids = {task_exit.task_id for task_exit in list_exits(verdict.slots)}
         if self._ended_before is None:
-            self._ended_before = ended
+            self._ended_before = exited_ids
         trouble = verdict.trouble(now)
-        if trouble is not None and is_fatal(trouble, verdict, CHANGE, has_new_exit=bool(ended - self._ended_before)):
+        if trouble is not None and is_fatal(
+            trouble, verdict, CHANGE, has_new_exit=bool(exited_ids - self._ended_before)
+        ):
             raise CommandFailed(trouble.text, advice=trouble.see)
 
     def is_done(self, service: Service, convergence: Convergence, is_ready: bool) -> bool:
@@ -223,7 +229,7 @@ def _raise_if_failed(service: Service, convergence: Convergence, outcome: Update
 
 
 def _build_progress(
-    service: Service, convergence: Convergence, done: bool, reached: bool, why_stale: str, wait_reason: str
+    service: Service, convergence: Convergence, done: bool, has_converged: bool, why_stale: str, wait_reason: str
 ) -> WaitProgress:
     if done and convergence.ended and not convergence.running and not convergence.failures:
         return WaitProgress(
@@ -239,7 +245,7 @@ def _build_progress(
         text = f"Service {convergence.service} converged"
     elif why_stale:
         text = why_stale
-    elif reached:
+    elif has_converged:
         text = "Waiting for tasks to be stable"
     elif convergence.updating:
         text = f"{convergence.serving_count} serving"

@@ -121,11 +121,13 @@ class StartupWait:
         with trio.move_on_after(REGISTRATION_LIMIT_S):
             async for _ in Poller(FIRST_POLL_S):
                 reports = await gather(*(partial(cluster.report, name) for name in awaited))
-                awaited = [name for name, one in zip(awaited, reports, strict=True) if one is None or one.is_behind]
+                awaited = [
+                    name for name, report in zip(awaited, reports, strict=True) if report is None or report.is_behind
+                ]
                 if awaited:
                     host = await cluster.host.report()
                     awaited = [
-                        one.name for one in host.nodes if one.name in awaited and not _is_off_or_cut_off(one, host)
+                        node.name for node in host.nodes if node.name in awaited and not _is_off_or_cut_off(node, host)
                     ]
                 if not awaited:
                     break
@@ -165,11 +167,11 @@ async def _fail_if_quorum_impossible(context: Context, status: ClusterStatus) ->
     """
     report = await context.cluster.host.report()
     managers = [node for node in report.nodes if node.role == "manager"]
-    off = [why for node in managers if (why := _explain_node_off(node, report))]
-    can_run = len(managers) - len(off)
+    problems = [why for node in managers if (why := _explain_node_off(node, report))]
+    can_run = len(managers) - len(problems)
     if managers and can_run < (status.quorum.needed if status.term else 1):
-        way = await recovery_advice(context.cluster)  # preferred, as replacing a manager needs a quorum
-        raise CommandFailed(way or "; ".join(off))
+        advice = await recovery_advice(context.cluster)  # preferred, as replacing a manager needs a quorum
+        raise CommandFailed(advice or "; ".join(problems))
 
 
 def _explain_node_off(node: NodePower, report: HostReport) -> str:

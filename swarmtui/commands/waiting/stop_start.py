@@ -45,12 +45,12 @@ async def warn_of_tasks_left(context: Context, service: Service) -> None:
     """Warn about tasks on paused or partitioned nodes, which miss the stop and keep using their data."""
     tables = await fetch(context, "task", "node", service_id=service.id)
     down = down_nodes(tables.nodes)
-    left = [task for task in tables.tasks if has_process(task) and task.node_id in down]
-    if not left:
+    stranded_tasks = [task for task in tables.tasks if has_process(task) and task.node_id in down]
+    if not stranded_tasks:
         return
-    alive = await nodes_with_process(context)
-    for task in left:
-        if node := alive.get(task.node_id):
+    live_nodes = await nodes_with_process(context)
+    for task in stranded_tasks:
+        if node := live_nodes.get(task.node_id):
             runs = f"{task.name_on(node)} may still run on {node}, which is down"
             context.out.show(Note(f"warning: {runs}; to end that node: swarmtui kill {node}"))
 
@@ -83,7 +83,7 @@ async def wait_until_replaced(context: Context, task: Task) -> None:
     with trio.move_on_after(time_to_stop_s(task.spec.container_spec) + STOP_MARGIN_S) as waiting:
         async for _ in Poller():
             tables = await fetch(context, "service", "task", service_id=task.service_id)
-            if not any(one.id == task.id and one.desired_state <= TaskState.RUNNING for one in tables.tasks):
+            if not any(stored.id == task.id and stored.desired_state <= TaskState.RUNNING for stored in tables.tasks):
                 break
     if waiting.cancelled_caught:
         raise CommandFailed(
@@ -98,7 +98,7 @@ async def wait_until_replaced(context: Context, task: Task) -> None:
 
 async def release_held_services(context: Context) -> None:
     """Start the services that this or an earlier `up` held back until the project file was applied."""
-    held = (one for one in (await fetch(context, "service")).services if one.run_state is RunState.HELD)
+    held = (service for service in (await fetch(context, "service")).services if service.run_state is RunState.HELD)
     await gather(*(partial(change_service, context.cluster, service, without_hold) for service in held))
 
 

@@ -82,16 +82,18 @@ class ExitWatcher:
 
 def awaited_exit_code(options: UpOptions, ended: Sequence[Task], tables: TableSnapshot) -> int | None:
     """Return the exit code if one of these exits ends the command. A job has succeeded only once its whole run has."""
-    own = [task for task in ended if _is_awaited(options, task)]
-    if not own:
+    awaited_exits = [task for task in ended if _is_awaited(options, task)]
+    if not awaited_exits:
         return None
-    job = next((one for one in tables.services if one.name == options.exit_code_from and one.is_job), None)
+    job = next(
+        (service for service in tables.services if service.name == options.exit_code_from and service.is_job), None
+    )
     if job is not None:
-        own = [task for task in own if task.status.state is not TaskState.COMPLETE]
-        if not own:
+        awaited_exits = [task for task in awaited_exits if task.status.state is not TaskState.COMPLETE]
+        if not awaited_exits:
             run = run_progress(job, tables.tasks)
             return (0 if run.is_complete else 1) if run.is_over else None
-    status = min(own, key=lambda task: task.status.timestamp).status
+    status = min(awaited_exits, key=lambda task: task.status.timestamp).status
     exit_code = 1 if status.exit_code is None else status.exit_code
     return 0 if status.state is TaskState.COMPLETE else exit_code
 
