@@ -49,16 +49,16 @@ class DetachFilter:
 
     def filter_input(self, data: bytes) -> bytes:
         """Return the input to forward to the task. Set `is_over` when the detach sequence is complete."""
-        passed = bytearray()
+        forwarded = bytearray()
         for byte in data:
             self._held += bytes((byte,))
             if self._held == self._keys:
                 self.is_over = True
-                return bytes(passed)
+                return bytes(forwarded)
             while self._held and not self._keys.startswith(self._held):
-                passed.append(self._held[0])
+                forwarded.append(self._held[0])
                 self._held = self._held[1:]
-        return bytes(passed)
+        return bytes(forwarded)
 
 
 class TaskEndpoint(Protocol):
@@ -99,9 +99,9 @@ async def relay_terminal(task: TaskEndpoint, *, is_terminal: bool, keys: bytes |
     If `keys` is None, standard input is not read. Raises Incomplete if output was missed or no exit code arrives,
     and OSError if output cannot be written.
     """
-    is_typed = keys is not None and os.isatty(STANDARD_INPUT)
+    is_keyboard = keys is not None and os.isatty(STANDARD_INPUT)
     mode: contextlib.AbstractContextManager[None] = contextlib.nullcontext()
-    if keys is not None and is_typed:
+    if keys is not None and is_keyboard:
         mode = raw_terminal() if is_terminal else line_terminal(keys[-1:])
     status: int | None = None
     is_detached, has_missed_output = True, False
@@ -111,11 +111,13 @@ async def relay_terminal(task: TaskEndpoint, *, is_terminal: bool, keys: bytes |
             if is_terminal:
                 nursery.start_soon(_send_size_changes, task)
             if keys is not None:
-                nursery.start_soon(_forward_input, task, DetachFilter(keys) if is_typed else None, nursery.cancel_scope)
+                nursery.start_soon(
+                    _forward_input, task, DetachFilter(keys) if is_keyboard else None, nursery.cancel_scope
+                )
             async for frame in task.frames():
-                if isinstance(shown := frame.get("shown"), str):
+                if isinstance(output := frame.get("shown"), str):
                     # In a thread, so that a container's output is still received while a pipe is full.
-                    data = shown.encode("latin-1")
+                    data = output.encode("latin-1")
                     await trio.to_thread.run_sync(write_all, STANDARD_OUTPUT, data, abandon_on_cancel=True)
                 elif "missed" in frame:
                     has_missed_output = True
@@ -144,9 +146,9 @@ async def _forward_input(task: TaskEndpoint, detach: DetachFilter | None, scope:
     """Forward standard input to the task, and cancel `scope` on the detach sequence."""
     with contextlib.suppress(trio.BrokenResourceError):
         while data := await read_input():
-            passed = data if detach is None else detach.filter_input(data)
-            if passed:
-                await task.send(type=passed.decode("latin-1"))
+            forwarded = data if detach is None else detach.filter_input(data)
+            if forwarded:
+                await task.send(type=forwarded.decode("latin-1"))
             if detach is not None and detach.is_over:
                 scope.cancel()
                 return

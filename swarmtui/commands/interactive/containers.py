@@ -114,8 +114,11 @@ def read_usage(stats: Mapping[str, Any]) -> Usage:
         memory_bytes=max(
             0, memory.get("usage", 0) - details.get("total_inactive_file", details.get("inactive_file", 0))
         ),
-        read_bytes=sum(one["value"] for one in disk if one["op"].lower() == "read"),
-        written_bytes=sum(one["value"] for one in disk if one["op"].lower() == "write"),
+        read_bytes=sum(entry["value"] for entry in disk if entry["op"].lower() == "read"),
+        written_bytes=sum(entry["value"] for entry in disk if entry["op"].lower() == "write"),
         processes=(stats.get("pids_stats") or {}).get("current", 0),
-        network_bytes=(sum(one["rx_bytes"] for one in networks), sum(one["tx_bytes"] for one in networks)),
+        network_bytes=(
+            sum(network["rx_bytes"] for network in networks),
+            sum(network["tx_bytes"] for network in networks),
+        ),
     )

@@ -39,14 +39,14 @@ class SavedTerminal:
     def restore(self) -> None:
         if self._modes is None:
             return
-        before = signal.signal(signal.SIGTTOU, signal.SIG_IGN)
+        old_handler = signal.signal(signal.SIGTTOU, signal.SIG_IGN)
         with suppress(OSError, termios.error), _open_terminal() as terminal:  # the terminal was closed
             # After Ctrl-Z and bg, leave the terminal to its new owner.
             if not _is_other_live_group(os.tcgetpgrp(terminal)):
                 termios.tcsetattr(terminal, termios.TCSANOW, self._modes)
                 os.tcsetpgrp(terminal, os.getpgrp())
-        signal.signal(signal.SIGTTOU, before)
+        signal.signal(signal.SIGTTOU, old_handler)
 
 
 def _is_other_live_group(group: int) -> bool:
-    return group != os.getpgrp() and any(one.group == group and not one.zombie for one in scan().values())
+    return group != os.getpgrp() and any(process.group == group and not process.zombie for process in scan().values())

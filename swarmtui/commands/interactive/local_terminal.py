@@ -70,9 +70,9 @@ def line_terminal(last_key: bytes) -> Iterator[None]:
 
 @contextlib.contextmanager
 def _restored_terminal() -> Iterator[None]:
-    before = termios.tcgetattr(STANDARD_INPUT)
+    old_mode = termios.tcgetattr(STANDARD_INPUT)
     try:
         yield
     finally:
         with contextlib.suppress(termios.error):  # the terminal was closed
-            termios.tcsetattr(STANDARD_INPUT, termios.TCSADRAIN, before)
+            termios.tcsetattr(STANDARD_INPUT, termios.TCSADRAIN, old_mode)

@@ -90,8 +90,8 @@ def prepare_one_off(
             make_task_credentials(env, private, task.spec.container_spec.user)
         port = _choose_port(service, env.manifest)
         program = make_program(task, env, port, private, project.addresses, entrypoint if command else None)
-        left_out = {MARK, *(() if project.manifest is not None else CLUSTER_VARIABLES)}
-        variables = {key: value for key, value in program.env.items() if key not in left_out}
+        removed_names = {MARK, *(() if project.manifest is not None else CLUSTER_VARIABLES)}
+        variables = {key: value for key, value in program.env.items() if key not in removed_names}
         yield attrs.evolve(program, argv=(*program.argv, *command), env=variables)
     except TaskRejected as error:
         raise CannotRun(str(error)) from None

@@ -59,8 +59,8 @@ async def create_one_off_container(
     env = project.task_environment(shell)
     task = one_off_task(service)
     labels = {CLUSTER: env.manifest.id or task.id, TASK: task.id}
-    wanted = service.endpoint_spec.ports if request.publishes_ports else ()
-    ports = tuple(one for one in wanted if _can_publish(one))
+    requested_ports = service.endpoint_spec.ports if request.publishes_ports else ()
+    ports = tuple(port for port in requested_ports if _can_publish(port))
     try:
         task = with_expanded_mounts(task, env)
         with scratch_directory(project.base, "run") as private:
