@@ -38,15 +38,15 @@ async def confirm(
     if context.confirm is None or not needs_confirmation(context, arguments):
         return
     interrupted, context.interrupted = context.interrupted, "nothing was changed"
-    agreed = ""
+    confirmed_question = ""
     while True:
         view = await read_view(context.swarm, tasks=effects is not describe_unchanged_quorum)
         question = format_announcement(context, action, [*details, *effects(view)])
-        if question == agreed:
+        if question == confirmed_question:
             break
         if not context.confirm(f"{question}\nContinue?"):
             raise CommandFailed("nothing was changed")
-        agreed = question
+        confirmed_question = question
     context.interrupted = interrupted
 
 

@@ -46,7 +46,7 @@ async def run_on_docker(command: Command, context: Context, arguments: Arguments
     """Run the command on the Docker swarm, connecting first unless the context already has a connection."""
     target = context.place.docker
     assert target is not None
-    inner = attrs.evolve(context, out=_HintingOutput(context.out, target.context))
+    docker_context = attrs.evolve(context, out=_HintingOutput(context.out, target.context))
     try:
         if command.on_docker is None:
             raise CommandFailed(_unavailable_message(command.words, target.context))
@@ -62,17 +62,23 @@ async def run_on_docker(command: Command, context: Context, arguments: Arguments
                 swarm = context.connected_swarm or await stack.enter_async_context(
                     connect(target.context, write=write, allow_no_leader=allow_no_leader)
                 )
-                inner = attrs.evolve(
-                    inner, connected_swarm=swarm, swarm_reader=SwarmReader(swarm), interrupted=command.interrupted
+                docker_context = attrs.evolve(
+                    docker_context,
+                    connected_swarm=swarm,
+                    swarm_reader=SwarmReader(swarm),
+                    interrupted=command.interrupted,
                 )
-            await command.on_docker(inner, arguments)
+            await command.on_docker(docker_context, arguments)
     except Exception as group:
         error = primary_error(group)
         if not isinstance(error, ExpectedError):
             raise
         raise Reworded(error, add_docker_flags(str(error), target.context)) from None
     finally:
-        context.follow_up, context.interrupted = inner.follow_up, add_docker_flags(inner.interrupted, target.context)
+        context.follow_up, context.interrupted = (
+            docker_context.follow_up,
+            add_docker_flags(docker_context.interrupted, target.context),
+        )
 
 
 def add_docker_flags(text: str, name: str) -> str:

@@ -32,7 +32,7 @@ async def run_docker(
     `quiet` hides the output, and `ignore` matches warnings to hide. Secret values in `specs` are redacted from errors.
     """
     argv, environment = await context.swarm.docker_command(*words)
-    done = await docker_command.run_docker(
+    result = await docker_command.run_docker(
         environment,
         tuple(argv),
         stdin=stdin,
@@ -40,11 +40,11 @@ async def run_docker(
         capture_stderr=True,
         start_new_session=context.stays_connected,  # ssh must not prompt on the console's terminal
     )
-    for line in () if quiet else done.stdout.decode(errors="replace").splitlines():
+    for line in () if quiet else result.stdout.decode(errors="replace").splitlines():
         context.out.show(Line(line))
-    errors = redacted_error(done.stderr.decode(errors="replace"), specs)
+    errors = redacted_error(result.stderr.decode(errors="replace"), specs)
     errors = (ignore.sub("", errors) if ignore else errors).strip()
-    if done.returncode:
-        raise CommandFailed(errors or f"docker exited with code {done.returncode}")
+    if result.returncode:
+        raise CommandFailed(errors or f"docker exited with code {result.returncode}")
     for line in filter(None, errors.splitlines()):
         context.out.show(Note(line))

@@ -22,10 +22,13 @@ from swarmtui.objects.specs import ServiceSpec
 
 async def inspect_services(context: Context, arguments: Arguments) -> None:
     tables = await fetch(context, "service")
-    found, missing = look_up_all(arguments.get_texts("services"), lambda word: find_service(word, tables.services))
-    objects = [await context.swarm.get(f"/services/{one.id}", {"insertDefaults": "true"}) for one in found]
-    shown = (attrs.evolve(one, spec=_pretty_spec(raw["Spec"], one)) for one, raw in zip(found, objects, strict=True))
-    pretty = (pretty_service(one, on_docker=True) for one in shown)
+    services, missing = look_up_all(arguments.get_texts("services"), lambda word: find_service(word, tables.services))
+    objects = [await context.swarm.get(f"/services/{service.id}", {"insertDefaults": "true"}) for service in services]
+    shown = (
+        attrs.evolve(service, spec=_pretty_spec(raw["Spec"], service))
+        for service, raw in zip(services, objects, strict=True)
+    )
+    pretty = (pretty_service(service, on_docker=True) for service in shown)
     context.out.show(Inspection(objects, "\n\n".join(pretty) if arguments.get_flag("pretty") else ""))
     report_missing(context, missing)
 
@@ -49,8 +52,8 @@ async def inspect_nodes(context: Context, arguments: Arguments) -> None:
     def find(word: str) -> Node:
         return find_node(context.swarm.node_id if word == "self" else resolve_node(word, view).id, view.nodes)
 
-    found, missing = look_up_all(arguments.get_texts("nodes"), find)
-    objects = [await context.swarm.get(f"/nodes/{node.id}") for node in found]
-    pretty = (pretty_node(node, manager_status(node, view.status)) for node in found)
+    nodes, missing = look_up_all(arguments.get_texts("nodes"), find)
+    objects = [await context.swarm.get(f"/nodes/{node.id}") for node in nodes]
+    pretty = (pretty_node(node, manager_status(node, view.status)) for node in nodes)
     context.out.show(Inspection(objects, "\n\n".join(pretty) if arguments.get_flag("pretty") else ""))
     report_missing(context, missing)

@@ -83,7 +83,7 @@ class _LogReader:
             raise SomeFailed(TryLater.exit_code)
 
     async def _read_service(self, service: Service) -> None:
-        last: defaultdict[str, deque[tuple[LogSource, OutputLine]]] = defaultdict(
+        last_lines: defaultdict[str, deque[tuple[LogSource, OutputLine]]] = defaultdict(
             lambda: deque(maxlen=self._request.tail)
         )
         swarm = self._context.swarm
@@ -92,11 +92,13 @@ class _LogReader:
                 async for line in lines:
                     silence.deadline = math.inf  # printing may block, as in a pipe to a pager
                     if found := await self._convert_line(service, line):
-                        (last[found[0].task.id] if self._request.needs_client_side_tail else self._held).append(found)
+                        (last_lines[found[0].task.id] if self._request.needs_client_side_tail else self._held).append(
+                            found
+                        )
                     if len(self._held) >= SORTED_LINES_MAX:
                         self._print_buffered()
                     silence.deadline = trio.current_time() + SILENCE_S
-        self._held += (found for kept in last.values() for found in kept)
+        self._held += (found for kept in last_lines.values() for found in kept)
         if silence.cancelled_caught:
             self._is_incomplete = True
             self._context.out.show(
@@ -126,8 +128,8 @@ class _LogReader:
                 live.hold(found[0], [found[1]])
 
         # Report the down nodes now, because Docker reports them only when the stream ends.
-        used = {task.node_id for task in self._view.tasks if task.service_id == service.id}
-        if down := used & down_nodes(self._view.nodes):
+        node_ids = {task.node_id for task in self._view.tasks if task.service_id == service.id}
+        if down := node_ids & down_nodes(self._view.nodes):
             await report(LogGap("", tuple(down)))
         await follow_logs(self._context.swarm, "service", service.id, report, tail=self._tail, since=self._since)
         self._context.out.show(Note(f"{service.name} was removed"))

@@ -22,13 +22,13 @@ def constraint_change_warnings(
     """Warn if new constraints lead a service away from its volumes. `in_use` holds the IDs of its tasks' nodes."""
     volumes = _local_volumes(old) & _local_volumes(new)
     before, after = ({node.id for node in nodes if meets_placement(node, spec.placement)} for spec in (old, new))
-    used = {node.id: node.name for node in nodes if node.id in in_use}
-    if not volumes or not used or not after or before == after:
+    used_names = {node.id: node.name for node in nodes if node.id in in_use}
+    if not volumes or not used_names or not after or before == after:
         return
-    if left := [used[id] for id in used.keys() - after]:
-        yield f"{name} must leave {_join(left)}; {_describe_volumes(volumes)}"
-    elif after - before - used.keys():
-        yield f"new tasks of {name} may start on other nodes than {_join(used.values())}; {_describe_volumes(volumes)}"
+    if vacated := [used_names[id] for id in used_names.keys() - after]:
+        yield f"{name} must leave {_join(vacated)}; {_describe_volumes(volumes)}"
+    elif after - before - used_names.keys():
+        yield f"new tasks of {name} may start on other nodes than {_join(used_names.values())}; {_describe_volumes(volumes)}"
 
 
 def rollback_warnings(service: Service, view: TargetView) -> Iterator[str]:
@@ -44,10 +44,10 @@ def node_change_warnings(changed: Collection[Node], view: TargetView) -> Iterato
     """
     for service in view.services:
         spec, in_use = service.spec.task_template, _nodes_in_use(service, view)
-        used, volumes = [node for node in changed if node.id in in_use], _local_volumes(spec)
-        if unfit := [node.name for node in used if not meets_placement(node, spec.placement)]:
+        used_nodes, volumes = [node for node in changed if node.id in in_use], _local_volumes(spec)
+        if unfit := [node.name for node in used_nodes if not meets_placement(node, spec.placement)]:
             yield f"this stops the tasks of {service.name} on {_join(unfit)}, because of its placement constraints"
-        drained = [node.name for node in used if node.spec.availability is Availability.DRAIN]
+        drained = [node.name for node in used_nodes if node.spec.availability is Availability.DRAIN]
         if volumes and (left := {*unfit, *drained}):
             yield f"{service.name} must leave {_join(left)}; {_describe_volumes(volumes)}"
 
@@ -57,32 +57,34 @@ def no_room_warnings(drained: Collection[str], view: TargetView, already_named: 
 
     This is an estimate, because Docker may place the tasks in another order.
     """
-    left = cluster_usage((node for node in view.nodes if node.name not in drained and is_available(node)), view.tasks)
+    remaining_usage = cluster_usage(
+        (node for node in view.nodes if node.name not in drained and is_available(node)), view.tasks
+    )
     drained_ids = {node.id for node in view.nodes if node.name in drained}
-    services = {one.id for one in view.services if isinstance(one.mode, ReplicatedMode)}
+    replicated_ids = {service.id for service in view.services if isinstance(service.mode, ReplicatedMode)}
     reasons: dict[str, list[str]] = defaultdict(list)
     for task in view.tasks:
-        if task.node_id not in drained_ids or task.service_id not in services or not is_active(task):
+        if task.node_id not in drained_ids or task.service_id not in replicated_ids or not is_active(task):
             continue
-        refusals = {usage: first_failed_filter(usage, task) for usage in left.nodes.values()}
+        refusals = {usage: first_failed_filter(usage, task) for usage in remaining_usage.nodes.values()}
         if fitting := [usage for usage, refusal in refusals.items() if refusal is None]:
             chosen = min(fitting, key=lambda usage: (usage.active_task_count(task.service_id), usage.active))
-            left.put(attrs.evolve(task, node_id=chosen.node.id))
+            remaining_usage.put(attrs.evolve(task, node_id=chosen.node.id))
         elif refusals and task.service_name not in already_named:
             reasons[task.service_name].append(explain(filter(None, refusals.values())))
-    for name, found in sorted(reasons.items()):
-        yield f"no other node can take {len(found)} {'task' if len(found) == 1 else 'tasks'} of {name}: {found[-1]}"
+    for name, task_reasons in sorted(reasons.items()):
+        yield f"no other node can take {len(task_reasons)} {'task' if len(task_reasons) == 1 else 'tasks'} of {name}: {task_reasons[-1]}"
 
 
 def _nodes_in_use(service: Service, view: TargetView) -> set[str]:
-    own = (task for task in view.tasks if task.service_id == service.id)
-    return {task.node_id for task in own if task.desired_state <= TaskState.RUNNING}
+    tasks = (task for task in view.tasks if task.service_id == service.id)
+    return {task.node_id for task in tasks if task.desired_state <= TaskState.RUNNING}
 
 
 def _local_volumes(spec: TaskSpec) -> set[str]:
     """Return the named volumes of which each node has its own. A driver or its options may share a volume."""
-    volumes = (one for one in spec.container_spec.mounts if one.type is MountType.VOLUME and one.source)
-    return {one.source for one in volumes if one.driver in ("", "local") and not one.driver_opts}
+    volumes = (mount for mount in spec.container_spec.mounts if mount.type is MountType.VOLUME and mount.source)
+    return {mount.source for mount in volumes if mount.driver in ("", "local") and not mount.driver_opts}
 
 
 def _describe_volumes(volumes: Collection[str]) -> str:

@@ -64,8 +64,8 @@ async def demote(context: Context, arguments: Arguments) -> None:
 async def update(context: Context, arguments: Arguments) -> None:
     if arguments.get(node_options.ADDRESS) is not None:
         raise CommandFailed("--address is not available on a Docker swarm, where a node must leave and join again")
-    given = {ROLE: arguments.get(node_options.ROLE), AVAILABILITY: arguments.get(node_options.AVAILABILITY)}
-    values: Values = {field: value for field, value in given.items() if value}
+    option_values = {ROLE: arguments.get(node_options.ROLE), AVAILABILITY: arguments.get(node_options.AVAILABILITY)}
+    values: Values = {field: value for field, value in option_values.items() if value}
     await _change_nodes(context, arguments, "update", values)
 
 
@@ -95,12 +95,12 @@ async def _change_nodes(
             details.append(
                 f"the context {context.swarm.context} will stop working, because it points to a demoted node"
             )
-        changed = [_node_after(changes[name], view) for name in names]
+        changed_nodes = [_node_after(changes[name], view) for name in names]
         await confirm(
-            context, arguments, f"{verb} {', '.join(names)}", details, partial(_describe_effects, values, changed)
+            context, arguments, f"{verb} {', '.join(names)}", details, partial(_describe_effects, values, changed_nodes)
         )
 
-    async def change_one(name: str) -> None:
+    async def change_node(name: str) -> None:
         change = changes[name]
         if change.is_needed:
             await write_change(context, change)
@@ -109,7 +109,7 @@ async def _change_nodes(
             await _wait_for_role(context, change, ROLE_TIMEOUT_S if timeout_s is None else timeout_s)
         context.out.show(Line(format_result(name, change.is_needed)))
 
-    await for_each(context, list(changes), change_one)
+    await for_each(context, list(changes), change_node)
     for loss in losses:
         context.out.show(Note(str(loss)))
 
@@ -127,13 +127,13 @@ def _node_after(change: SwarmChange, view: TargetView) -> Node:
     return attrs.evolve(node, spec=attrs.evolve(spec, name=node.name), role=spec.role)
 
 
-def _describe_effects(values: Values, changed: Sequence[Node], view: TargetView) -> list[str]:
-    names = [node.name for node in changed]
+def _describe_effects(values: Values, changed_nodes: Sequence[Node], view: TargetView) -> list[str]:
+    names = [node.name for node in changed_nodes]
     _check_role_change(values, names, view)  # a manager may have failed during the prompt
     lines = []
     if values.get(AVAILABILITY) is Availability.DRAIN:
         lines = _drain_effects(view, names)
-    lines += node_change_warnings(changed, view)
+    lines += node_change_warnings(changed_nodes, view)
     if ROLE in values and (
         text := (predict_promotion if values[ROLE] is NodeRole.MANAGER else predict_demotion)(view, names).text
     ):

@@ -32,11 +32,11 @@ class SwarmReader:
     ) -> Records:
         await trio.sleep_until(self._next_read_at)
         began = trio.current_time()
-        found = await self._swarm.snapshot(tasks=[service_id] if service_id else Task.TABLE in tables)
+        snapshot = await self._swarm.snapshot(tasks=[service_id] if service_id else Task.TABLE in tables)
         now = trio.current_time()
         self._next_read_at = now + min(REST_MAX_S, REST_FACTOR * (now - began))
-        tasks = (task for task in found.tasks if node_id in ("", task.node_id))
-        return Records(0, 0, False, (*found.nodes, *found.services, *tasks), node=self._swarm.node_id)
+        tasks = (task for task in snapshot.tasks if node_id in ("", task.node_id))
+        return Records(0, 0, False, (*snapshot.nodes, *snapshot.services, *tasks), node=self._swarm.node_id)
 
     async def status(self) -> ClusterStatus:
         return (await read_view(self._swarm, tasks=False)).status
@@ -44,14 +44,14 @@ class SwarmReader:
 
 async def read_view(swarm: DockerSwarm, *, tasks: bool) -> TargetView:
     """Read the swarm as a view. Its status covers only the nodes and the quorum."""
-    found = await swarm.snapshot(tasks=tasks)
-    quorum = found.quorum
+    snapshot = await swarm.snapshot(tasks=tasks)
+    quorum = snapshot.quorum
     nodes = tuple(
-        _node_status(node, found) for node in sorted(found.nodes, key=lambda node: natural_sort_key(node.name))
+        _node_status(node, snapshot) for node in sorted(snapshot.nodes, key=lambda node: natural_sort_key(node.name))
     )
     leader = quorum.leader.name if quorum.leader else None
     status = swarm_status(swarm, Quorum(quorum.total, quorum.majority, quorum.reachable, quorum.is_held), leader, nodes)
-    return TargetView(status, found.nodes, found.services, found.tasks)
+    return TargetView(status, snapshot.nodes, snapshot.services, snapshot.tasks)
 
 
 def swarm_status(

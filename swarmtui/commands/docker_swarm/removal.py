@@ -33,14 +33,14 @@ Contents = dict[str, dict[str, str]]
 
 async def remove_services(context: Context, arguments: Arguments) -> None:
     services = (await fetch(context, "service")).services
-    found = {word: find_service(word, services) for word in arguments.get_texts("services")}
-    await confirm(context, arguments, f"remove {', '.join(one.name for one in found.values())}", [PERMANENT])
+    targets = {word: find_service(word, services) for word in arguments.get_texts("services")}
+    await confirm(context, arguments, f"remove {', '.join(service.name for service in targets.values())}", [PERMANENT])
 
     async def remove(word: str) -> None:
-        await context.swarm.delete(f"/services/{found[word].id}")
+        await context.swarm.delete(f"/services/{targets[word].id}")
         context.out.show(Line(word))
 
-    await for_each(context, list(found), remove)
+    await for_each(context, list(targets), remove)
 
 
 async def remove_stacks(context: Context, arguments: Arguments) -> None:
@@ -62,28 +62,28 @@ async def _list_stack_objects(context: Context, kind: str, stack: str) -> Any:
 async def _fetch_stack_contents(context: Context, stack: str) -> Contents:
     contents = {}
     for kind in KINDS:
-        found = await _list_stack_objects(context, kind, stack)
-        contents[kind] = dict(sorted((one.get("Spec", one)["Name"], one.get("ID") or one["Id"]) for one in found))
+        objects = await _list_stack_objects(context, kind, stack)
+        contents[kind] = dict(sorted((one.get("Spec", one)["Name"], one.get("ID") or one["Id"]) for one in objects))
     if not any(contents.values()):
         raise empty_stack_error(stack)
     return contents
 
 
 async def _remove_stack(context: Context, stack: str, contents: Contents, *, detach: bool) -> None:
-    refused: list[str] = []
+    errors: list[str] = []
     for kind, ids in contents.items():
-        if kind == "network" and not detach and not refused:  # Docker keeps a network that a task still uses
+        if kind == "network" and not detach and not errors:  # Docker keeps a network that a task still uses
             await _wait_with_timeout(context, stack, partial(_tasks_have_stopped, context, stack))
         for name, id in ids.items():
             try:
                 await context.swarm.delete(f"/{kind}s/{id}")
             except SwarmRefused as error:
                 if error.status != HTTPStatus.NOT_FOUND:
-                    refused.append(f"cannot remove {kind} {name}: {error}")
+                    errors.append(f"cannot remove {kind} {name}: {error}")
                     continue
             context.out.show(Line(f"removed {name}" if kind == "service" else f"removed {kind} {name}"))
-    if refused:
-        raise CommandFailed("; ".join(refused))
+    if errors:
+        raise CommandFailed("; ".join(errors))
 
     async def networks_are_gone() -> bool:
         return not await _list_stack_objects(context, "network", stack)

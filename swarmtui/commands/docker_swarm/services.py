@@ -43,25 +43,29 @@ async def scale(context: Context, arguments: Arguments) -> None:
         word: _with_replicas(await _begin_change(context, find_service(word, services)), counts[word])
         for word in counts
     }
-    if needed := [change for change in changes.values() if change.is_needed]:
-        steps = (f"{one.name} from {one.old_value(key)} to {new}" for one in needed for key, new in one.values.items())
+    if needed_changes := [change for change in changes.values() if change.is_needed]:
+        steps = (
+            f"{one.name} from {one.old_value(key)} to {new}"
+            for one in needed_changes
+            for key, new in one.values.items()
+        )
         await confirm(
             context,
             arguments,
             f"scale {', '.join(steps)}",
-            _side_effect_warnings(needed),
+            _side_effect_warnings(needed_changes),
             make_effects_callback(scale_effect, arguments),
         )
     scaled: list[str] = []
 
-    async def scale_one(word: str) -> None:
+    async def scale_service(word: str) -> None:
         if changes[word].is_needed:  # skip a no-op write, which would overwrite the spec saved for rollback
             await write_change(context, changes[word])
         context.out.show(Line(f"{word} scaled to {counts[word]}"))
         scaled.append(changes[word].seen["ID"])
 
     await for_each(
-        context, list(changes), scale_one, before_raising=lambda: wait_until_converged(context, arguments, scaled)
+        context, list(changes), scale_service, before_raising=lambda: wait_until_converged(context, arguments, scaled)
     )
 
 
@@ -78,11 +82,11 @@ async def restart(context: Context, arguments: Arguments) -> None:
     details = ["every task is replaced in a rolling update", *_side_effect_warnings(list(changes.values()))]
     await confirm(context, arguments, f"restart {', '.join(changes)}", details)
 
-    async def restart_one(name: str) -> None:
+    async def restart_service(name: str) -> None:
         await write_change(context, changes[name])
         context.out.show(Line(name))
 
-    await for_each(context, list(changes), restart_one)
+    await for_each(context, list(changes), restart_service)
 
 
 async def rollback(context: Context, arguments: Arguments) -> None:
@@ -112,10 +116,10 @@ async def update(context: Context, arguments: Arguments) -> None:
         await rollback(context, arguments)
         return
     options = changed_options(arguments)
-    if others := [name for name in options if name not in PATCHED | HANDED_OVER]:
-        flag = _option_flag("args" if others[0] == "command" else others[0])
-        instead = docker_command_line(context.swarm.context, f"service update {flag}")
-        raise CommandFailed(f"service update {flag} is not available with --docker; use: {instead}")
+    if unsupported := [name for name in options if name not in PATCHED | HANDED_OVER]:
+        flag = _option_flag("args" if unsupported[0] == "command" else unsupported[0])
+        alternative = docker_command_line(context.swarm.context, f"service update {flag}")
+        raise CommandFailed(f"service update {flag} is not available with --docker; use: {alternative}")
     service = await _find_named_service(context, arguments)
     change = with_labels(await _begin_change(context, service), arguments)
     if (replicas := arguments.get(REPLICAS)) is not None:

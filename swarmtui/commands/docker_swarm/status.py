@@ -28,10 +28,10 @@ async def show(context: Context, arguments: Arguments) -> None:
         )
     else:
         down = down_nodes(view.nodes)
-        verdicts = judge_services(sorted(view.services, key=lambda one: one.name), view.tasks, view.nodes)
+        verdicts = judge_services(sorted(view.services, key=lambda service: service.name), view.tasks, view.nodes)
         services = tuple(service_status(verdict.service, verdict.tasks, down) for verdict in verdicts)
         status = attrs.evolve(view.status, services=services, tasks=task_counts(view.tasks, down))
         diagnosed = find_troubles(verdicts, None, context.wall())
-        troubles = [replace(one, see=add_docker_flags(one.see, status.name)) for one in diagnosed]
+        troubles = [replace(trouble, see=add_docker_flags(trouble.see, status.name)) for trouble in diagnosed]
         values, text = status_json(status, troubles), format_status(status, troubles=troubles, is_local=False)
     context.out.show(Document({**values, "term": None}, text))

@@ -33,8 +33,8 @@ Json = Mapping[str, Any]
 
 def check_specs(plan: DeployPlan, preview: Preview, api_version: tuple[int, ...]) -> None:
     """Add an error for each reason why Docker would refuse a service or a new network."""
-    ingress = [one for one in plan.existing["networks"].values() if one.get("Ingress")]
-    ingress_names = {one[field] for one in ingress for field in ("Name", "Id")}
+    ingress = [network for network in plan.existing["networks"].values() if network.get("Ingress")]
+    ingress_names = {network[field] for network in ingress for field in ("Name", "Id")}
     for name, spec in sorted(preview.specs.items()):
         reasons = list(service_refusals(spec))
         if any(network["Target"] in ingress_names for network in spec["TaskTemplate"].get("Networks", ())):
@@ -85,7 +85,7 @@ def _changed_network_settings(declared: Json, network: Json) -> list[str]:
 
 def volume_warnings(diff: ServiceDiff) -> Iterator[str]:
     """Warn about changed volume drivers. A mount whose source also changes is a different volume and is skipped."""
-    fields = [one.field[len(MOUNTS) :] for one in diff.fields if one.field[: len(MOUNTS)] == MOUNTS]
+    fields = [change.field[len(MOUNTS) :] for change in diff.fields if change.field[: len(MOUNTS)] == MOUNTS]
     for mount in dict.fromkeys(field[0] for field in fields if field[1:3] == VOLUME_DRIVER):
         if (mount, "Source") not in fields:
             problem = f"a node that already has the volume at {mount[1:-1]} keeps its old driver and options"
@@ -106,10 +106,12 @@ def check_volume_subpaths(plan: DeployPlan, posted: Mapping[str, Any], diffs: Se
     for key, service in plan.tables["services"].items():
         name = plan.full_name(key)
         mounts = posted[name]["TaskTemplate"]["ContainerSpec"].get("Mounts", ())
-        kept = {one["Target"] for one in mounts if one.get("VolumeOptions", {}).get("Subpath") and name not in too_old}
+        kept_targets = {
+            mount["Target"] for mount in mounts if mount.get("VolumeOptions", {}).get("Subpath") and name not in too_old
+        }
         for mount in service.get("volumes", ()):
             has_subpath = isinstance(mount, dict) and mount.get("source") and mount.get("volume", {}).get("subpath")
-            if has_subpath and mount.get("target") not in kept:
+            if has_subpath and mount.get("target") not in kept_targets:
                 needs = "needs Docker Engine 26 and the docker command 28"
                 plan.errors.append(
                     f"{key}: the subpath of volume {mount['source']} {needs}, and {ConversionReason.WIDER_ACCESS}"

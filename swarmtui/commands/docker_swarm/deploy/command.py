@@ -84,30 +84,30 @@ class _Deploy:
 async def deploy(context: Context, arguments: Arguments) -> None:
     context.interrupted = "nothing was changed"
     project, reader = translate_project(context, arguments, to_deploy=True), ValueReader()
-    ready = await _prepare_deploy(context, arguments, project, reader, shown_warnings=())
-    stack = ready.plan.stack
+    prepared = await _prepare_deploy(context, arguments, project, reader, shown_warnings=())
+    stack = prepared.plan.stack
     if arguments.get_flag("dry_run"):
-        context.out.show(Document(ready.report.json(), text=_diff_text(context, ready)))
+        context.out.show(Document(prepared.report.json(), text=_diff_text(context, prepared)))
         return
     if needs_confirmation(context, arguments):
-        ready = await _confirm_diff(context, arguments, project, reader, ready)
+        prepared = await _confirm_diff(context, arguments, project, reader, prepared)
     else:
-        for line in _diff_text(context, ready).splitlines():
+        for line in _diff_text(context, prepared).splitlines():
             context.out.show(Note(line))
 
     watch = StackWatch(context.swarm, stack, context.out, quiet=arguments.get_flag("quiet"))
     await watch.record_earlier_exits()
     context.interrupted = "no service was changed"
-    await set_labels(context.swarm, ready.values.relabelled)
+    await set_labels(context.swarm, prepared.values.relabelled)
     context.interrupted = f"stack {stack} may be partly deployed; deploy it again to finish"
     try:
-        await _execute_deploy(context, arguments, ready)
+        await _execute_deploy(context, arguments, prepared)
     except (CommandFailed, SwarmError) as error:
         raise Reworded(error, f"{error}; {context.interrupted}") from None
     if not arguments.get_flag("detach"):
         see = f"swarmtui --docker {context.swarm.context} stack ps {stack}"
         context.interrupted = f"Docker continues the deploy; see: {see}"
-        names = [ready.plan.full_name(key) for key in ready.plan.tables["services"]]
+        names = [prepared.plan.full_name(key) for key in prepared.plan.tables["services"]]
         await watch.wait(names, arguments.get(DEPLOY_TIMEOUT) or DEFAULT_TIMEOUT_S)
 
 
@@ -120,10 +120,10 @@ async def _confirm_diff(
 ) -> _Deploy:
     """Ask for confirmation. Ask again if another user or a new image changed the diff meanwhile."""
     while True:
-        agreed = prepared.report.lines()
-        await confirm(context, arguments, f"deploy stack {prepared.plan.stack}", agreed)
+        confirmed_lines = prepared.report.lines()
+        await confirm(context, arguments, f"deploy stack {prepared.plan.stack}", confirmed_lines)
         prepared = await _prepare_deploy(context, arguments, project, reader, shown_warnings=prepared.plan.warnings)
-        if prepared.report.lines() == agreed:
+        if prepared.report.lines() == confirmed_lines:
             return prepared
         context.out.show(Note("the diff has changed in the meantime"))
 
@@ -135,7 +135,7 @@ async def _prepare_deploy(
     swarm, registries = context.swarm, Registries(context.swarm, context.place.environment)
     services = {one["Spec"]["Name"]: one for one in await swarm.get_unredacted("/services")}
     plan, values = await _make_plan(context, arguments, project, reader, services, registries)
-    known = set(credentials.find_in_pairs(project.variables))  # hidden even within a command line
+    known_credentials = set(credentials.find_in_pairs(project.variables))  # hidden even within a command line
 
     async def compare() -> tuple[Preview, Deployed, list[ServiceDiff]]:
         words = _docker_arguments(arguments, plan)
@@ -144,7 +144,7 @@ async def _prepare_deploy(
         networks = {network["Target"] for spec in specs for network in spec["TaskTemplate"].get("Networks", ())}
         updated = {name: service for name, service in services.items() if name in preview.specs}
         deployed = await read_deployed_stack(swarm, updated, networks)
-        return preview, deployed, [diff_service(spec, deployed, known) for spec in specs]
+        return preview, deployed, [diff_service(spec, deployed, known_credentials) for spec in specs]
 
     try:
         if not plan.errors:
@@ -185,7 +185,7 @@ async def _make_plan(
         kind: {one["Spec"]["Name"]: one for one in await swarm.get_unredacted(f"/{kind}")}
         for kind in ("secrets", "configs")
     }
-    existing["services"] = {name: redacted(one) for name, one in services.items()}
+    existing["services"] = {name: redacted(service) for name, service in services.items()}
     existing["networks"] = {
         one["Name"]: one for one in await swarm.get_unredacted("/networks") if one["Scope"] == "swarm"
     }
@@ -229,8 +229,8 @@ def _build_report(
     plan.warnings += [text for spec in specs for text in moved_volume_warnings(spec, deployed)]
     changes = [*(f"create {kind} {name}" for kind, name in sorted(preview.created)), *plan.changes]
     conversions = defaultdict[str, list[str]](list)
-    for one in plan.conversions:
-        (conversions[plan.full_name(one.service)] if one.service else changes).append(one.text)
+    for conversion in plan.conversions:
+        (conversions[plan.full_name(conversion.service)] if conversion.service else changes).append(conversion.text)
     files = [_file_name(context.place.start, path) for path in project.paths]
     return DeployReport(plan.stack, files, changes, diffs, conversions)
 
@@ -247,7 +247,7 @@ def _file_for_docker(plan: DeployPlan) -> bytes:
     Docker's parser cannot read surrogate pairs, so only the characters that YAML forbids are escaped.
     """
     text = json.dumps(escape_dollars(plan.tables), ensure_ascii=False)
-    return _UNSAFE_IN_YAML.sub(lambda found: f"\\u{ord(found[0]):04x}", text).encode()
+    return _UNSAFE_IN_YAML.sub(lambda match: f"\\u{ord(match[0]):04x}", text).encode()
 
 
 def _docker_arguments(arguments: Arguments, plan: DeployPlan, *options: str) -> tuple[str, ...]:
@@ -266,10 +266,10 @@ async def _execute_deploy(context: Context, arguments: Arguments, prepared: _Dep
         await run_docker(context, words, stdin=value.data, quiet=True)
         if not quiet:
             context.out.show(Line(f"Creating {value.kind} {value.name}"))
-    for kind, one in plan.removals:  # remove first: the deploy may need the freed ports
-        await context.swarm.delete(f"/{kind}s/{one['ID']}")
+    for kind, docker_object in plan.removals:  # remove first: the deploy may need the freed ports
+        await context.swarm.delete(f"/{kind}s/{docker_object['ID']}")
         if not quiet:
-            context.out.show(Line(f"Removing {kind} {one['Spec']['Name']}"))
+            context.out.show(Line(f"Removing {kind} {docker_object['Spec']['Name']}"))
     await run_docker(
         context,
         _docker_arguments(arguments, plan, *(["--with-registry-auth"] if plan.sends_logins else [])),

@@ -54,8 +54,8 @@ async def read_deployed_stack(swarm: DockerSwarm, services: Mapping[str, Json], 
     by_service = defaultdict(list)
     for task in tasks:
         by_service[task["ServiceID"]].append(task)
-    templates = [*(one["Spec"]["TaskTemplate"] for one in services.values()), *(task["Spec"] for task in tasks)]
-    targets = {*networks, *(network["Target"] for one in templates for network in one.get("Networks", ()))}
+    templates = [*(service["Spec"]["TaskTemplate"] for service in services.values()), *(task["Spec"] for task in tasks)]
+    targets = {*networks, *(network["Target"] for template in templates for network in template.get("Networks", ()))}
     form = StoredForm(version_numbers(swarm.api_version), await swarm.network_names(targets))
     nodes = await swarm.nodes()
     return Deployed(
@@ -64,11 +64,15 @@ async def read_deployed_stack(swarm: DockerSwarm, services: Mapping[str, Json], 
 
 
 async def _outdated_task_ids(swarm: DockerSwarm, services: Mapping[str, Json], tasks: Sequence[Json]) -> set[str]:
-    ids = [one["ID"] for one in services.values() if (one.get("UpdateStatus") or {}).get("State") in UNFINISHED_UPDATES]
+    ids = [
+        service["ID"]
+        for service in services.values()
+        if (service.get("UpdateStatus") or {}).get("State") in UNFINISHED_UPDATES
+    ]
     if not ids:
         return set()
-    current = await swarm.get("/tasks", {"filters": json.dumps({"service": ids, "_up-to-date": ["true"]})})
-    return {task["ID"] for task in tasks if task["ServiceID"] in ids} - {task["ID"] for task in current}
+    up_to_date = await swarm.get("/tasks", {"filters": json.dumps({"service": ids, "_up-to-date": ["true"]})})
+    return {task["ID"] for task in tasks if task["ServiceID"] in ids} - {task["ID"] for task in up_to_date}
 
 
 def diff_service(posted: Json, deployed: Deployed, credentials: Collection[str]) -> ServiceDiff:
@@ -77,7 +81,9 @@ def diff_service(posted: Json, deployed: Deployed, credentials: Collection[str])
     dropped = tuple(dict.fromkeys(map(field_name, deployed.form.unsupported_fields(posted))))
     if (service := deployed.services.get(name)) is None:
         fields = changed_fields({"Name": name}, new, credentials)
-        return ServiceDiff(name, tuple(one for one in fields if one.new != {} or one.field[0] == "Mode"), None, dropped)
+        return ServiceDiff(
+            name, tuple(change for change in fields if change.new != {} or change.field[0] == "Mode"), None, dropped
+        )
     old, tasks = deployed.form.stored_service(service["Spec"]), list(_current_tasks(service, deployed))
     after_rollback = CurrentTask(old["TaskTemplate"], old.get("EndpointSpec"), None)
     keeps_old_ports = bool(tasks) and may_keep_old_ports(new, [*tasks, after_rollback])

@@ -79,32 +79,32 @@ class _TaskCounts:
 def _count_tasks(service: Mapping[str, Any], tasks: Sequence[TaskReport]) -> _TaskCounts:
     ((mode, sizes),) = service["Spec"]["Mode"].items()
     is_job = mode.endswith("Job")
-    restarts = (service["Spec"]["TaskTemplate"].get("RestartPolicy") or {}).get("Condition") or "any"
+    restart_condition = (service["Spec"]["TaskTemplate"].get("RestartPolicy") or {}).get("Condition") or "any"
     live = [task for task in tasks if task.is_live]
-    last = {task.slot: task for task in (*tasks, *live) if task.desired != "remove"}.values()
-    current = [task for task in last if task.is_current]
+    latest_by_slot = {task.slot: task for task in (*tasks, *live) if task.desired != "remove"}.values()
+    current = [task for task in latest_by_slot if task.is_current]
     ended = [task for task in current if task.state in (*_FAILED, "complete")]
-    completed = [task for task in ended if task.state == "complete" and (is_job or restarts != "any")]
+    completed = [task for task in ended if task.state == "complete" and (is_job or restart_condition != "any")]
     running = [task for task in current if task.state == task.desired == "running"]
-    wanted = sizes.get("Replicas", sizes.get("TotalCompletions", len({task.slot for task in (*live, *ended)})))
+    wanted_count = sizes.get("Replicas", sizes.get("TotalCompletions", len({task.slot for task in (*live, *ended)})))
     ready = frozenset(task.id for task in (*running, *completed))
 
     activity = [task.state for task in live if not task.is_unplaceable and not task.state == task.desired == "running"]
     activity += ["stopping" for task in tasks if task.state == "running" and not task.is_live]
     obstacles = [task.error for task in current if task.is_unplaceable]
-    is_short = len({task.slot for task in (*live, *completed)}) < wanted  # fewer slots are filled than wanted
+    is_short = len({task.slot for task in (*live, *completed)}) < wanted_count  # fewer slots are filled than wanted
     given_up = [task for task in ended if is_short and task.desired == "shutdown" and task not in completed]
     obstacles += [f"not restarted after: {task.error or 'exit code 0'}" for task in given_up]
     outdated = [task for task in live if not task.is_current]
     if all(task.paused_node for task in outdated):  # Docker's update skips these nodes, and has done the others
         obstacles += [paused_node_text(task.paused_node) for task in outdated]
     has_old_tasks = any(task.state == "running" and not task.is_current for task in tasks)
-    has_no_node = mode.startswith("Global") and not wanted
+    has_no_node = mode.startswith("Global") and not wanted_count
     obstacles += ["no node is eligible"] if has_no_node else []
     return _TaskCounts(
         ready,
-        wanted,
-        is_reached=len(running) == len(live) <= wanted <= len(ready) and not activity and not has_no_node,
+        wanted_count,
+        is_reached=len(running) == len(live) <= wanted_count <= len(ready) and not activity and not has_no_node,
         word="completed" if is_job or (completed and not running) else "updated" if has_old_tasks else "running",
         activity=", ".join(f"{number} {state}" for state, number in sorted(Counter(activity).items())),
         obstacle="" if activity else "; ".join(dict.fromkeys(obstacles)),
@@ -137,45 +137,45 @@ class ServiceHealth:
         """
         if job := service.get("JobStatus"):
             tasks = [task for task in tasks if task.job_iteration == job["JobIteration"].get("Index", 0)]
-        count = _count_tasks(service, tasks)
-        if count != self._counts:
-            self._counts, self._unchanged_since = count, now
-        self._record_exits(tasks, count, now)
-        mark, reason = self._evaluate_health(service, count, now - self._unchanged_since, others_healthy_at)
+        counts = _count_tasks(service, tasks)
+        if counts != self._counts:
+            self._counts, self._unchanged_since = counts, now
+        self._record_exits(tasks, counts, now)
+        mark, reason = self._evaluate_health(service, counts, now - self._unchanged_since, others_healthy_at)
         if mark is SlotMark.RUNNING and self.healthy_at is None:
             self.healthy_at = now
-        text = f"{len(count.ready)}/{count.wanted} {count.word}" + (f"; {reason}" if reason else "")
+        text = f"{len(counts.ready)}/{counts.wanted} {counts.word}" + (f"; {reason}" if reason else "")
         return SlotProgress(self.name, mark, text)
 
-    def _record_exits(self, tasks: Sequence[TaskReport], count: _TaskCounts, now: float) -> None:
+    def _record_exits(self, tasks: Sequence[TaskReport], counts: _TaskCounts, now: float) -> None:
         for task in tasks:
-            is_restarted = task.state == "complete" and task.is_current and task.id not in count.ready
+            is_restarted = task.state == "complete" and task.is_current and task.id not in counts.ready
             if (task.state in _FAILED or is_restarted) and task.id not in self._seen_exits:
                 self._seen_exits.add(task.id)
                 self._exits[task.slot] += task.is_current
                 self._last_exit_at, self._last_error = now, task.error or "exit code 0"
 
     def _evaluate_health(
-        self, service: Mapping[str, Any], count: _TaskCounts, unchanged_s: float, others_healthy_at: float
+        self, service: Mapping[str, Any], counts: _TaskCounts, unchanged_s: float, others_healthy_at: float
     ) -> tuple[SlotMark, str]:
         update = service.get("UpdateStatus") or {}
         state, error = update.get("State"), f": {self._last_error}" if self._last_error else ""
-        if state == "paused" and count.is_reached and count.word == "completed":
+        if state == "paused" and counts.is_reached and counts.word == "completed":
             state = "completed"  # not a failure: Docker also pauses an update when a one-off task exits quickly
-        is_stable = count.is_reached and unchanged_s >= _stability_period_s(service)
+        is_stable = counts.is_reached and unchanged_s >= _stability_period_s(service)
         if state == "rollback_started" and is_stable and "Global" in service["Spec"]["Mode"]:
             state = "rollback_completed"  # Docker never says so if the service had no task left
         if state in ("paused", "rollback_paused", "rollback_completed"):
             return SlotMark.FAILED, f"{update.get('Message', state)}{error}"
-        if count.obstacle and not count.is_reached:
-            return SlotMark.FAILED if unchanged_s >= STUCK_S else SlotMark.WAITING, count.obstacle
+        if counts.obstacle and not counts.is_reached:
+            return SlotMark.FAILED if unchanged_s >= STUCK_S else SlotMark.WAITING, counts.obstacle
         if state == "rollback_started":
             return SlotMark.MOVING, f"rolling back{error}"
         if is_stable:
             return (SlotMark.MOVING, "update in progress") if state == "updating" else (SlotMark.RUNNING, "")
         if max(self._exits.values(), default=0) >= CRASH_LOOP_EXITS and self._last_exit_at > others_healthy_at:
             return SlotMark.FAILED, f"keeps failing{error}"
-        activity = "verifying" if count.is_reached else count.activity or "waiting for Docker"
+        activity = "verifying" if counts.is_reached else counts.activity or "waiting for Docker"
         return SlotMark.MOVING, activity + (f"; last exit{error}" if error else "")
 
 

@@ -60,17 +60,17 @@ async def check_images(plan: DeployPlan, swarm: DockerSwarm, built: Collection[s
         if not (refusal := await _pull_error(registries, image)):
             continue
         problem = f"{key}: the swarm cannot pull {image} ({refusal})"
-        old = deployed.get(plan.full_name(key))
-        in_use = old["Spec"]["TaskTemplate"]["ContainerSpec"]["Image"] if old else ""
-        is_unchanged = bool({image, f"{image}:latest"} & {in_use, in_use.partition("@")[0]})
-        may_lose_login = is_unchanged and plan.sends_logins and may_have_login(in_use, refusal)
+        deployed_service = deployed.get(plan.full_name(key))
+        image_in_use = deployed_service["Spec"]["TaskTemplate"]["ContainerSpec"]["Image"] if deployed_service else ""
+        is_unchanged = bool({image, f"{image}:latest"} & {image_in_use, image_in_use.partition("@")[0]})
+        may_lose_login = is_unchanged and plan.sends_logins and may_have_login(image_in_use, refusal)
         if may_lose_login and not (await registries.get_login(image)).header:
             plan.errors.append(
                 f"{problem}; run docker login, or this deploy would erase the login that the service has"
             )
         elif is_unchanged:
-            if "@" in in_use:
-                service["image"] = in_use  # keep the deployed digest, or Docker replaces every task
+            if "@" in image_in_use:
+                service["image"] = image_in_use  # keep the deployed digest, or Docker replaces every task
             plan.warnings.append(f"{problem}; the service keeps the image it has")
         elif await _manager_has_image(swarm, image):
             plan.warnings.append(f"{problem}; the manager has a copy, and tasks fail on nodes that do not")

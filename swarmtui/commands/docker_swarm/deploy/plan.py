@@ -56,7 +56,11 @@ class DeployPlan:
         return external_name(key, declared) or declared.get("name") or self.full_name(key)
 
     def stack_objects(self, kind: str) -> dict[str, Any]:
-        return {name: one for name, one in self.existing[kind].items() if stack_of(get_labels(one)) == self.stack}
+        return {
+            name: docker_object
+            for name, docker_object in self.existing[kind].items()
+            if stack_of(get_labels(docker_object)) == self.stack
+        }
 
     def add_removal(self, kind: str, docker_object: Mapping[str, Any]) -> None:
         self.removals.append((kind, docker_object))
@@ -91,7 +95,7 @@ def plan_services(plan: DeployPlan, file: SwarmFile, *, prune: bool) -> None:
 
 def former_stack_warnings(plan: DeployPlan, former_names: Collection[str]) -> Iterator[str]:
     """Warn if the stack is new, and the swarm has one with a name that earlier releases gave this project."""
-    stacks = {stack_of(get_labels(one)) for one in plan.existing["services"].values()}
+    stacks = {stack_of(get_labels(service)) for service in plan.existing["services"].values()}
     for name in sorted(stacks.intersection(former_names) - {""}) if plan.stack not in stacks else ():
         new = f"{plan.stack} is a new stack, named after the project"
         yield f"{new}; to update the stack {name} instead, run: stack deploy {name}"
@@ -99,7 +103,7 @@ def former_stack_warnings(plan: DeployPlan, former_names: Collection[str]) -> It
 
 def check_former_volumes(plan: DeployPlan, former: Mapping[str, Any]) -> None:
     """Refuse to exchange a volume in use only because COMPOSE_PROJECT_NAME is now set. See `Translated`."""
-    tasks = (one["Spec"]["TaskTemplate"] for one in plan.stack_objects("services").values())
+    tasks = (service["Spec"]["TaskTemplate"] for service in plan.stack_objects("services").values())
     mounted = {source for task in tasks for source in _mount_sources(task)}
     names = {key: plan.volume_name(key, declared) for key, declared in plan.tables.get("volumes", {}).items()}
     for key in sorted(names.keys() & former.keys()):
@@ -110,8 +114,8 @@ def check_former_volumes(plan: DeployPlan, former: Mapping[str, Any]) -> None:
 
 
 def _check_mode(plan: DeployPlan, key: str, deploy: Mapping[str, Any], deployed: Mapping[str, Any]) -> None:
-    (old,), mode = deployed["Spec"]["Mode"], deploy.get("mode", "replicated")
-    if mode.replace("-", "") != old.lower():
+    (old_mode,), mode = deployed["Spec"]["Mode"], deploy.get("mode", "replicated")
+    if mode.replace("-", "") != old_mode.lower():
         plan.errors.append(
             f"{key}: Docker cannot change a service's mode to {mode}; remove {plan.full_name(key)} first"
         )
@@ -136,8 +140,8 @@ def _mount_warnings(plan: DeployPlan, service: Mapping[str, Any], deployed: Mapp
             if name not in mounted:
                 yield f"no data is copied from this machine to volume {source}"
             is_local = volume.get("driver", "local") == "local" and not volume.get("driver_opts")
-            is_news = name not in mounted or had_constraints
-            if is_local and is_news and not service.get("deploy", {}).get("placement", {}).get("constraints"):
+            needs_warning = name not in mounted or had_constraints
+            if is_local and needs_warning and not service.get("deploy", {}).get("placement", {}).get("constraints"):
                 yield f"each node has its own volume {name}, empty at first; add a placement constraint to stay on one"
 
 
@@ -145,22 +149,24 @@ def _check_ports(plan: DeployPlan) -> None:
     """Warn about public ports and report conflicts."""
     names = set(map(plan.full_name, plan.tables["services"]))
     others = plan.existing["services"].items()
-    owners = _port_owners(one for name, one in others if name not in names and ("service", one) not in plan.removals)
+    owners = _port_owners(
+        service for name, service in others if name not in names and ("service", service) not in plan.removals
+    )
     for key, service in plan.tables["services"].items():
         for port in service.get("ports", ()):
             published, protocol, mode = _read_port(port)
-            what = f"port {published}/{protocol}" if published else "a port that Docker chooses"
+            port_text = f"port {published}/{protocol}" if published else "a port that Docker chooses"
             nodes = "the nodes that run it" if mode == "host" else "every node"
-            plan.warnings.append(f"{key}: {what} is public on all addresses of {nodes}")
+            plan.warnings.append(f"{key}: {port_text} is public on all addresses of {nodes}")
             for owner in sorted(_conflicting_owners(port, owners)):
-                plan.errors.append(f"{key}: {what} is already published by {owner}")
+                plan.errors.append(f"{key}: {port_text} is already published by {owner}")
             owners |= dict.fromkeys(product(_port_numbers(published), [protocol], [mode]), plan.full_name(key))
 
 
 def _check_moved_ports(plan: DeployPlan) -> None:
     """Report ports that move between the file's services. Docker updates them one by one, in a random order."""
     services = {plan.full_name(key): service for key, service in plan.tables["services"].items()}
-    owners = _port_owners(one for name, one in plan.stack_objects("services").items() if name in services)
+    owners = _port_owners(service for name, service in plan.stack_objects("services").items() if name in services)
     takes_from = {
         name: {owner for port in service.get("ports", ()) for owner in _conflicting_owners(port, owners)} - {name}
         for name, service in services.items()
@@ -171,24 +177,24 @@ def _check_moved_ports(plan: DeployPlan) -> None:
     except CycleError as error:
         plan.errors.append(f"Docker cannot exchange ports between {', '.join(sorted({*error.args[1]}))}; {advice}")
         return
-    for name, previous in takes_from.items():
-        for owner in sorted(previous):
+    for name, previous_owners in takes_from.items():
+        for owner in sorted(previous_owners):
             plan.warnings.append(f"{name} takes a port from {owner}, and fails if Docker updates it first; {advice}")
 
 
 def _port_owners(services: Iterable[Mapping[str, Any]]) -> PortOwners:
     return {
-        (port.get("PublishedPort"), port.get("Protocol"), port.get("PublishMode")): one["Spec"]["Name"]
-        for one in services
-        for port in one.get("Endpoint", {}).get("Ports", ())
+        (port.get("PublishedPort"), port.get("Protocol"), port.get("PublishMode")): service["Spec"]["Name"]
+        for service in services
+        for port in service.get("Endpoint", {}).get("Ports", ())
     }
 
 
 def _conflicting_owners(port: str | Mapping[str, Any], owners: PortOwners) -> set[str]:
     """Return the services that have this port. Two services may share a port only if both use host mode."""
     published, protocol, mode = _read_port(port)
-    rivals = {"ingress"} if mode == "host" else {"ingress", "host"}
-    return {owners[one] for one in product(_port_numbers(published), [protocol], rivals) if one in owners}
+    conflicting_modes = {"ingress"} if mode == "host" else {"ingress", "host"}
+    return {owners[key] for key in product(_port_numbers(published), [protocol], conflicting_modes) if key in owners}
 
 
 def _read_port(port: str | Mapping[str, Any]) -> tuple[str, str, str]:

@@ -55,12 +55,14 @@ async def preview_deploy(
     recorder = _Recorder(swarm, plan, values, registries)
     async with _serve_fake_api(recorder, swarm.api_version) as address:
         command = ("docker", "--host", address, *words)
-        done = await run_docker(docker_environment(), command, stdin=file, capture_stdout=True, capture_stderr=True)
+        result = await run_docker(docker_environment(), command, stdin=file, capture_stdout=True, capture_stderr=True)
     if recorder.failure:
         raise recorder.failure
     preview = recorder.preview
-    preview.stderr = redacted_error(done.stderr.decode(errors="replace"), [plan.env_to_redact, *preview.specs.values()])
-    if done.returncode:
+    preview.stderr = redacted_error(
+        result.stderr.decode(errors="replace"), [plan.env_to_redact, *preview.specs.values()]
+    )
+    if result.returncode:
         raise CommandFailed(f"{preview.stderr.strip() or 'the docker command failed'}; nothing was changed")
     return preview
 

@@ -46,7 +46,7 @@ class DeployReport:
                 "Name": service.name,
                 "Action": _action_name(service),
                 "Replaces": service.replacement or Replacement.NONE,
-                "Fields": [{"Field": one.name, "Old": one.old, "New": one.new} for one in service.fields],
+                "Fields": [{"Field": change.name, "Old": change.old, "New": change.new} for change in service.fields],
                 "Conversions": list(self.conversions.get(service.name, ())),
             }
             for service in self.services
@@ -54,8 +54,8 @@ class DeployReport:
         return {"Stack": self.stack, "Files": list(self.files), "Changes": list(self.changes), "Services": services}
 
     def _detail_lines(self, service: ServiceDiff) -> Iterator[str]:
-        for one in service.fields:
-            yield one.text if service.replacement else f"{one.name}: {value_text(one.field, one.new)}"
+        for change in service.fields:
+            yield change.text if service.replacement else f"{change.name}: {value_text(change.field, change.new)}"
         yield from self.conversions.get(service.name, ())
 
 

@@ -113,24 +113,24 @@ def plan_secrets_and_configs(
     plan: DeployPlan, sources: Sequence[ValueSource], reader: ValueReader, cluster_id: str, *, prune: bool
 ) -> ValueChanges:
     """Rewrite the plan's secrets and configs as external ones, and return the values to create or relabel."""
-    missing, relabelled = [], []
+    new_values, relabelled = [], []
     names: dict[tuple[str, str, bytes], str] = {}  # two keys may declare the same value
     plan.warnings += [text for kind in KINDS for text in _outdated_external_warnings(plan, kind)]
     for source in sources:
         with collect_rejection(plan.errors):
-            wanted = _declared_value(plan, source, reader.read(source), cluster_id)
-            identity = (wanted.kind, wanted.base, wanted.data)
+            value = _declared_value(plan, source, reader.read(source), cluster_id)
+            identity = (value.kind, value.base, value.data)
             if identity not in names:
-                if stored := next(filter(wanted.may_equal, _reusable_versions(plan, wanted)), None):
-                    relabelled += _plan_value_reuse(plan, wanted, stored)
+                if stored := next(filter(value.may_equal, _reusable_versions(plan, value)), None):
+                    relabelled += _plan_value_reuse(plan, value, stored)
                 else:
-                    missing.append(_plan_new_value(plan, wanted))
-                names[identity] = stored["Spec"]["Name"] if stored else missing[-1].name
-                plan.warnings += _other_user_warnings(plan, wanted, names[identity])
+                    new_values.append(_plan_new_value(plan, value))
+                names[identity] = stored["Spec"]["Name"] if stored else new_values[-1].name
+                plan.warnings += _other_user_warnings(plan, value, names[identity])
             _declare_as_external(plan, source, names[identity])
     if prune:
         _plan_pruning(plan)
-    return ValueChanges(missing, relabelled)
+    return ValueChanges(new_values, relabelled)
 
 
 def _declared_value(plan: DeployPlan, source: ValueSource, data: bytes, cluster_id: str) -> _DeclaredValue:
@@ -140,36 +140,42 @@ def _declared_value(plan: DeployPlan, source: ValueSource, data: bytes, cluster_
     return _DeclaredValue(source.kind, base, data, labels, declared.get("template_driver", ""), cluster_id)
 
 
-def _reusable_versions(plan: DeployPlan, wanted: _DeclaredValue) -> list[Mapping[str, Any]]:
+def _reusable_versions(plan: DeployPlan, value: _DeclaredValue) -> list[Mapping[str, Any]]:
     """Return the stored values that may be reused. Values already used by the stack come first.
 
     Another owner's secret without a digest is left out, because comparing it would change its labels.
     """
-    used = _referenced_names(plan.stack_objects("services"), wanted.kind, "Spec")
-    own = plan.stack_objects(f"{wanted.kind}s")
+    used_names = _referenced_names(plan.stack_objects("services"), value.kind, "Spec")
+    stack_values = plan.stack_objects(f"{value.kind}s")
     versions = {
         name: one
-        for name, one in plan.existing[f"{wanted.kind}s"].items()
-        if _is_version_of(wanted.base, name) and (name in own or name in used or wanted.can_compare(one))
+        for name, one in plan.existing[f"{value.kind}s"].items()
+        if _is_version_of(value.base, name) and (name in stack_values or name in used_names or value.can_compare(one))
     }
-    if wanted.kind != CONFIG and len(versions) > 1:  # skip unused secrets without a digest: they rarely match
-        versions = {name: one for name, one in versions.items() if name in used or DIGEST_LABEL in get_labels(one)}
-    return [versions[name] for name in sorted(versions, key=lambda name: name not in used)]
+    if value.kind != CONFIG and len(versions) > 1:  # skip unused secrets without a digest: they rarely match
+        versions = {
+            name: stored
+            for name, stored in versions.items()
+            if name in used_names or DIGEST_LABEL in get_labels(stored)
+        }
+    return [versions[name] for name in sorted(versions, key=lambda name: name not in used_names)]
 
 
 def _is_version_of(base: str, name: str) -> bool:
     return bool(re.fullmatch(rf"{re.escape(base)}(\.v\d+)?", name))
 
 
-def _other_user_warnings(plan: DeployPlan, wanted: _DeclaredValue, name: str) -> Iterator[str]:
+def _other_user_warnings(plan: DeployPlan, value: _DeclaredValue, name: str) -> Iterator[str]:
     """Name the services outside the file that keep another version than `name`."""
-    updated, stored = set(map(plan.full_name, plan.tables["services"])), plan.existing[f"{wanted.kind}s"]
-    for service, one in sorted(plan.existing["services"].items()):
-        if service in updated or ("service", one) in plan.removals:
+    updated, stored = set(map(plan.full_name, plan.tables["services"])), plan.existing[f"{value.kind}s"]
+    for service_name, service in sorted(plan.existing["services"].items()):
+        if service_name in updated or ("service", service) in plan.removals:
             continue
-        for used in sorted((_referenced_names({service: one}, wanted.kind, "Spec") & stored.keys()) - {name}):
-            if _is_version_of(wanted.base, used) and not wanted.is_known_to_equal(stored[used]):
-                problem = f"{service} is not part of this deploy, and keeps {wanted.kind} {used}"
+        for used_name in sorted(
+            (_referenced_names({service_name: service}, value.kind, "Spec") & stored.keys()) - {name}
+        ):
+            if _is_version_of(value.base, used_name) and not value.is_known_to_equal(stored[used_name]):
+                problem = f"{service_name} is not part of this deploy, and keeps {value.kind} {used_name}"
                 yield f"{problem}; to give it this stack's value, make it use {name}"
 
 
@@ -183,40 +189,48 @@ def _outdated_external_warnings(plan: DeployPlan, kind: str) -> Iterator[str]:
             if not _is_version_of(base, version) or DIGEST_LABEL not in get_labels(stored):
                 continue
             owner = stack_of(get_labels(stored))
-            used = _referenced_names(attrs.evolve(plan, stack=owner).stack_objects("services"), kind, "Spec")
-            if owner != plan.stack and version in used and name not in used:
+            used_names = _referenced_names(attrs.evolve(plan, stack=owner).stack_objects("services"), kind, "Spec")
+            if owner != plan.stack and version in used_names and name not in used_names:
                 problem = f"external {kind} {name} does not have the value that stack {owner} now uses"
                 yield f"{problem}; for that value, set its name to {version}"
 
 
-def _plan_new_value(plan: DeployPlan, wanted: _DeclaredValue) -> NewSwarmValue:
-    stored = plan.existing[f"{wanted.kind}s"]
-    name = _next_version_name(wanted.base, stored)
-    unknown = [one for one in sorted(stored) if _is_version_of(wanted.base, one) and wanted.may_equal(stored[one])]
-    used = _referenced_names(plan.stack_objects("services"), wanted.kind, "Spec")
-    has_changed = any(_is_version_of(wanted.base, one) for one in used)
-    why = f", because {', '.join(unknown)} cannot be compared" if unknown and not has_changed else " with a new value"
-    effect = f"{why}; the file's tasks that use it are replaced" if name != wanted.base else ""
-    plan.changes.append(f"create {wanted.kind} {name}{effect}")
-    options = (*wanted.docker_options(wanted.labels), f"--label={DIGEST_LABEL}={wanted.digest(wanted.labels)}")
-    return NewSwarmValue(wanted.kind, name, options, wanted.data)
+def _plan_new_value(plan: DeployPlan, value: _DeclaredValue) -> NewSwarmValue:
+    stored = plan.existing[f"{value.kind}s"]
+    name = _next_version_name(value.base, stored)
+    incomparable = [
+        version
+        for version in sorted(stored)
+        if _is_version_of(value.base, version) and value.may_equal(stored[version])
+    ]
+    used_names = _referenced_names(plan.stack_objects("services"), value.kind, "Spec")
+    has_changed = any(_is_version_of(value.base, version) for version in used_names)
+    why = (
+        f", because {', '.join(incomparable)} cannot be compared"
+        if incomparable and not has_changed
+        else " with a new value"
+    )
+    effect = f"{why}; the file's tasks that use it are replaced" if name != value.base else ""
+    plan.changes.append(f"create {value.kind} {name}{effect}")
+    options = (*value.docker_options(value.labels), f"--label={DIGEST_LABEL}={value.digest(value.labels)}")
+    return NewSwarmValue(value.kind, name, options, value.data)
 
 
-def _plan_value_reuse(plan: DeployPlan, wanted: _DeclaredValue, stored: Mapping[str, Any]) -> list[NewLabels]:
-    kind, name, old = wanted.kind, stored["Spec"]["Name"], get_labels(stored)
-    is_compared = wanted.can_compare(stored)
-    labels = dict(wanted.labels if name in plan.stack_objects(f"{kind}s") else old)  # keep other stacks' labels
-    if kind != CONFIG or DIGEST_LABEL in old:
-        labels[DIGEST_LABEL] = wanted.digest(labels)
+def _plan_value_reuse(plan: DeployPlan, value: _DeclaredValue, stored: Mapping[str, Any]) -> list[NewLabels]:
+    kind, name, old_labels = value.kind, stored["Spec"]["Name"], get_labels(stored)
+    is_compared = value.can_compare(stored)
+    labels = dict(value.labels if name in plan.stack_objects(f"{kind}s") else old_labels)  # keep other stacks' labels
+    if kind != CONFIG or DIGEST_LABEL in old_labels:
+        labels[DIGEST_LABEL] = value.digest(labels)
     if not is_compared:
         plan.changes.append(
             f"keep secret {name}, which cannot be compared in advance; if its value differs, the deploy stops first"
         )
-    elif labels != old:
+    elif labels != old_labels:
         plan.changes.append(f"update the labels of {kind} {name}")
     if name not in _referenced_names(plan.existing["services"], kind, "Spec"):
         plan.changes.append(f"reuse {kind} {name}")
-    return [NewLabels(kind, stored, labels, None if is_compared else wanted.data)] if labels != old else []
+    return [NewLabels(kind, stored, labels, None if is_compared else value.data)] if labels != old_labels else []
 
 
 def _declare_as_external(plan: DeployPlan, source: ValueSource, name: str) -> None:
@@ -229,7 +243,7 @@ def _declare_as_external(plan: DeployPlan, source: ValueSource, name: str) -> No
 
 async def set_labels(swarm: DockerSwarm, changes: Sequence[NewLabels]) -> None:
     """Write the labels. If a stored secret has a different value, label it as outdated and raise CommandFailed."""
-    different = []
+    outdated_names = []
     for change in changes:
         spec = change.stored["Spec"]
         path = f"/{change.kind}s/{change.stored['ID']}/update"
@@ -241,9 +255,9 @@ async def set_labels(swarm: DockerSwarm, changes: Sequence[NewLabels]) -> None:
             if ONLY_LABELS not in str(error):
                 raise
             await swarm.post(path, version, spec | {"Labels": {**get_labels(change.stored), DIGEST_LABEL: OTHER_VALUE}})
-            different.append(spec["Name"])
-    if different:
-        problem = f"the swarm has another value for secret {', '.join(different)}; no service was changed"
+            outdated_names.append(spec["Name"])
+    if outdated_names:
+        problem = f"the swarm has another value for secret {', '.join(outdated_names)}; no service was changed"
         raise CommandFailed(f"{problem}; deploy again to store the new value and replace the tasks that use it")
 
 
@@ -273,14 +287,18 @@ def _next_version_name(base: str, existing: Mapping[str, Any]) -> str:
 def _referenced_names(services: Mapping[str, Any], kind: str, *specs: str) -> set[str]:
     versions = (service.get(spec, {}) for service, spec in itertools.product(services.values(), specs))
     containers = (version.get("TaskTemplate", {}).get("ContainerSpec", {}) for version in versions)
-    return {reference[f"{kind.title()}Name"] for one in containers for reference in one.get(f"{kind.title()}s", ())}
+    return {
+        reference[f"{kind.title()}Name"]
+        for container in containers
+        for reference in container.get(f"{kind.title()}s", ())
+    }
 
 
 def _plan_pruning(plan: DeployPlan) -> None:
     """Plan to remove the values of earlier deploys that no service uses or could roll back to."""
     for kind in KINDS:
-        needed = _referenced_names(plan.existing["services"], kind, "Spec", "PreviousSpec")
-        needed |= {external_name(key, one) for key, one in plan.tables.get(f"{kind}s", {}).items()}
-        for name, one in plan.stack_objects(f"{kind}s").items():
-            if DIGEST_LABEL in get_labels(one) and name not in needed:
-                plan.add_removal(kind, one)
+        needed_names = _referenced_names(plan.existing["services"], kind, "Spec", "PreviousSpec")
+        needed_names |= {external_name(key, declared) for key, declared in plan.tables.get(f"{kind}s", {}).items()}
+        for name, stored in plan.stack_objects(f"{kind}s").items():
+            if DIGEST_LABEL in get_labels(stored) and name not in needed_names:
+                plan.add_removal(kind, stored)

@@ -65,9 +65,9 @@ class StackWatch:
                 for state in states:
                     if not self._quiet and state not in self._states and state.mark is not SlotMark.FAILED:
                         self._out.show(Line(f"{state.name}: {state.text}"))
-                marks, before = [state.mark for state in states], [state.mark for state in self._states]
+                marks, previous_marks = [state.mark for state in states], [state.mark for state in self._states]
                 # A failure must last for two polls, because the service may recover once another one is healthy.
-                has_failed = {*marks} <= {SlotMark.RUNNING, SlotMark.FAILED} and marks == before
+                has_failed = {*marks} <= {SlotMark.RUNNING, SlotMark.FAILED} and marks == previous_marks
                 self._states, self._outage, answered_at = states, "", trio.current_time()
                 if has_failed or {*marks} == {SlotMark.RUNNING}:
                     return
@@ -79,32 +79,36 @@ class StackWatch:
         up_to_date = await self._swarm.get(
             "/tasks", {"filters": json.dumps({"label": self._label, "_up-to-date": ["true"]})}
         )
-        listed = await self._swarm.get("/nodes")
-        nodes = {node["ID"]: node["Status"]["State"] for node in listed}
+        nodes_json = await self._swarm.get("/nodes")
+        node_states = {node["ID"]: node["Status"]["State"] for node in nodes_json}
         paused = {
             node["ID"]: node.get("Description", {}).get("Hostname", node["ID"])
-            for node in listed
+            for node in nodes_json
             if node["Spec"].get("Availability") == "pause"
         }
-        found = {one["Spec"]["Name"]: one for one in await self._swarm.get("/services", filters(label=self._label))}
+        services_by_name = {
+            one["Spec"]["Name"]: one for one in await self._swarm.get("/services", filters(label=self._label))
+        }
 
-        current, states = {task["ID"] for task in up_to_date}, []
+        up_to_date_ids, states = {task["ID"] for task in up_to_date}, []
         # Skip the unfinished tasks on lost nodes: Docker reports them as running until the node returns.
         tasks = [
-            task for task in tasks if has_ended(task) or not task.get("NodeID") or nodes.get(task["NodeID"]) == "ready"
+            task
+            for task in tasks
+            if has_ended(task) or not task.get("NodeID") or node_states.get(task["NodeID"]) == "ready"
         ]
         tasks.sort(key=lambda task: task["CreatedAt"])
         for health in services:
-            if (service := found.get(health.name)) is None:
+            if (service := services_by_name.get(health.name)) is None:
                 states.append(SlotProgress(health.name, SlotMark.FAILED, "the service was removed"))
                 continue
-            if "unknown" in nodes.values():  # a new leader has not heard from every node yet
+            if "unknown" in node_states.values():  # a new leader has not heard from every node yet
                 health.restart_timers()
-            of_service = (one for one in tasks if one["ServiceID"] == service["ID"])
-            own = [TaskReport.read(one, service, one["ID"] in current, paused) for one in of_service]
-            states.append(health.observe(service, own, trio.current_time(), _last_healthy_at(services)))
+            service_tasks = (task for task in tasks if task["ServiceID"] == service["ID"])
+            reports = [TaskReport.read(task, service, task["ID"] in up_to_date_ids, paused) for task in service_tasks]
+            states.append(health.observe(service, reports, trio.current_time(), _last_healthy_at(services)))
         return states
 
 
 def _last_healthy_at(services: Sequence[ServiceHealth]) -> float:
-    return max((one.healthy_at for one in services if one.healthy_at is not None), default=-math.inf)
+    return max((service.healthy_at for service in services if service.healthy_at is not None), default=-math.inf)
