@@ -58,17 +58,15 @@ async def run_attach(context: Context, arguments: Arguments) -> None:
         context.out.show(Note(f"{name} does not accept input; set `tty: true` on the service (in TOML `tty = true`)"))
     if context.place.is_terminal:
         detach_hint = describe_keys(keys) if keys is not None and accepts_input else "Ctrl-C"
-        await _show_last_lines(
-            context, task, with_prompt=bool(surroundings.container)
-        )  # a launcher repeats the prompt itself
+        # A launcher repeats the prompt itself.
+        await _show_last_lines(context, task, with_prompt=bool(surroundings.container))
         context.out.show(Note(f"attached to {task.name_on(node)}; {detach_hint} detaches and leaves it running"))
     try:
         if surroundings.container:
             from swarmtui.commands.machine.container_commands import attach_container
 
-            code = await attach_container(
-                surroundings, is_terminal=spec.tty, detach_keys=keys if accepts_input else None
-            )
+            detach_keys = keys if accepts_input else None
+            code = await attach_container(surroundings, is_terminal=spec.tty, detach_keys=detach_keys)
         else:
             code = await context.machine.attach(surroundings.socket, is_terminal=surroundings.is_terminal, keys=keys)
     except BrokenPipeError:

@@ -26,7 +26,10 @@ STREAM = "-"
 
 
 def split_path(text: str) -> tuple[str, str]:
-    """Split `SERVICE:PATH`. As in Docker, a local path with a colon must start with `/` or `.`."""
+    """Split `SERVICE:PATH` into the service and the path. The service of a local path is "".
+
+    As in Docker, a local path with a colon must start with `/` or `.`.
+    """
     service, colon, path = text.partition(":")
     return (service, path) if colon and not text.startswith(("/", ".")) else ("", text)
 
@@ -43,7 +46,8 @@ async def copy_files(context: Context, arguments: Arguments, directory: Path) ->
         raise WrongUsage("expected one local path and one SERVICE:PATH")
     word = replica_name(source or destination, arguments)
     replicas = await running_tasks(context, [word]) or await _stopped_tasks(context, word)
-    replicas = replicas if destination else replicas[:1]
+    if not destination:
+        replicas = replicas[:1]
     if source_path == STREAM and len(replicas) > 1:
         raise WrongUsage("standard input can be copied to only one replica; select it with --index")
     copied: set[trio.Path] = set()  # a second copy of a directory to the same path would end up inside the first
@@ -63,7 +67,8 @@ def _one_per_working_directory(replicas: list[Task]) -> list[Task]:
     first_tasks: dict[str, Task] = {}
     for task in replicas:
         directory = task.spec.container_spec.dir
-        first_tasks.setdefault(task.id if task.spec.is_container or "{{" in directory else directory, task)
+        has_own_directory = task.spec.is_container or "{{" in directory
+        first_tasks.setdefault(task.id if has_own_directory else directory, task)
     return list(first_tasks.values())
 
 
@@ -76,13 +81,15 @@ async def _stopped_tasks(context: Context, word: str) -> list[Task]:
     )
     if not ended:
         raise CommandFailed(f"{word} has no running or stopped task; start it with: swarmtui up")
-    return sorted({task.name: task for task in ended}.values(), key=lambda task: task.slot)
+    latest_by_name = {task.name: task for task in ended}
+    return sorted(latest_by_name.values(), key=lambda task: task.slot)
 
 
 @asynccontextmanager
 async def _task_surroundings(context: Context, directory: Path, task: Task) -> AsyncIterator[TaskSurroundings]:
     if has_process(task):
-        yield (await locate_task(context, task.id, attach=False))[2]
+        _, _, surroundings = await locate_task(context, task.id, attach=False)
+        yield surroundings
     elif task.spec.is_container:
         from swarmtui.commands.machine.stopped_containers import stopped_container  # loads an HTTP client
 
@@ -98,9 +105,14 @@ async def _task_surroundings(context: Context, directory: Path, task: Task) -> A
 def _copy_command(
     context: Context, arguments: Arguments, surroundings: TaskSurroundings, operands: list[tuple[str, str]]
 ) -> list[str]:
-    archive, follow = arguments.get_flag("archive"), arguments.get_flag("follow_link")
+    archive = arguments.get_flag("archive")
+    follow = arguments.get_flag("follow_link")
     if surroundings.container:
-        flags = [*(["--archive"] if archive else []), *(["--follow-link"] if follow else [])]
+        flags = []
+        if archive:
+            flags.append("--archive")
+        if follow:
+            flags.append("--follow-link")
         paths = [f"{surroundings.container}:{path}" if service else path for service, path in operands]
         return [*docker_argv_for_engine(surroundings.engine, context.place.environment), "cp", *flags, "--", *paths]
     paths = [os.path.join(os.fsdecode(surroundings.directory), path) if service else path for service, path in operands]

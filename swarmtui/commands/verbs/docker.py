@@ -29,7 +29,10 @@ async def run_docker(context: Context, arguments: Arguments) -> None:
         # The docker command would delete the containers, and then fail at the networks.
         raise CommandFailed("system prune is not supported by swarmtui, and nothing was deleted; use plain docker")
     context.cluster.check_runs()
-    await (_run_docker_cli(context, words) if words else _serve(context))
+    if words:
+        await _run_docker_cli(context, words)
+    else:
+        await _serve(context)
 
 
 async def _run_docker_cli(context: Context, words: tuple[str, ...]) -> None:

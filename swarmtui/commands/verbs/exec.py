@@ -40,7 +40,8 @@ async def run_exec(context: Context, arguments: Arguments) -> None:
         return
     check_process_options(arguments, task.service_name)
     environment = dict(os.fsdecode(variable).split("=", 1) for variable in surroundings.environment)
-    environment |= {name: value for name in ("TERM",) if (value := context.place.environment.get(name))}
+    if term := context.place.environment.get("TERM"):
+        environment["TERM"] = term
     environment |= env_overrides(arguments, context)
     directory = os.path.join(os.fsdecode(surroundings.directory), arguments.get_text("workdir"))
     if user := arguments.get_text("user") or task.spec.container_spec.user:

@@ -25,7 +25,9 @@ FILL_KEY = "count"
 
 
 async def run_offer(context: Context, arguments: Arguments) -> None:
-    node, key, value = arguments.get_text("node"), arguments.value(KEY), arguments.get_text("value").encode()
+    node = arguments.get_text("node")
+    key = arguments.value(KEY)
+    value = arguments.get_text("value").encode()
 
     async def write() -> str:
         call = Propose.of(Transaction((Put(key, value),)), timeout_s=PROPOSAL_TIMEOUT_MAX_S)
@@ -41,7 +43,8 @@ async def run_offer(context: Context, arguments: Arguments) -> None:
 
 
 async def run_ask(context: Context, arguments: Arguments) -> None:
-    node, key = arguments.get_text("node"), arguments.value(KEY)
+    node = arguments.get_text("node")
+    key = arguments.value(KEY)
 
     async def read() -> str:
         with context.request_log.track(read_request_label(arguments), key, node=node) as request:
@@ -61,7 +64,8 @@ async def _send_request(context: Context, node: str, request: Callable[[], Await
     report = await context.cluster.ask(node, GetStatus())
     if not report.raft_role:
         raise CommandFailed(f"{node} is a worker; name a manager")
-    text, finished = f"sent to {node}; {failure_text} yet", trio.Event()
+    text = f"sent to {node}; {failure_text} yet"
+    finished = trio.Event()
     if report.raft_role != "leader" and not report.leader_id:
         text += f": {node} is not the leader and knows of none, so it can only wait for one"
 

@@ -66,9 +66,7 @@ async def _choose_explainer(context: Context, words: Sequence[str], facts: Facts
             return partial(explain_event, _find_event(words[1:], facts))
         case (word,) if word.isdecimal():
             return await _entry_explainer(context, _parse_number(word, "entry"), facts)
-        case (word,) if word not in ("term", "entry", "event") or any(
-            service.name == word for service in view.services
-        ):
+        case (word,) if word not in ("term", "entry", "event") or _is_service_name(word, view):
             match resolve(word, view):
                 case NodeTarget(name=name):
                     return partial(explain_node, name)
@@ -79,6 +77,10 @@ async def _choose_explainer(context: Context, words: Sequence[str], facts: Facts
     raise WrongUsage("expected one subject, for example: explain web, web.2, n3, 41, term 7, event n4 refused")
 
 
+def _is_service_name(word: str, view: TargetView) -> bool:
+    return any(service.name == word for service in view.services)
+
+
 def _parse_number(word: str, label: str) -> int:
     if not word.isdecimal() or len(word) > DIGITS_MAX or not int(word):
         raise WrongUsage(f"invalid {label} {word!r}: expected a whole number of at least 1; see swarmtui raft log")
@@ -86,6 +88,7 @@ def _parse_number(word: str, label: str) -> int:
 
 
 def _find_event(words: Sequence[str], facts: Facts) -> Event:
+    """Return the latest event whose line contains all the words. Raises CommandFailed."""
     for event in reversed(facts.events):
         line = event_line(event, facts.now).lower()
         if all(word.lower() in line for word in words):
@@ -128,7 +131,12 @@ async def _gather_facts(context: Context) -> tuple[Facts, TargetView]:
         )
         for report in reports
     }
-    newest_report = max((report for report in reports if report.voters), key=lambda report: report.commit, default=None)
+    reports_with_voters = [report for report in reports if report.voters]
+    newest_report = max(reports_with_voters, key=lambda report: report.commit, default=None)
+    if newest_report:
+        voters = [name for _, name in newest_report.voters]
+    else:
+        voters = [node.name for node in cluster.manifest.managers]
     facts = Facts(
         now=context.wall(),
         records=(*tables.clusters, *tables.nodes, *tables.services, *tables.tasks),
@@ -136,9 +144,7 @@ async def _gather_facts(context: Context) -> tuple[Facts, TargetView]:
         pace=newest_report.pace if newest_report else 1.0,
         standings=standings,
         halted={node.name for node in status.nodes if node.state in ("down", "stopped", "paused")},
-        voters=[name for _, name in newest_report.voters]
-        if newest_report
-        else [node.name for node in cluster.manifest.managers],
+        voters=voters,
         leader=status.leader if status.leader and status.leader in standings else "",
     )
     return facts, view

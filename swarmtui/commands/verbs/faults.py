@@ -159,7 +159,8 @@ async def _set_link(context: Context, arguments: Arguments, link_settings: Mappi
         refuse="refuse" in link_settings,
         for_s=arguments.get(FOR),
     )
-    context.out.show(Line(f"{source} {'->' if one_way else '<->'} {target}", "Text"))
+    arrow = "->" if one_way else "<->"
+    context.out.show(Line(f"{source} {arrow} {target}", "Text"))
     await _report_affected_traffic(context, text)
 
 
@@ -167,7 +168,9 @@ async def _report_affected_traffic(context: Context, fault_text: str) -> None:
     """Report how many connections the fault named `fault_text` blocks, and which traffic it does not affect."""
     try:
         report = await context.cluster.host.report(REPORT_TIMEOUT_S)
-        faults = [fault for fault in report.faults if fault.text == fault_text] or await context.cluster.host.faults()
+        faults = [fault for fault in report.faults if fault.text == fault_text]
+        if not faults:
+            faults = await context.cluster.host.faults()
     except ClientError as error:
         context.out.show(Note(f"warning: cannot tell what this fault misses: {error}"))
         return
@@ -178,8 +181,11 @@ async def _report_affected_traffic(context: Context, fault_text: str) -> None:
         _report_ended_fault(context, fault)
         return
     if fault.traffic is None:
-        older = f"the cluster runs an older swarmtui ({report.version}), whose faults do not affect tasks"
-        context.out.show(Note(f"warning: {older}; upgrade it with: swarmtui up"))
+        warning = (
+            f"warning: the cluster runs an older swarmtui ({report.version}), whose faults do not affect tasks; "
+            "upgrade it with: swarmtui up"
+        )
+        context.out.show(Note(warning))
     if fault.held:
         context.out.show(Note(f"{_connections(fault.held)} held"))
     for warning in fault.warnings:
@@ -187,7 +193,7 @@ async def _report_affected_traffic(context: Context, fault_text: str) -> None:
 
 
 async def _report_ended_faults(context: Context, before: HostReport) -> None:
-    """Report what the network faults of `before` that have now ended affected and missed."""
+    """For each network fault in `before` that has since ended, report which traffic it affected and which it missed."""
     if ids := tuple(fault.id for fault in before.faults if fault.traffic):
         with suppress(ClientError):  # an older cluster does not remember them
             answer = await context.cluster.host.ask(GetFaults(ids), REPORT_TIMEOUT_S)
@@ -207,11 +213,14 @@ def _report_ended_fault(context: Context, fault: FaultReport) -> None:
 
 
 def _connections(count: int) -> str:
-    return f"{count} connection{'' if count == 1 else 's'}"
+    return "1 connection" if count == 1 else f"{count} connections"
 
 
 def parse_link_setting(text: str) -> tuple[str, float]:
-    """Parse `delay=200ms`, `jitter=50ms` or `loss=10%` into milliseconds or a fraction from 0 to 1, or a failure."""
+    """Parse a link setting into its name and value.
+
+    `delay=200ms` and `jitter=50ms` give milliseconds, `loss=10%` a fraction from 0 to 1, and `reset` and `refuse` 1.
+    """
     if text in LINK_FAILURES:
         return text, 1.0
     key, equals, value = text.partition("=")
@@ -268,16 +277,17 @@ async def run_undo(context: Context, arguments: Arguments) -> None:
 async def _report_healing(context: Context, before: HostReport, answer: Done, default: str) -> None:
     """Report the faults that ended. Raises CommandFailed if a node did not come back."""
     start_errors = answer.text.removeprefix(answer.summary).lstrip("; ")  # the nodes that the host could not start
-    exited = [why for why in await _wait_for_started_nodes(context, before) if why not in start_errors]
+    exit_errors = await _wait_for_started_nodes(context, before)
+    exit_errors = [error for error in exit_errors if error not in start_errors]
     context.out.show(Line(answer.summary or default, "Text"))
     await _report_ended_faults(context, before)
     await _report_remaining_tasks(context)
-    if failures := "; ".join(filter(None, [start_errors, *exited])):
+    if failures := "; ".join(filter(None, [start_errors, *exit_errors])):
         raise CommandFailed(await recovery_advice(context.cluster) or failures)
 
 
 async def _wait_for_started_nodes(context: Context, before: HostReport) -> list[str]:
-    """Wait for the nodes that have got a process since `before`, and return the errors of those that exit."""
+    """Wait for the nodes that have been started since `before`, and return the errors of those that exit."""
 
     async def start_error(name: str) -> str:
         try:
@@ -290,8 +300,9 @@ async def _wait_for_started_nodes(context: Context, before: HostReport) -> list[
     if not nodes_off:
         return []
     nodes = (await context.cluster.host.report(REPORT_TIMEOUT_S)).nodes
-    started_names = [node.name for node in nodes if node != nodes_off.get(node.name, node)]
-    return list(filter(None, await gather(*(partial(start_error, name) for name in started_names))))
+    started_names = [node.name for node in nodes if node.name in nodes_off and node != nodes_off[node.name]]
+    errors = await gather(*(partial(start_error, name) for name in started_names))
+    return [error for error in errors if error]
 
 
 async def _report_remaining_tasks(context: Context) -> None:

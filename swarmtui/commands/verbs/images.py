@@ -65,7 +65,9 @@ async def run_build(context: Context, arguments: Arguments) -> None:
 
 async def run_pull(context: Context, arguments: Arguments) -> None:
     file, _ = read_project(context, _service_selection(arguments))
-    policy, quiet, built = arguments.get_text("policy"), arguments.value(QUIET), built_images(file)
+    policy = arguments.get_text("policy")
+    quiet = arguments.value(QUIET)
+    built = built_images(file)
     if not arguments.get_flag("ignore_buildable"):
         await pull_images(
             context, file, built - local_images(file) - never_pulled_images(file), policy, quiet=quiet, may_fail=True
@@ -90,8 +92,10 @@ async def run_images(context: Context, arguments: Arguments) -> None:
     rows = []
     for name, spec in file.services.items():
         image = tagged_image(spec)
+        if not image:
+            continue
         words = ("image", "inspect", "--format", "{{.Id}} {{.Size}}", image)
-        if image and (id_and_size := await docker_output(context.place.environment, *words)):
+        if id_and_size := await docker_output(context.place.environment, *words):
             id, size = id_and_size.removeprefix("sha256:").split()
             values = {"Service": name, "Image": image, "ID": id, "Size": int(size)}
             rows.append(Row(values, {"ID": id[:12], "Size": human_bytes(int(size), 1000)}))

@@ -43,8 +43,9 @@ def check_key(text: str) -> str:
 
 def parse_version(text: str) -> int:
     if not text.isdecimal() or len(text) > VERSION_DIGITS_MAX:
-        expected = "the version shown by kv get, or 0 if the key must not exist"
-        raise ValueError(f"invalid version {text!r}: expected {expected}")
+        raise ValueError(
+            f"invalid version {text!r}: expected the version shown by kv get, or 0 if the key must not exist"
+        )
     return int(text)
 
 
@@ -101,13 +102,15 @@ async def run_get(context: Context, arguments: Arguments) -> None:
 
 
 async def run_put(context: Context, arguments: Arguments) -> None:
-    key, value = arguments.value(KEY), _read_value(context, arguments)
+    key = arguments.value(KEY)
+    value = _read_value(context, arguments)
     with context.request_log.track("put", key, value):
         _show_version(context, key, await context.cluster.kv.put(key, value))
 
 
 async def run_cas(context: Context, arguments: Arguments) -> None:
-    key, value = arguments.value(KEY), _read_value(context, arguments)
+    key = arguments.value(KEY)
+    value = _read_value(context, arguments)
     with context.request_log.track("cas", key, value):
         _show_version(context, key, await context.cluster.kv.cas(key, arguments.value(VERSION), value))
 
@@ -138,7 +141,9 @@ async def run_ls(context: Context, arguments: Arguments) -> None:
 
 def _key_row(record: KeyValue, now: float) -> Row:
     text = decode_or_none(record.value)
-    preview = f"({len(record.value)} bytes)" if text is None or _UNREADABLE.search(text) else text.replace("\n", "\\n")
+    preview = f"({len(record.value)} bytes)"
+    if text is not None and not _UNREADABLE.search(text):
+        preview = text.replace("\n", "\\n")
     cells = {
         "value": preview if len(preview) <= VALUE_SHOWN else preview[: VALUE_SHOWN - 1] + "…",
         "size": str(len(record.value)),

@@ -3,12 +3,16 @@
 from __future__ import annotations
 
 import textwrap
+from typing import TYPE_CHECKING
 
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Needs, flag, positional
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.follow_ups import OpenLesson
 from swarmtui.commands.framework.output import Column, Document, Listing, Note, Row
 from swarmtui.commands.options.share import SHARE_OPTIONS
+
+if TYPE_CHECKING:
+    from swarmtui.lessons.lesson import Lesson
 
 COLUMNS = (Column("NO", "Number"), Column("NAME", "Name"), Column("TITLE", "Title"), Column("STEPS", "Steps"))
 SCRIPT_WIDTH = 78
@@ -31,28 +35,37 @@ async def run_show(context: Context, arguments: Arguments) -> None:
     from swarmtui.commands.teaching.catalogue import find_lesson, lesson_text
 
     if arguments.get_flag("toml"):
-        text = lesson_text(arguments.value(LESSON), context.place.start)[2].rstrip()
+        _, _, toml = lesson_text(arguments.value(LESSON), context.place.start)
+        text = toml.rstrip()
     else:
-        lesson = find_lesson(arguments.value(LESSON), context.place.start)
-        prediction = lesson.prediction
-        parts = [
-            {"Lesson": lesson.title, "goal": lesson.goal, "notes": lesson.notes},
-            {"Predict": prediction.question, "answer": f"{prediction.answers[0]}. {prediction.because}"},
-            *(
-                {
-                    f"Step {number}": step.text,
-                    "keeps": ", ".join(f"{{{variable}}} as {{{name}}}" for name, variable in step.remember),
-                    "runs": "; ".join(step.run),
-                    "answer": step.read and f"{{{step.read}}}",
-                    "then": step.then,
-                    "notes": step.notes,
-                }
-                for number, step in enumerate(lesson.steps, 1)
-            ),
-            {"{...}": "is filled in from the cluster while the lesson runs."},
-        ]
-        text = "\n\n".join("\n".join(_labelled_paragraph(*pair) for pair in part.items() if pair[1]) for part in parts)
+        text = _format_lesson(find_lesson(arguments.value(LESSON), context.place.start))
     context.out.show(Document({"Text": text}, text))
+
+
+def _format_lesson(lesson: Lesson) -> str:
+    """Format a lesson as sections of labelled paragraphs, leaving out the empty paragraphs."""
+    prediction = lesson.prediction
+    sections = [
+        {"Lesson": lesson.title, "goal": lesson.goal, "notes": lesson.notes},
+        {"Predict": prediction.question, "answer": f"{prediction.answers[0]}. {prediction.because}"},
+    ]
+    for number, step in enumerate(lesson.steps, 1):
+        sections.append(
+            {
+                f"Step {number}": step.text,
+                "keeps": ", ".join(f"{{{variable}}} as {{{name}}}" for name, variable in step.remember),
+                "runs": "; ".join(step.run),
+                "answer": step.read and f"{{{step.read}}}",
+                "then": step.then,
+                "notes": step.notes,
+            }
+        )
+    sections.append({"{...}": "is filled in from the cluster while the lesson runs."})
+    return "\n\n".join(map(_format_section, sections))
+
+
+def _format_section(paragraphs: dict[str, str]) -> str:
+    return "\n".join(_labelled_paragraph(label, text) for label, text in paragraphs.items() if text)
 
 
 def _labelled_paragraph(label: str, text: str) -> str:

@@ -32,12 +32,18 @@ async def run_ls(context: Context, arguments: Arguments) -> None:
     ]
     context.out.show(Listing(CLUSTER_COLUMNS, rows, quiet="ID"))
     if names := _abandoned_names(context):
-        gone = f"projects whose directory was deleted or moved have left output or volumes: {', '.join(names)}"
-        context.out.show(Note(f"{gone}; to delete the output and list the volumes: swarmtui -p NAME down --volumes"))
+        note = (
+            f"projects whose directory was deleted or moved have left output or volumes: {', '.join(names)}; "
+            "to delete the output and list the volumes: swarmtui -p NAME down --volumes"
+        )
+        context.out.show(Note(note))
 
 
 def _abandoned_names(context: Context) -> list[str]:
-    """Leave out the names that another cluster has by now, because -p would select that one, and delete its data."""
+    """Return the names of the clusters whose project directory was deleted or moved.
+
+    A name that another cluster now uses is left out, because -p would select that cluster and delete its data.
+    """
     other_manifests = [context.machine.manifest(cluster.directory) for cluster in context.machine.clusters()]
     abandoned = [record.manifest for record in abandoned_clusters()]
     other_manifests += [record.manifest for record in former_clusters(context.place.start)]

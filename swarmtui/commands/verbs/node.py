@@ -63,7 +63,8 @@ async def run_inspect(context: Context, arguments: Arguments) -> None:
     nodes, missing = look_up_all(
         arguments.repeated(NODES), lambda word: find_node(_resolve_node_id(word, tables, view), tables.nodes)
     )
-    objects, pretty_texts = [], []
+    objects = []
+    pretty_texts = []
     for node in nodes:
         reachability = manager_status(node, status)
         objects.append({**to_api_json(node), **manager_fields(node, reachability), **(STALE if tables.stale else {})})
@@ -98,7 +99,9 @@ async def run_update(context: Context, arguments: Arguments) -> None:
         change = context.cluster.nodes.promote if role is NodeRole.MANAGER else context.cluster.nodes.demote
         await change(node.id, say=progress_printer(context))
         node = await context.cluster.nodes.inspect(node.id)
-    losses = await drain_warnings(context, node.id) if arguments.get(AVAILABILITY) is Availability.DRAIN else []
+    losses = []
+    if arguments.get(AVAILABILITY) is Availability.DRAIN:
+        losses = await drain_warnings(context, node.id)
     await change_node(context, node, lambda spec: _updated_spec(spec, arguments))
     context.out.show(Line(word))
     for loss in losses:
@@ -108,7 +111,11 @@ async def run_update(context: Context, arguments: Arguments) -> None:
 async def _change_address(context: Context, word: str, address: str) -> None:
     """Change a node's address. This needs no quorum, so it also works when the managers' ports are taken."""
     entry = context.cluster.manifest.node(word)
-    name = entry.name if entry is not None else find_node(word, (await fetch(context, "node")).nodes).name
+    if entry is not None:
+        name = entry.name
+    else:
+        tables = await fetch(context, "node")
+        name = find_node(word, tables.nodes).name
     new_address = await context.cluster.nodes.move(name, address)
     context.out.show(Note(f"{name} will listen on {new_address} once it is started: swarmtui start {name}"))
 
@@ -141,7 +148,9 @@ def node_update_effect(view: TargetView, arguments: Arguments) -> PredictedEffec
 
 
 async def run_drain(context: Context, arguments: Arguments) -> None:
-    before = await fetch(context, *TABLES) if arguments.get(DRAIN_ORDER) is UpdateOrder.START_FIRST else None
+    before = None
+    if arguments.get(DRAIN_ORDER) is UpdateOrder.START_FIRST:
+        before = await fetch(context, *TABLES)
     node_ids = await _set_availability(context, arguments, Availability.DRAIN)
     if before is not None:
         await wait_for_drain(context, arguments, before, node_ids)
@@ -152,6 +161,7 @@ async def run_activate(context: Context, arguments: Arguments) -> None:
 
 
 async def _set_availability(context: Context, arguments: Arguments, availability: Availability) -> list[str]:
+    """Set the availability of the nodes that the arguments name, and return their IDs."""
     view = await fetch_view(context, "node")
     order = arguments.if_declared(DRAIN_ORDER) or UpdateOrder.STOP_FIRST
     stops_tasks = availability is Availability.DRAIN and order is UpdateOrder.STOP_FIRST
@@ -159,7 +169,9 @@ async def _set_availability(context: Context, arguments: Arguments, availability
 
     async def change(word: str) -> None:
         node = find_node(resolve_node(word, view).id, view.nodes)
-        losses = await drain_warnings(context, node.id) if stops_tasks else []
+        losses = []
+        if stops_tasks:
+            losses = await drain_warnings(context, node.id)
         await change_node(context, node, lambda spec: with_availability(spec, availability, order))
         node_ids.append(node.id)
         context.out.show(Line(node.name))

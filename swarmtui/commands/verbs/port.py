@@ -16,11 +16,13 @@ PORT = positional("port", "The port that the service listens on", reader=parse_c
 
 async def run_port(context: Context, arguments: Arguments) -> None:
     service = find_service(arguments.get_text("service"), (await fetch(context, "service")).services)
-    number, protocol = arguments.value(PORT), arguments.get_text("protocol")
+    number = arguments.value(PORT)
+    protocol = arguments.get_text("protocol")
     if address := published_address(service.spec, number, protocol):
         context.out.show(Line(address, "Address"))
         return
-    hint = f"its ports: {ports}" if (ports := format_local_ports(service.spec)) else "it has no ports"
+    ports = format_local_ports(service.spec)
+    hint = f"its ports: {ports}" if ports else "it has no ports"
     raise CommandFailed(f"{service.name} does not publish port {number}/{protocol}; {hint}")
 
 

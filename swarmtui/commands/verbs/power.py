@@ -81,15 +81,22 @@ async def _apply_action(context: Context, arguments: Arguments, action: PowerAct
     words = arguments.get_texts("targets")
     node_ids = {node.name: node.id for node in context.cluster.manifest.nodes}
     are_all_nodes = words and all(word in node_ids for word in words)
-    view = await _try_fetch_view(context) if are_all_nodes else await _fetch_full_view(context)
+    if are_all_nodes:
+        view = await _try_fetch_view(context)
+    else:
+        view = await _fetch_full_view(context)
     restarts = Restarts(context)
-    skipped = services_to_skip(context, view) if not words and view is not None and action in _START_ACTIONS else ()
+    skipped: Collection[str] = ()
+    if not words and view is not None and action in _START_ACTIONS:
+        skipped = services_to_skip(context, view)
 
+    # The faults of one command share an ID, so that `undo` ends them together.
     order_id = secrets.token_hex(4) if len(words) > 1 else ""
 
     async def apply_to_target(word: str) -> None:
         target = NodeTarget(node_ids[word], word) if view is None else resolve(word, view)
-        if (timeout_s := arguments.if_declared(TIMEOUT)) is not None and not isinstance(target, ServiceTarget):
+        timeout_s = arguments.if_declared(TIMEOUT)
+        if timeout_s is not None and not isinstance(target, ServiceTarget):
             raise WrongUsage(f"--timeout applies only to services; {target.name} is a {target.kind}")
         if isinstance(target, NodeTarget) and action in _START_ACTIONS:
             await _start_node(context, target.name, action)
@@ -156,9 +163,11 @@ async def _apply_to_service_or_task(
         step = plan_power(view, target, action, context.wall(), skipped)
         if isinstance(step, Start) and step.first:  # this command may have started them already
             step = plan_power(await _fetch_full_view(context), target, action, context.wall(), skipped)
-        for dependency in step.first if isinstance(step, Start) else ():
-            context.out.show(Note(f"starting {dependency.name}, which {target.name} depends on"))
-        spec = await spec_for_restart(context, step.service) if isinstance(step, Start) else None
+        spec = None
+        if isinstance(step, Start):
+            for dependency in step.first:
+                context.out.show(Note(f"starting {dependency.name}, which {target.name} depends on"))
+            spec = await spec_for_restart(context, step.service)
         written = await carry_out(context.cluster, view, with_time_limit(step, view, for_s), spec)
     match step:
         case Stop(service):
@@ -223,25 +232,32 @@ async def run_docker_restart(context: Context, arguments: Arguments) -> None:
 def _power_command(action: PowerAction, summary: str, risk: Risk, undo: str, *, takes_for: bool = False) -> Command:
     effects = {"pause": pause_effect, "restart": restart_effect, "stop": stop_effect, "start": None, "resume": None}
     effect = effects.get(action, power_off_effect)
+    detail = (
+        "TARGET is a node, a task (web.2), a service, an ID prefix, or one of leader, follower and worker. "
+        "If a node and a service have the same name, use node/NAME or service/NAME."
+    )
+    if action in ("stop", *_START_ACTIONS):
+        detail += " Default: all services."
+    parameters: list[Parameter] = []
+    if takes_for:
+        parameters.append(FOR)
+    if effect:
+        parameters.append(YES)
+    parameters += _PARAMETERS_WITH_OPTIONAL_TARGETS.get(action, (TARGETS,))
+    examples: tuple[str, ...] = ()
+    if action in ("kill", "pause"):
+        examples = (f"{action} leader", f"{action} n3 web.2", f"{action} db --for 10s")
     return Command(
         name=(action,),
         summary=summary,
-        detail="TARGET is a node, a task (web.2), a service, an ID prefix, or one of leader, follower and worker. "
-        "If a node and a service have the same name, use node/NAME or service/NAME."
-        + (" Default: all services." if action in ("stop", *_START_ACTIONS) else ""),
-        parameters=(
-            *((FOR,) if takes_for else ()),
-            *((YES,) if effect else ()),
-            *_PARAMETERS_WITH_OPTIONAL_TARGETS.get(action, (TARGETS,)),
-        ),
+        detail=detail,
+        parameters=tuple(parameters),
         run=run_kill if action == "kill" else _make_handler(action),
         on_docker=run_docker_restart if action == "restart" else None,
         risk=risk,
         undo=undo,
         effect=effect,
-        examples=(f"{action} leader", f"{action} n3 web.2", f"{action} db --for 10s")
-        if action in ("kill", "pause")
-        else (),
+        examples=examples,
     )
 
 

@@ -36,7 +36,10 @@ async def run_ps(context: Context, arguments: Arguments) -> None:
     if words := arguments.get_texts("target"):
         tables, status = await gather(fetch_tables, context.state.status)
         view = TargetView(status, tables.nodes, tables.services, tables.tasks)
-        tasks = list({task.id: task for word in words for task in tasks_of(view, resolve(word, view))}.values())
+        tasks_by_id = {}
+        for word in words:
+            tasks_by_id.update({task.id: task for task in tasks_of(view, resolve(word, view))})
+        tasks = list(tasks_by_id.values())
     else:
         tables = await fetch_tables()
         tasks = list(tables.tasks)

@@ -123,8 +123,8 @@ async def run_log(context: Context, arguments: Arguments) -> None:
     view = await fetch_view(context)
     node = _node_or_leader(arguments.get_text("node"), view)
     count = arguments.value(TAIL)
-    bounds: LogLines = await context.cluster.ask(node, LogRange(1, 0))
-    first = max(bounds.first, bounds.last - count + 1) if not arguments.get_flag("all") else bounds.first
+    bounds: LogLines = await context.cluster.ask(node, LogRange(1, 0))  # an empty range, to learn the first and last
+    first = bounds.first if arguments.get_flag("all") else max(bounds.first, bounds.last - count + 1)
     lines: list[LogLine] = []
     while first <= bounds.last:
         answer: LogLines = await context.cluster.ask(node, LogRange(first, min(bounds.last, first + LOG_RANGE_MAX - 1)))
@@ -171,11 +171,15 @@ async def run_transfer(context: Context, arguments: Arguments) -> None:
     answer = await context.cluster.ask(view.status.leader, call)
     if answer.refused:
         raise CommandFailed(answer.refused)
-    new_leader = target.name if target is not None else await _wait_for_new_leader(context, view.status.leader)
+    if target is not None:
+        new_leader = target.name
+    else:
+        new_leader = await _wait_for_new_leader(context, view.status.leader)
     context.out.show(Line(answer.text or new_leader or "transferred", "Text"))
 
 
 async def _wait_for_new_leader(context: Context, old_leader: str) -> str:
+    """Return the name of the new leader, or "" if none is reported in time."""
     with trio.move_on_after(NEW_LEADER_TIMEOUT_S):
         while True:
             leader = (await context.cluster.status()).leader
@@ -205,11 +209,12 @@ def _has_container_volume(spec: TaskSpec) -> bool:
 
 async def run_snapshot_save(context: Context, arguments: Arguments) -> None:
     """Save a backup. This needs a quorum, except with --stale, which reads the most up-to-date manager."""
-    node = (
-        resolve_node(arguments.get_text("node"), await fetch_view(context)).name if arguments.get_text("node") else ""
-    )
+    node = ""
+    if word := arguments.get_text("node"):
+        node = resolve_node(word, await fetch_view(context)).name
     path = (context.place.start / arguments.get_text("file")).expanduser()
-    stale, with_secrets = arguments.get_flag("stale"), arguments.get_flag("with_secrets")
+    stale = arguments.get_flag("stale")
+    with_secrets = arguments.get_flag("with_secrets")
     saved = await context.cluster.save_backup(
         path, node=node, replace=arguments.get_flag("force"), stale=stale, with_secrets=with_secrets
     )
@@ -226,11 +231,11 @@ async def run_snapshot_save(context: Context, arguments: Arguments) -> None:
     tables = await fetch(context, "secret", "service")
     if not with_secrets and tables.values:
         context.out.show(Note("secret values cannot be restored from this file; to include them, add --with-secrets"))
-    if any((volumes := context.cluster.directory / VOLUMES_DIRECTORY).glob("*")):
+    volumes = context.cluster.directory / VOLUMES_DIRECTORY
+    if any(volumes.glob("*")):
         context.out.show(Note(f"volumes are not included; copy {volumes} while their services are stopped"))
-    if names := sorted(
-        service.name for service in tables.services if _has_container_volume(service.spec.task_template)
-    ):
+    names = sorted(service.name for service in tables.services if _has_container_volume(service.spec.task_template))
+    if names:
         context.out.show(Note(f"container volumes are not included; back up the data of {', '.join(names)} separately"))
     if stale:
         report = await context.cluster.report(saved.head.saved_by, REPORT_TIMEOUT_S)
@@ -243,8 +248,10 @@ def _stale_backup_warning(manager: str, applied_index: int, last_index: int) -> 
 
     The entries in between are not in the backup, although the lost leader may have acknowledged them.
     """
-    content = f"this is what {manager} had applied, up to index {applied_index}"
-    line = f"stale: saved without a quorum; {content}, and writes acknowledged later are missing"
+    line = (
+        f"stale: saved without a quorum; this is what {manager} had applied, up to index {applied_index}, "
+        "and writes acknowledged later are missing"
+    )
     if last_index <= applied_index:
         return line
     return (

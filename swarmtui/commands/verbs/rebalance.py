@@ -68,7 +68,8 @@ async def run_rebalance(context: Context, arguments: Arguments) -> None:
         return
 
     def is_over(latest: TableSnapshot, _slots: Sequence[SlotProgress]) -> bool:
-        return not latest.stale and not any(stored.id == service.id and stored.moves for stored in latest.services)
+        is_rebalancing = any(stored.id == service.id and stored.moves for stored in latest.services)
+        return not latest.stale and not is_rebalancing
 
     tasks = {task.id: task for task in tables.tasks}
     timeout_s = arguments.value(TIMEOUT) + service.spec.update_config.delay_ns / SECOND_NS
@@ -90,10 +91,11 @@ def _rows_for_moves(service: Service, moves: Sequence[Move], tables: TableSnapsh
     rows = []
     for move in moves:
         task = service_tasks[move.task_id]
-        source, target = names[task.node_id], names[move.node_id]
-        why = f"{source} has {task_counts[source]}, {target} has {task_counts[target]}" + (
-            f"; spread by {spread_labels}" if spread_labels else ""
-        )
+        source = names[task.node_id]
+        target = names[move.node_id]
+        why = f"{source} has {task_counts[source]}, {target} has {task_counts[target]}"
+        if spread_labels:
+            why += f"; spread by {spread_labels}"
         rows.append(Row({"Name": task.name, "ID": task.id, "From": source, "To": target, "Why": why}))
         task_counts.update({source: -1, target: 1})
     return rows
@@ -121,10 +123,10 @@ async def wait_for_drain(
             if node.id in node_ids and node.spec.availability is not Availability.DRAIN and not latest.stale:
                 raise CommandFailed(f"the drain was cancelled: {node.name} is set to {node.spec.availability}")
         live_node_ids = set(node_ids) - down_nodes(latest.nodes)
-        return all(slot.mark is SlotMark.RUNNING for slot in slots) and not any(
-            task.node_id in live_node_ids and TaskState.ASSIGNED <= task.status.state <= TaskState.RUNNING
-            for task in latest.tasks
-        )
+        if not all(slot.mark is SlotMark.RUNNING for slot in slots):
+            return False
+        tasks_on_nodes = (task for task in latest.tasks if task.node_id in live_node_ids)
+        return not any(TaskState.ASSIGNED <= task.status.state <= TaskState.RUNNING for task in tasks_on_nodes)
 
     names = " ".join(before.node_names[node_id] for node_id in node_ids)
     await _follow_moves(context, names, before, moving, is_over, arguments.value(TIMEOUT))
@@ -149,7 +151,11 @@ async def _follow_moves(
         for task in sorted(tables.tasks, key=lambda task: task.spec_version):
             if task.desired_state < TaskState.REMOVE and task.id not in retired_ids:
                 successors.setdefault((task.service_id, task.slot), []).append(task)
-        moves = [(old, tasks) for old in moving if (tasks := successors.get((old.service_id, old.slot)))]
+        moves = []  # each moving task with the tasks of its slot, oldest first
+        for old in moving:
+            slot_tasks = successors.get((old.service_id, old.slot))
+            if slot_tasks:
+                moves.append((old, slot_tasks))
         slots = tuple(_move_progress(old, tasks, tables, context.wall()) for old, tasks in moves)
         moved = sum(slot.mark is SlotMark.RUNNING for slot in slots)
         poller.observe((tasks[-1] for _, tasks in moves if not tasks[-1].failures), moved)
@@ -159,7 +165,8 @@ async def _follow_moves(
         if is_done:
             break
         if gives_up:
-            why = (tables.frozen or "there is no quorum") if tables.stale else _describe_first_blocker(slots)
+            why_stale = tables.frozen or "there is no quorum"
+            why = why_stale if tables.stale else _describe_first_blocker(slots)
             raise FailedWith(
                 f"no progress for {timeout_s:g} s: {why}; the operation continues in the background", EXIT_UNKNOWN
             )
@@ -167,17 +174,23 @@ async def _follow_moves(
 
 
 def _move_progress(old: Task, slot_tasks: Sequence[Task], tables: TableSnapshot, now: float) -> SlotProgress:
-    names, new = tables.node_names, slot_tasks[-1]
+    names = tables.node_names
+    new = slot_tasks[-1]
     source = names.get(old.node_id, "its node")
     if new.spec_version <= old.spec_version:
         return SlotProgress(old.name, SlotMark.WAITING, f"still on {source}")
     old_still_runs = any(task.id == old.id and task.desired_state is TaskState.RUNNING for task in slot_tasks)
-    text = new.status.state.word.lower() + (f" on {names[new.node_id]}" if new.node_id in names else "")
+    text = new.status.state.word.lower()
+    if new.node_id in names:
+        text += f" on {names[new.node_id]}"
     if new.status.state is TaskState.RUNNING and not old_still_runs and not new.status.error:
         return SlotProgress(old.name, SlotMark.RUNNING, text)
     errors = [task.status.error for task in slot_tasks if task.spec_version > old.spec_version and task.status.error]
     why = errors[-1] if errors else why_not_running(new, make_lookup(tables.services, tables.tasks, tables.nodes, now))
-    text += (f": {why}" if why else "") + (f"; the old task still runs on {source}" if old_still_runs else "")
+    if why:
+        text += f": {why}"
+    if old_still_runs:
+        text += f"; the old task still runs on {source}"
     return SlotProgress(old.name, SlotMark.FAILED if errors else SlotMark.MOVING, text, trouble=bool(errors))
 
 

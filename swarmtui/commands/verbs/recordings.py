@@ -20,7 +20,10 @@ from swarmtui.commands.selection.scopes import SCOPES
 from swarmtui.objects.events import Event
 from swarmtui.objects.quantities import parse_duration_s
 
-FRAME_SIZE, FRAME_SIZE_MIN, FRAME_SIZE_MAX = (120, 36), (60, 20), (400, 200)  # columns, rows
+# Frame sizes are in columns and rows.
+FRAME_SIZE = (120, 36)
+FRAME_SIZE_MIN = (60, 20)
+FRAME_SIZE_MAX = (400, 200)
 DURATION = option("--for", "Stop recording after this duration", metavar="DURATION", reader=parse_duration_s)
 
 
@@ -49,7 +52,9 @@ async def run_docker_record(context: Context, arguments: Arguments) -> None:
 
 
 async def run_replay(context: Context, arguments: Arguments) -> None:
-    file, at, save = Path(arguments.get_text("file")), arguments.get_text("at"), arguments.get_text("save")
+    file = Path(arguments.get_text("file"))
+    at = arguments.get_text("at")
+    save = arguments.get_text("save")
     size = arguments.get(SIZE)
     if share_address(arguments) and (save or size or arguments.get_flag("events")):
         raise WrongUsage("--share cannot be used with --events, --save or --size")

@@ -51,7 +51,10 @@ def choose_services(
 def _without_unused_services(
     context: Context, directory: Path, cluster: Manifest, services: Sequence[Service]
 ) -> list[Service]:
-    """Report and drop the project's services that the command's files and profiles lack. Raises CommandFailed."""
+    """Leave out, with a note, the project's services that the command's files and profiles do not define.
+
+    Raises CommandFailed if the project cannot be read.
+    """
     if not any(map(is_from_project, services)):
         return list(services)
     from swarmtui.commands.down.rules import read_rules  # loads the project's parsers
@@ -66,11 +69,10 @@ def _without_unused_services(
     if rules.protected is None:
         advice = "nothing was removed; name the services to remove"
         raise CommandFailed(f"{problem or 'the project cannot be read'}\n{advice}")
-    unused_names = [
-        service.name
-        for service in services
-        if selection.files and is_from_project(service) and service.name not in rules.services
-    ]
+    unused_names = []
+    if selection.files:
+        project_services = filter(is_from_project, services)
+        unused_names = [service.name for service in project_services if service.name not in rules.services]
     if unused_names:
         context.out.show(Note(f"keeping {', '.join(unused_names)}, {reason}"))
     return [service for service in services if service.name not in unused_names]
@@ -78,7 +80,9 @@ def _without_unused_services(
 
 def _confirm_removal(context: Context, arguments: Arguments, services: Iterable[str]) -> None:
     names = ", ".join(services)
-    if not arguments.get_flag("force") and not (context.confirm and context.confirm(f"Remove {names}?")):
+    if arguments.get_flag("force"):
+        return
+    if not (context.confirm and context.confirm(f"Remove {names}?")):
         raise CommandFailed(f"nothing was removed; use --force to remove {names} without confirmation")
 
 

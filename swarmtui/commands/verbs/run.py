@@ -65,7 +65,7 @@ async def run_run(context: Context, arguments: Arguments) -> None:
 
 
 async def _without_file_services(context: Context, project: LoadedProject, name: str) -> LoadedProject:
-    """Let only the stored services count, because they have a temporary cluster's own ports, volumes and networks."""
+    """Drop the file's services: only the stored ones have a temporary cluster's own ports, volumes and networks."""
     if name not in await _running_services(context, project.directory):
         refuse_project_files(project.existing)
     return attrs.evolve(project, file=project.file and attrs.evolve(project.file, services={}))
@@ -74,24 +74,27 @@ async def _without_file_services(context: Context, project: LoadedProject, name:
 async def _run_one_off(context: Context, arguments: Arguments, project: LoadedProject) -> None:
     from swarmtui.commands.interactive.one_off import Project
 
-    name, command = arguments.get_text("service"), arguments.get_texts("command")
+    name = arguments.get_text("service")
+    command = arguments.get_texts("command")
     file_specs = dict(project.file.services) if project.file is not None else {}
     if project.file is not None and name in file_specs and file_specs[name].task_template.is_container:
         from swarmtui.commands.images.provide import provide_images
 
         single_service_file = attrs.evolve(project.file, services={name: file_specs[name]})
         options = UpOptions.from_arguments(arguments)
-        file_specs |= (
-            await provide_images(context, single_service_file, project.env_file.parent, options, Note)
-        ).services
-    deployed = await _running_services(context, project.directory) if project.copied is None else {}
+        file_with_images = await provide_images(context, single_service_file, project.env_file.parent, options, Note)
+        file_specs |= file_with_images.services
+    deployed: dict[str, Service] = {}
+    if project.copied is None:
+        deployed = await _running_services(context, project.directory)
     service = with_overrides(_effective_spec(name, file_specs, deployed), arguments, context.place.start)
     file = str(project.first_path.relative_to(project.base)) if project.first_path is not None else ""
-    manifest = (
-        context.machine.manifest(project.directory) if project.cluster_exists and project.copied is None else None
-    )
+    manifest = None
+    if project.cluster_exists and project.copied is None:
+        manifest = context.machine.manifest(project.directory)
     sources = project.file.sources if project.file is not None else ()
-    files, withheld = read_task_files(context, service, sources), frozenset(secret_variables(sources))
+    files = read_task_files(context, service, sources)
+    withheld = frozenset(secret_variables(sources))
     specs = file_specs | {stored.name: stored.spec for stored in deployed.values()}
     one_off_project = Project(project.base, file, manifest, published_addresses(specs.values()), files, withheld)
     if service.task_template.is_container:
@@ -155,24 +158,25 @@ async def _running_services(context: Context, directory: Path) -> dict[str, Serv
     try:
         async with context.machine.connect(directory) as cluster:
             context.connected_cluster = cluster
-            return {service.name: service for service in (await fetch(context, "service")).services}
+            tables = await fetch(context, "service")
+            return {service.name: service for service in tables.services}
     except ExpectedError:
         return {}
 
 
 def _effective_spec(name: str, file_specs: dict[str, ServiceSpec], deployed: dict[str, Service]) -> ServiceSpec:
     """Return the spec that `up` would apply: the file's spec merged with any manual changes."""
-    file_spec, service = file_specs.get(name), deployed.get(name)
+    file_spec = file_specs.get(name)
+    service = deployed.get(name)
     if file_spec is not None and service is not None:
         from swarmtui.commands.apply.file_specs import merge_with_file
 
         merged, _ = merge_with_file(service, file_spec)
         # After a rollback, the name of a built image stands for the version that was rejected.
-        return (
-            _with_image(merged, built_image(merged))
-            if built_image(merged) not in ("", built_image(file_spec))
-            else merged
-        )
+        image = built_image(merged)
+        if image not in ("", built_image(file_spec)):
+            return _with_image(merged, image)
+        return merged
     spec = service.spec if service is not None else file_spec
     if spec is None:
         raise CommandFailed(f"no such service: {name}; {typo_hint(name, sorted({*file_specs, *deployed}))}")
@@ -182,6 +186,11 @@ def _effective_spec(name: str, file_specs: dict[str, ServiceSpec], deployed: dic
 def _with_image(spec: ServiceSpec, image: str) -> ServiceSpec:
     container = attrs.evolve(spec.task_template.container_spec, image=image)
     return attrs.evolve(spec, task_template=attrs.evolve(spec.task_template, container_spec=container))
+
+
+def _without_short_p(parameter: Parameter) -> Parameter:
+    """Drop the flag -p (project name), because in Compose's `run` it means --publish."""
+    return replace(parameter, flags=tuple(word for word in parameter.flags if word != "-p"))
 
 
 COMMANDS: tuple[Command, ...] = (
@@ -197,11 +206,7 @@ COMMANDS: tuple[Command, ...] = (
             "cluster started for them stops when the command exits."
         ),
         parameters=(
-            # Drop -p (project name), because in Compose's `run` it means --publish.
-            *(
-                replace(parameter, flags=tuple(word for word in parameter.flags if word != "-p"))
-                for parameter in FILE_OPTIONS
-            ),
+            *map(_without_short_p, FILE_OPTIONS),
             VARIABLES,
             *COMMAND_OPTIONS,
             *OVERRIDES,

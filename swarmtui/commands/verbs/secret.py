@@ -55,7 +55,8 @@ FOREIGN = dict.fromkeys(("-d", "--driver", "--template-driver"), "values are sto
 
 @contextmanager
 def _read_value(kind: str, context: Context, arguments: Arguments) -> Iterator[bytes | bytearray]:
-    name, file = arguments.get_text("name"), arguments.value(FILE)
+    name = arguments.get_text("name")
+    file = arguments.value(FILE)
     if file == "-":
         yield _require_non_empty(kind, context.read_input(BYTES_MAX[kind] + 1))
         return
@@ -99,24 +100,24 @@ async def run_ls(kind: str, context: Context, arguments: Arguments) -> None:
         Column("UPDATED", "UpdatedAt"),
         Column("SERVICES", "Services", shrinks=True),
     )
-    rows = [
-        Row({**_listing_row(record, tables.services, context.wall()), **(STALE if tables.stale else {})})
-        for record in records
-    ]
+    stale_fields = STALE if tables.stale else {}
+    rows = [Row({**_listing_row(record, tables.services, context.wall()), **stale_fields}) for record in records]
     context.out.show(Listing(columns, rows))
     for record in records:
         if isinstance(record, Secret) and not record.fingerprint and not arguments.get(QUIET):
-            again = f"set it again with: swarmtui secret update {record.name} FILE"
-            context.out.show(Note(f"{record.name} was restored without its key; {again}"))
+            note = (
+                f"{record.name} was restored without its key; "
+                f"set it again with: swarmtui secret update {record.name} FILE"
+            )
+            context.out.show(Note(note))
 
 
 def _listing_row(record: Secret | Config, services: Sequence[Service], now: float) -> dict[str, str]:
-    users = {
-        service.name if reference.id == record.id else f"{service.name} (earlier value)"
-        for service in services
-        for kind, reference in service_references(service.spec)
-        if (kind, reference.name.lower()) == (record.TABLE, record.name.lower())
-    }
+    users = set()
+    for service in services:
+        for kind, reference in service_references(service.spec):
+            if kind == record.TABLE and reference.name.lower() == record.name.lower():
+                users.add(service.name if reference.id == record.id else f"{service.name} (earlier value)")
     return {
         "ID": record.id,
         "Name": record.name,
@@ -139,9 +140,8 @@ async def run_inspect(kind: str, context: Context, arguments: Arguments) -> None
 
     records, missing = look_up_all(arguments.get_texts("names"), find)
     objects = [{**to_api_json(record), **(STALE if tables.stale else {})} for record in records]
-    context.out.show(
-        Inspection(objects, "\n\n".join(map(pretty_secret_or_config, records)) if arguments.get_flag("pretty") else "")
-    )
+    pretty = "\n\n".join(map(pretty_secret_or_config, records)) if arguments.get_flag("pretty") else ""
+    context.out.show(Inspection(objects, pretty))
     report_missing(context, missing)
 
 
@@ -155,7 +155,12 @@ async def run_rm(kind: str, context: Context, arguments: Arguments) -> None:
 
 def _make_commands(kind: str) -> tuple[Command, ...]:
     names = positional("names", repeated=True, completes=Completes(kind), metavar=kind.upper())
-    example = "db_password password.txt" if kind == SECRET else "site nginx.conf"
+    if kind == SECRET:
+        example = "db_password password.txt"
+        inspect_summary = "Show one or more secrets, without their values"
+    else:
+        example = "site nginx.conf"
+        inspect_summary = "Show one or more configs, with their values"
     return (
         Command(
             name=(kind, "create"),
@@ -180,7 +185,7 @@ def _make_commands(kind: str) -> tuple[Command, ...]:
         ),
         Command(
             name=(kind, "inspect"),
-            summary=f"Show one or more {kind}s, {'without' if kind == SECRET else 'with'} their values",
+            summary=inspect_summary,
             parameters=(flag("--pretty", "Print readable text instead of JSON"), CONSISTENT, names),
             run=partial(run_inspect, kind),
             foreign=INSPECT_FOREIGN,

@@ -27,6 +27,7 @@ from swarmtui.commands.query.views import fetch_for_listing
 from swarmtui.commands.stack.removal import empty_stack_error, remove_stacks, stack_services
 from swarmtui.commands.verbs.service import CONTINUES_IN_BACKGROUND
 from swarmtui.commands.verbs.service_listings import show_services
+from swarmtui.objects.records import Service
 from swarmtui.objects.stacks import check_stack_name, stack_of
 from swarmtui.util.natural_order import natural_sort_key
 
@@ -69,7 +70,8 @@ async def run_services(context: Context, arguments: Arguments) -> None:
 
 async def run_ps(context: Context, arguments: Arguments) -> None:
     """List a stack's tasks, including those that are still stopping after `stack rm`."""
-    stack, tables = arguments.value(STACK), await fetch_for_listing(context, arguments, "service", "task", "node")
+    stack = arguments.value(STACK)
+    tables = await fetch_for_listing(context, arguments, "service", "task", "node")
     ids = {service.id for service in stack_services(stack, tables.services)}
     tasks = [
         task for task in tables.tasks if task.service_id in ids or stack_of(task.spec.container_spec.labels) == stack
@@ -107,9 +109,10 @@ async def run_rm(context: Context, arguments: Arguments) -> None:
 
 
 def removal_effect(view: TargetView, arguments: Arguments) -> PredictedEffect:
-    return predict_service_stop(
-        view, [service for name in arguments.get_texts("stacks") for service in stack_services(name, view.services)]
-    )
+    services: list[Service] = []
+    for name in arguments.get_texts("stacks"):
+        services += stack_services(name, view.services)
+    return predict_service_stop(view, services)
 
 
 # The handlers for --docker are imported only when they run.

@@ -51,13 +51,11 @@ async def run_stats(context: Context, arguments: Arguments) -> None:
             previous_usage = await usage_of_tasks(context.machine, context.cluster, tasks, names)
             await trio.sleep(SAMPLE_INTERVAL_S)
         usage = await usage_of_tasks(context.machine, context.cluster, tasks, names)
-        rows = [
-            _task_row(
-                task, names, _Samples(used, previous_usage.get(task.id, used), machine_bytes), arguments.value(NO_TRUNC)
-            )
-            for task in tasks
-            if (used := usage.get(task.id))
-        ]
+        rows = []
+        for task in tasks:
+            if task_usage := usage.get(task.id):
+                samples = _Samples(task_usage, previous_usage.get(task.id, task_usage), machine_bytes)
+                rows.append(_task_row(task, names, samples, arguments.value(NO_TRUNC)))
         context.out.show(Listing(COLUMNS, rows, live=not once))
         if once:
             return
@@ -70,8 +68,11 @@ async def run_stats(context: Context, arguments: Arguments) -> None:
 async def usage_of_tasks(
     machine: Machine, cluster: Cluster, tasks: Sequence[Task], nodes: Mapping[str, str]
 ) -> dict[str, Usage]:
-    ids = {task.status.pid: task.id for task in tasks if task.status.pid}
-    usage = {ids[pid]: used for pid, used in (await machine.measure_usage(list(ids))).items()} if ids else {}
+    """Measure the tasks' resource usage, and return it by task ID. `nodes` maps node IDs to names."""
+    usage: dict[str, Usage] = {}
+    if ids_by_pid := {task.status.pid: task.id for task in tasks if task.status.pid}:
+        usage_by_pid = await machine.measure_usage(list(ids_by_pid))
+        usage = {ids_by_pid[pid]: process_usage for pid, process_usage in usage_by_pid.items()}
     if containers := [task for task in tasks if task.spec.is_container]:
         from swarmtui.commands.machine.container_commands import container_usage
 

@@ -68,11 +68,12 @@ def plan_recovery(surveys: Sequence[ManagerSurvey], node_name: str, *, force: bo
         conditions = "; ".join(f"{survey.name}: {survey.text or survey.condition}" for survey in surveys)
         raise CommandFailed(f"no manager is left to recover from ({conditions}); restore a backup: {RESTORE}")
     best = max(usable or older, key=lambda survey: (survey.rank, survey.condition is DirectoryCondition.RUNNING))
-    chosen = next((survey for survey in surveys if survey.name == node_name), None) if node_name else best
+    chosen: ManagerSurvey | None = best
+    if node_name:
+        chosen = next((survey for survey in surveys if survey.name == node_name), None)
     if chosen is None:
-        raise CommandFailed(
-            f"no such manager: {node_name}; the managers are {' '.join(survey.name for survey in surveys)}"
-        )
+        names = " ".join(survey.name for survey in surveys)
+        raise CommandFailed(f"no such manager: {node_name}; the managers are {names}")
     if chosen not in (*usable, *older):
         raise CommandFailed(f"cannot recover the cluster from {chosen.name}: {chosen.text or chosen.condition}")
     if usable and not force:
@@ -88,7 +89,8 @@ def _refuse_if_quorum_recoverable(most_up_to_date: ManagerSurvey, usable: Sequen
     if voter_sets == [(most_up_to_date.id,)]:
         raise CommandFailed(f"{most_up_to_date.name} is the only voter of its cluster; start it with: swarmtui up")
     if all(len(usable_ids & set(voter_set)) >= majority(len(voter_set)) for voter_set in voter_sets):
-        voters, needed = len(most_up_to_date.voters), majority(len(most_up_to_date.voters))
+        voters = len(most_up_to_date.voters)
+        needed = majority(len(most_up_to_date.voters))
         names = ", ".join(f"{survey.name} {_describe_manager_state(survey)}" for survey in usable)
         # Suggest `heal` if a manager is running: it also ends pauses and network cuts, but needs the host process.
         command = "heal" if any(survey.condition is DirectoryCondition.RUNNING for survey in usable) else "up"
@@ -103,13 +105,18 @@ def _describe_manager_state(survey: ManagerSurvey) -> str:
 
 
 def describe_recovery(plan: RecoveryPlan, cluster: str, contents: str) -> list[str]:
+    """Return the lines that say what the recovery keeps and loses. `contents` counts the survivor's objects."""
     survivor = plan.survivor
-    uncertain = survivor.last_index - survivor.commit
-    tail = f", including {uncertain} not known to be committed" if uncertain else ""
+    kept_line = f"  kept: its log up to index {survivor.last_index}, term {survivor.term}"
+    if uncertain_count := survivor.last_index - survivor.commit:
+        kept_line += f", including {uncertain_count} not known to be committed"
+    if contents:
+        kept_line += f": {contents}"
     lines = [
         f"{survivor.name} will become the only manager of {cluster}:",
-        f"  kept: its log up to index {survivor.last_index}, term {survivor.term}{tail}{f': {contents}' if contents else ''}",
-        f"  may be lost: any writes that a majority without {survivor.name} acknowledged after index {survivor.last_index}",
+        kept_line,
+        f"  may be lost: any writes that a majority without {survivor.name} acknowledged after index "
+        f"{survivor.last_index}",
         "  locks: one acquired after that index is free again, so first end the commands that hold locks",
     ]
     if survivor.condition is DirectoryCondition.OLDER:
@@ -172,12 +179,7 @@ async def _plan_and_confirm(context: Context, arguments: Arguments, directory: P
     surveys = await trio.to_thread.run_sync(context.machine.survey_managers, directory)
     if context.connected_cluster is not None:
         members = {node_of(survey.id): survey.id for survey in surveys}
-        surveys = [
-            await _survey_running_manager(context.connected_cluster, survey, members)
-            if survey.condition is DirectoryCondition.RUNNING
-            else survey
-            for survey in surveys
-        ]
+        surveys = [await _survey_running_manager(context.connected_cluster, survey, members) for survey in surveys]
     force = arguments.get_flag("force")
     plan = plan_recovery(surveys, arguments.get_text("node"), force=force)
     name = context.machine.manifest(directory).name
@@ -192,10 +194,12 @@ async def _plan_and_confirm(context: Context, arguments: Arguments, directory: P
 
 
 async def _survey_running_manager(cluster: Cluster, survey: ManagerSurvey, members: Mapping[str, str]) -> ManagerSurvey:
-    """Add a running manager's own report to its survey, or leave that unchanged if the manager does not respond.
+    """Add a manager's own report to its survey, or leave that unchanged if it is not running or does not respond.
 
     The report lists node IDs, which `members` maps to Raft member IDs.
     """
+    if survey.condition is not DirectoryCondition.RUNNING:
+        return survey
     try:
         report: NodeReport = await cluster.ask(survey.name, GetStatus())
         lines: LogLines = await cluster.ask(survey.name, LogRange(report.last, report.last))
@@ -230,7 +234,10 @@ async def _stop_nodes(cluster: Cluster, names: Sequence[str]) -> None:
 
 
 async def _end_faults_of_excluded(cluster: Cluster, plan: RecoveryPlan) -> None:
-    """End their kills and stops, so that nothing advises `heal`. They refuse to start, and `status` says why."""
+    """End the kill and stop faults of the excluded managers, so that nothing advises `heal`.
+
+    These managers refuse to start, and `status` says why.
+    """
     if plan.others:
         with suppress(ExpectedError):  # The recovery has succeeded, and must be reported.
             await cluster.host.heal_and_report([survey.name for survey in plan.others])
@@ -247,8 +254,10 @@ async def _wait_until_leader(cluster: Cluster, name: str) -> None:
             if status.leader == name and status.quorum.held:
                 return
             await trio.sleep(POLL_INTERVAL_S)
-    problem = f"the new epoch was written, but {name} has not become leader after {ELECTION_TIMEOUT_S:g} s"
-    raise TryLater(f"{problem}; see: swarmtui status")
+    raise TryLater(
+        f"the new epoch was written, but {name} has not become leader after {ELECTION_TIMEOUT_S:g} s; "
+        "see: swarmtui status"
+    )
 
 
 def _report_recovery(context: Context, directory: Path, plan: RecoveryPlan, epoch: Epoch, ending: str) -> None:
@@ -263,7 +272,7 @@ def _report_recovery(context: Context, directory: Path, plan: RecoveryPlan, epoc
 
 
 def _commands_to_bring_back(node: NodeEntry, condition: DirectoryCondition) -> str:
-    """Return the commands that the host, and so `status` and the console, advise for an excluded manager."""
+    """Return the commands that bring an excluded manager back, as the host, `status` and the console advise them."""
     from swarmtui.datadir.members import commands_to_rejoin
     from swarmtui.host.provision.create import commands_to_replace_manager
 

@@ -23,7 +23,8 @@ def parse_pace(text: str) -> float | str:
     if text in (*STEPS, STOP):
         return text
     with suppress(ValueError):
-        if 1 <= (pace := float(text.removesuffix("x"))) <= PACE_MAX:
+        pace = float(text.removesuffix("x"))
+        if 1 <= pace <= PACE_MAX:
             return pace
     raise ValueError(
         f"invalid pace {text!r}: expected a number from 1 (full speed) to {PACE_MAX}, slower, faster or stop"
@@ -34,7 +35,9 @@ FACTOR = positional("factor", required=False, reader=parse_pace)
 
 
 async def run_pace(context: Context, arguments: Arguments) -> None:
-    pace, for_s, host = arguments.get(FACTOR), arguments.get(FOR), context.cluster.host
+    pace = arguments.get(FACTOR)
+    for_s = arguments.get(FOR)
+    host = context.cluster.host
     hold = context.stays_connected and for_s is None
     if pace == STOP:
         text = await host.pace(stop=True, for_s=for_s, hold=hold)
@@ -45,7 +48,8 @@ async def run_pace(context: Context, arguments: Arguments) -> None:
     elif for_s is not None:
         raise WrongUsage("--for needs a pace, for example: swarmtui pace 20 --for 1m")
     else:
-        text = next((fault.text for fault in (await host.report()).faults if fault.kind == "pace"), "pace 1")
+        report = await host.report()
+        text = next((fault.text for fault in report.faults if fault.kind == "pace"), "pace 1")
     context.out.show(Line(text, "Text"))
 
 

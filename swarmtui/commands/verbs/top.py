@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 import psutil
 
@@ -29,11 +29,12 @@ async def run_top(context: Context, arguments: Arguments) -> None:
     rows = []
     for task in await running_tasks(context, arguments.repeated(SERVICES)):
         _, node, surroundings = await locate_task(context, task.id, attach=False)
-        for user, pid, command in (
-            await _container_processes(context, surroundings)
-            if surroundings.container
-            else _process_tree(task.status.pid)
-        ):
+        processes: Iterable[Process]
+        if surroundings.container:
+            processes = await _container_processes(context, surroundings)
+        else:
+            processes = _process_tree(task.status.pid)
+        for user, pid, command in processes:
             rows.append(Row({"Task": task.name_on(node), "User": user, "PID": pid, "Command": command}))
     context.out.show(Listing(COLUMNS, rows, quiet="PID"))
 
