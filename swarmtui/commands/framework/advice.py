@@ -10,13 +10,13 @@ import re
 import shlex
 from collections.abc import Sequence
 
-# A command that does not select a cluster or files itself.
+# Matches an advised command that does not already select a cluster or files.
 _COMMAND = re.compile(r"(?:: |&& |, or )swarmtui (?!-|\w+ (?:--cluster|-f) )")
 _HARMFUL = re.compile(_COMMAND.pattern + r"(?:\w+ )?(?:down|stop|kill|restart|rm|leave|init|update|--force|--reset)\b")
 
 
 def with_selection(text: str, options: Sequence[str]) -> str:
-    """Add the options to all commands of the message, if one of them stops or deletes something."""
+    """Add the options to every command in the message, if any of these commands stops or deletes something."""
     if not options or not _HARMFUL.search(text):
         return text
     return _COMMAND.sub(lambda command: f"{command[0]}{shlex.join(options)} ", text)

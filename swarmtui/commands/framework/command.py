@@ -87,7 +87,9 @@ class Parameter(Struct, Generic[T], frozen=True, kw_only=True):
     def value_if_omitted(self) -> Any:
         if self.repeated or self.rest:
             return ()
-        return self.reader(self.default) if self.reader and isinstance(self.default, str) else self.default
+        if self.reader and isinstance(self.default, str):
+            return self.reader(self.default)
+        return self.default
 
 
 def positional(
@@ -164,7 +166,7 @@ class Arguments(Struct, frozen=True):
 
     @classmethod
     def of(cls, parameters: Iterable[Parameter], **values: Any) -> Arguments:
-        """Return the arguments of a command line that sets only the `given` parameters."""
+        """Return the arguments of a command line that sets only the parameters in `values`."""
         defaults = {parameter.name: parameter.value_if_omitted for parameter in parameters}
         if undeclared := values.keys() - defaults.keys():
             raise UndeclaredArgument(f"the command declares no parameter {min(undeclared)!r}")
@@ -232,7 +234,9 @@ class ProjectOptions(Struct, frozen=True):
     @property
     def paths(self) -> tuple[str, ...]:
         """The files given with -f, or else the project directory to search for default files."""
-        return self.files or ((self.directory,) if self.directory else ())
+        if self.files:
+            return self.files
+        return (self.directory,) if self.directory else ()
 
 
 DELETED_DIRECTORY = Path(os.devnull) / "deleted-directory"  # `Place.start` if the working directory is gone

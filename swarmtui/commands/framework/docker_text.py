@@ -12,13 +12,14 @@ SHORT_ID_LENGTH = 12  # characters of an ID that tables show
 
 def counted(number: int, noun: str) -> str:
     """Format a count, such as `1 task` or `2 tasks`."""
-    return f"{number} {noun}{'' if number == 1 else 's'}"
+    return f"{number} {noun}" if number == 1 else f"{number} {noun}s"
 
 
 def human_duration(seconds: float) -> str:
     """Format a duration as Docker does (docker/go-units, duration.go)."""
     whole_seconds = int(max(0.0, seconds))
-    minutes, hours = whole_seconds // 60, int(seconds / 3600 + 0.5)
+    minutes = whole_seconds // 60
+    hours = int(seconds / 3600 + 0.5)
     days = hours // 24
     for limit_reached, text in (
         (whole_seconds < 1, "Less than a second"),
@@ -39,15 +40,18 @@ def human_duration(seconds: float) -> str:
 
 def human_bytes(count: int, step: int = 1024) -> str:
     """Format a size as Docker does (docker/go-units, size.go): `12.4MiB`, or `1.23MB` if `step` is 1000."""
-    size, units = float(count), "BKMGTP"
+    size = float(count)
+    units = "BKMGTP"
     while size >= step and len(units) > 1:
-        size, units = size / step, units[1:]
+        size = size / step
+        units = units[1:]
     unit = units[0]
     if unit == "B":
         return f"{count}B"
     if step == 1024:
         return f"{size:.4g}{unit}iB"
-    return f"{size:.3g}{unit.lower() if unit == 'K' else unit}B"
+    prefix = "k" if unit == "K" else unit
+    return f"{size:.3g}{prefix}B"
 
 
 def time_ago(timestamp: float, now: float) -> str:

@@ -111,8 +111,8 @@ def _predict_endings(
 ) -> tuple[ServiceOutage, ...]:
     """Return the services that lose all running tasks if these nodes are lost and `action` is applied to these tasks.
 
-    Every prediction of whether a service comes back is made here. Dependencies are decided first, because one that
-    stays down may keep its dependents down.
+    Every prediction of whether a service comes back is made here. Services are examined in starting order, because a
+    dependency that stays down may keep its dependents down.
     """
     node_ids = {node.id for node in view.status.nodes if node.name in names}
     nodes_left = _available_nodes(view, without=() if nodes_return else names)
@@ -133,8 +133,10 @@ def _predict_endings(
             why = NO_NODE
         elif action == "pause" and any(task.node_id in node_ids and _may_have_volumes(task) for task in lost_tasks):
             why = VOLUME_IN_USE
+        elif is_replaced:
+            why = str(find_obstacle(service, view, view.now) or "")
         else:
-            why = str(find_obstacle(service, view, view.now) or "") if is_replaced else NO_RESTART
+            why = NO_RESTART
         if why:
             view = _with_tasks_ended(view, {task.id for task in lost_tasks})
         if len(lost_tasks) == len(running_tasks):
@@ -199,7 +201,8 @@ def predict_demotion(view: TargetView, names: Collection[str]) -> PredictedEffec
     lost = sorted(voters & set(names))
     if not lost:
         return PredictedEffect()
-    voters_after, needed = len(voters) - len(lost), majority(len(voters) - len(lost))
+    voters_after = len(voters) - len(lost)
+    needed = majority(voters_after)
     new_links = replace(connectivity_from_status(view.status).without(lost), needed=needed)
     if new_links.writes is WriteAvailability.STOP:
         text = f"{voters_after} managers would be left, {needed} needed, {new_links.reach} reachable: no quorum"
@@ -239,14 +242,8 @@ def predict_partition(view: TargetView, groups: Sequence[Collection[str]]) -> Pr
     sides = complete_sides(groups, [node.name for node in view.status.nodes])
     largest = max(sides, key=lambda side: current_links.within(side).reach)
     new_links = current_links.with_cuts(cuts_between(sides))
-    return _build_effect(
-        view,
-        current_links,
-        new_links,
-        sorted(current_links.live.difference(largest)),
-        "it is healed",
-        _endings_after_cuts(view, new_links),
-    )
+    lost = sorted(current_links.live.difference(largest))
+    return _build_effect(view, current_links, new_links, lost, "it is healed", _endings_after_cuts(view, new_links))
 
 
 def predict_link_cut(view: TargetView, pairs: Iterable[tuple[str, str]]) -> PredictedEffect:
@@ -272,9 +269,11 @@ def _endings_after_cuts(view: TargetView, new_links: Connectivity) -> tuple[Serv
 
 def _cut_off_nodes(view: TargetView, links: Connectivity) -> set[str]:
     """Return the nodes that reach no manager of a majority. Without a majority, no node is marked down."""
-    relays = [name for name in links.live if len(links.reached_by(name)) >= links.needed]
+    well_connected = [name for name in links.live if len(links.reached_by(name)) >= links.needed]
+    if not well_connected:
+        return set()
     names = (node.name for node in view.status.nodes)
-    return {name for name in names if relays and all(frozenset((name, relay)) in links.cuts for relay in relays)}
+    return {name for name in names if all(frozenset((name, manager)) in links.cuts for manager in well_connected)}
 
 
 def predict_drain(view: TargetView, names: Collection[str], *, stops_first: bool = True) -> PredictedEffect:
@@ -321,10 +320,10 @@ def _build_effect(
     recovery: str,
     endings: tuple[ServiceOutage, ...],
 ) -> PredictedEffect:
+    """Describe how the connectivity changes. `recovery` completes the sentence "writes stop until …"."""
     quorum = view.status.quorum
-    up_before = (
-        min(quorum.reachable, current_links.reach) if current_links.cuts else quorum.reachable
-    )  # a new cut may be unnoticed
+    # The status may not show a new cut yet.
+    up_before = min(quorum.reachable, current_links.reach) if current_links.cuts else quorum.reachable
     up_after = max(0, up_before - max(0, current_links.reach - new_links.reach))
     sentences = []
     leader = view.status.leader
@@ -340,7 +339,8 @@ def _build_effect(
         sentences.append(f"{quorum.needed} needed: {outcome}")
     text = "; ".join(filter(None, [*sentences, _describe_last_task_losses(endings)]))
     change = Voters(up_before, up_after, quorum.voters, quorum.needed) if up_before != up_after else None
-    return PredictedEffect(text, loses_quorum and (up_before != up_after or bool(lost)), endings, change, may_stop)
+    causes_quorum_loss = loses_quorum and (up_before != up_after or bool(lost))
+    return PredictedEffect(text, causes_quorum_loss, endings, change, may_stop)
 
 
 def _describe_last_task_losses(endings: Sequence[ServiceOutage]) -> str:
@@ -348,10 +348,13 @@ def _describe_last_task_losses(endings: Sequence[ServiceOutage]) -> str:
         return ""
     names = ", ".join(ending.service for ending in endings)
     until = " until it is replaced" if all(ending.comes_back for ending in endings) else ""
-    return f"{names} {'loses its' if len(endings) == 1 else 'lose their'} last running task{until}"
+    if len(endings) == 1:
+        return f"{names} loses its last running task{until}"
+    return f"{names} lose their last running task{until}"
 
 
 def _describe_outlook(voters: int, up: int, connectivity: Connectivity) -> str:
+    """Describe how many more managers may fail when `up` of the `voters` are reachable."""
     if connectivity.writes is WriteAvailability.MAY_STOP:
         return "writes may stop, because the cut links can prevent an election"
     quorum = QuorumState(voters, up, held=True, connectivity=connectivity)

@@ -41,13 +41,15 @@ class FailedWith(CommandFailed):
 
 
 class Reworded(FailedWith):
-    """Another error in new words. It has the same exit code and the same meaning for a retry."""
+    """Another error with a new message. It keeps that error's exit code, and whether a retry may succeed."""
 
     def __init__(self, error: ExpectedError, text: str) -> None:
         super().__init__(text, error.exit_code)
-        self.is_temporary, self.is_uncertain = error.is_temporary, error.is_uncertain
+        self.is_temporary = error.is_temporary
+        self.is_uncertain = error.is_uncertain
         if text == str(error):
-            self.problem, self.advice = error.problem, error.advice
+            self.problem = error.problem
+            self.advice = error.advice
 
 
 class SomeFailed(FailedWith):
@@ -58,8 +60,9 @@ class SomeFailed(FailedWith):
 
     @classmethod
     def of(cls, errors: Iterable[ExpectedError]) -> SomeFailed:
-        """Stand for the error with the highest exit code."""
+        """Combine the errors into one with the exit code and retry flags of the one with the highest exit code."""
         worst = max(errors, key=lambda error: error.exit_code)
         combined = cls(worst.exit_code)
-        combined.is_temporary, combined.is_uncertain = worst.is_temporary, worst.is_uncertain
+        combined.is_temporary = worst.is_temporary
+        combined.is_uncertain = worst.is_uncertain
         return combined

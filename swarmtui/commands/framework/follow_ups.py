@@ -15,6 +15,8 @@ if TYPE_CHECKING:
 
 @attrs.frozen
 class OpenConsole(FollowUp):
+    """Open the console of the cluster in `directory`. With `watch`, it is read-only."""
+
     directory: Path
     watch: bool = False
     rest_of_up: RestOfUp | None = attrs.field(default=None, eq=False)

@@ -17,7 +17,10 @@ async def for_each(
     *,
     before_raising: Callable[[], Awaitable[None]] | None = None,
 ) -> None:
-    """Call `act` for each target, continuing after failures. If any failed, raise with the highest exit code."""
+    """Call `act` for each target, continuing after failures. If any failed, raise with the highest exit code.
+
+    `before_raising` is called after the last target, whether or not any has failed.
+    """
     failures: list[ExpectedError] = []
     for target in dict.fromkeys(targets):
         try:

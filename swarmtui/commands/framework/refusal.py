@@ -10,7 +10,7 @@ from swarmtui.commands.framework.errors import CommandFailed, TryLater
 
 
 class RefusalReason(enum.Enum):
-    OTHER_NAME = enum.auto()  # the command states another name than the cluster's
+    OTHER_NAME = enum.auto()  # the command's project name differs from the cluster's
     OTHER_FILES = enum.auto()  # it would delete from a cluster that other files created
     INCLUDED = enum.auto()  # it would stop or delete the project that includes this directory
     MAYBE_A_COPY = enum.auto()  # the volumes may be those of another directory
@@ -29,6 +29,6 @@ class CommandRefusal(Struct, frozen=True):
 
     @property
     def error(self) -> CommandFailed:
-        return (TryLater if self.reason in (RefusalReason.INCLUDED, RefusalReason.STOPPING) else CommandFailed)(
-            self.text
-        )
+        if self.reason in (RefusalReason.INCLUDED, RefusalReason.STOPPING):
+            return TryLater(self.text)
+        return CommandFailed(self.text)

@@ -53,9 +53,14 @@ class RequestLog:
     @contextmanager
     def track(self, verb: str, key: str, value: bytes | None = None, *, node: str = "") -> Iterator[LoggedRequest]:
         """Record a request that is pending until the block ends."""
-        text = f"{verb} {_abbreviate_value(key.encode())}" + ("" if value is None else f"={_abbreviate_value(value)}")
-        request = LoggedRequest(f"{text} at {node}" if node else text, key)
-        request.value_written = "" if value is None else _abbreviate_value(value)
+        text = f"{verb} {_abbreviate_value(key.encode())}"
+        value_written = ""
+        if value is not None:
+            value_written = _abbreviate_value(value)
+            text += f"={value_written}"
+        if node:
+            text += f" at {node}"
+        request = LoggedRequest(text, key, value_written=value_written)
         self.requests.append(request)
         try:
             yield request
