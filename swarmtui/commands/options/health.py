@@ -48,11 +48,12 @@ _FIELDS = {
 
 def with_health_options(container: ContainerSpec, arguments: Arguments, is_container: bool) -> ContainerSpec:
     """Apply the given health check options to `container`, keeping the other settings. Raises WrongUsage."""
-    changes = {field: value for field, name in _FIELDS.items() if (value := arguments.by_name(name)) is not None}
+    values = {field: arguments.by_name(name) for field, name in _FIELDS.items()}
+    changes = {field: value for field, value in values.items() if value is not None}
     if arguments.get_flag("no_healthcheck"):
         if changes:
             raise WrongUsage("--no-healthcheck cannot be used with --health-* options")
-        # Without a check of its own, a container has its image's.
+        # A container without a check of its own would use its image's, so that must be disabled explicitly.
         return attrs.evolve(container, healthcheck=HealthConfig((CheckKind.NONE,)) if is_container else None)
     if not changes:
         return container

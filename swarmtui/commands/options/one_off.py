@@ -20,7 +20,9 @@ ENTRYPOINT = option(
 
 
 def parse_volume(text: str) -> Mount:
-    source, target, mode = (*text.split(":", 2), "", "")[:3]
+    """Parse a bind mount, given as `PATH:TARGET[:ro]`. Raises ValueError."""
+    source, _, rest = text.partition(":")
+    target, _, mode = rest.partition(":")
     if not source.startswith(("/", ".", "~")) or not target.startswith("/") or mode not in ("", "ro", "rw"):
         raise ValueError(f"invalid volume {text!r}: expected ./PATH:/TARGET[:ro]; set other mounts in the project file")
     return Mount(MountType.BIND, source, target, read_only=mode == "ro")

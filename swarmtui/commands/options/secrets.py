@@ -16,8 +16,13 @@ from swarmtui.project.compose.secrets import REFERENCE_KEYS, read_reference
 
 def parse_reference(text: str) -> FileReference:
     """Parse `NAME` or `source=NAME,target=FILE,uid=0,gid=0,mode=0400`."""
-    pairs = [pair.partition("=")[::2] for pair in text.split(",")] if "=" in text else [("source", text)]
-    fields = {"source" if key == "src" else key: value for key, value in pairs}
+    if "=" in text:
+        fields = {}
+        for pair in text.split(","):
+            key, _, value = pair.partition("=")
+            fields["source" if key == "src" else key] = value
+    else:
+        fields = {"source": text}
     problems = Problems()
     with problems.collecting():
         reference = read_reference(FileTable(fields, "", REFERENCE_KEYS, problems))
@@ -36,8 +41,11 @@ def _remove_option(kind: str) -> Parameter:
 
 
 CREATE_FILES = tuple(_add_option(kind, f"--{kind}") for kind in KINDS)
-UPDATE_FILES = tuple(
-    parameter for kind in KINDS for parameter in (_add_option(kind, f"--{kind}-add"), _remove_option(kind))
+UPDATE_FILES = (
+    _add_option(SECRET, "--secret-add"),
+    _remove_option(SECRET),
+    _add_option(CONFIG, "--config-add"),
+    _remove_option(CONFIG),
 )
 
 
@@ -73,4 +81,5 @@ def _edit_references(
         if all(reference.name != name for reference in references):
             raise CommandFailed(f"the service has no {kind} {name!r} to remove")
     remaining = [reference for reference in references if reference.name not in removed]
-    return tuple({(reference.name, reference.target): reference for reference in (*remaining, *added)}.values())
+    by_name_and_target = {(reference.name, reference.target): reference for reference in (*remaining, *added)}
+    return tuple(by_name_and_target.values())

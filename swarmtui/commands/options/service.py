@@ -86,11 +86,13 @@ def _parse_container_published(text: str) -> PortConfig:
 
 
 def _short_form(text: str, is_container: bool) -> str:
+    """Convert a port in Docker's long form to the short form. Other text is returned unchanged."""
     if "=" not in text:
         return text
     fields = dict(pair.partition("=")[::2] for pair in text.split(","))
     unknown_keys = set(fields) - {"published", "target", "protocol", "mode"}
-    if unknown_keys or ("target" if is_container else "published") not in fields:
+    required_key = "target" if is_container else "published"
+    if unknown_keys or required_key not in fields:
         raise ValueError(f'invalid port {text!r}: expected "published=8080,target=80" or 8080:80')
     if fields.get("mode", "ingress") != "ingress":
         raise ValueError(f"invalid port {text!r}: only mode=ingress is supported")
@@ -236,10 +238,13 @@ def build_spec(
     warn: Callable[[str], None] = lambda text: None,
 ) -> Spec:
     """Build the spec for `service create`, passing warnings to `warn`. Raises WrongUsage or CommandFailed."""
-    image, is_container = arguments.get_text("image"), not arguments.get_texts("command")
+    image = arguments.get_text("image")
+    is_container = not arguments.get_texts("command")
     if is_container and not image:
-        example = "service create --name web -- sleep 1000"
-        raise WrongUsage(f"missing image or command; for a process, put it after --, for example: {example}")
+        raise WrongUsage(
+            "missing image or command; for a process, put it after --, "
+            "for example: service create --name web -- sleep 1000"
+        )
     if is_container and not is_image_reference(image):
         raise WrongUsage(f"invalid image {image!r}; to run a program on this machine, put it after --")
     if image and not is_container:
@@ -266,7 +271,8 @@ def build_spec(
         mode=new_service_mode(arguments),
     )
     spec = _with_common_options(spec, arguments)
-    constraints, preferences = arguments.get_texts("constraint"), arguments.get_texts("placement_pref")
+    constraints = arguments.get_texts("constraint")
+    preferences = arguments.get_texts("placement_pref")
     for warning in spelling_warnings(constraints):
         warn(warning)
     # A constraint keeps its spelling, because the docker command removes one only by its exact text.
@@ -297,7 +303,9 @@ def updated_spec(spec: Spec, arguments: Arguments, inputs: ServiceInputs = NO_SU
         constraints=_edit_list(placement.constraints, arguments, "constraint", parse_constraint),
         preferences=_edit_list(placement.preferences, arguments, "placement_pref"),
     )
-    force_update = spec.task_template.force_update + arguments.get_flag("force")
+    force_update = spec.task_template.force_update
+    if arguments.get_flag("force"):
+        force_update += 1
     template = attrs.evolve(
         spec.task_template, container_spec=new_container, placement=placement, force_update=force_update
     )
@@ -359,18 +367,21 @@ def _with_common_options(spec: Spec, arguments: Arguments) -> Spec:
     template = attrs.evolve(
         template, container_spec=container, restart_policy=restart, resources=resources, placement=placement
     )
-    return with_job_options(with_update_options(attrs.evolve(spec, task_template=template), arguments), arguments)
+    spec = with_update_options(attrs.evolve(spec, task_template=template), arguments)
+    return with_job_options(spec, arguments)
 
 
 def _with_given_options(instance: Any, arguments: Arguments, **options: str) -> Any:
     """Copy `instance`, setting each field whose option was given. `options` maps field names to option names."""
-    changes = {field: value for field, name in options.items() if (value := arguments.by_name(name)) is not None}
+    values = {field: arguments.by_name(name) for field, name in options.items()}
+    changes = {field: value for field, value in values.items() if value is not None}
     return attrs.evolve(instance, **changes)
 
 
 def _parse_ports(texts: Iterable[str], is_container: bool) -> tuple[PortConfig, ...]:
+    parse = _parse_container_published if is_container else parse_published
     try:
-        return tuple(map(_parse_container_published if is_container else parse_published, texts))
+        return tuple(map(parse, texts))
     except ValueError as error:
         raise WrongUsage(str(error)) from None
 
@@ -403,7 +414,7 @@ def _edited_ports(spec: Spec, arguments: Arguments) -> tuple[PortConfig, ...]:
 
 
 def _as_fixed(port: PortConfig) -> PortConfig:
-    """An update chooses no free port, so `80` means `80:80`."""
+    """Return the port with a fixed published port. An update cannot choose a free one, so `80` means `80:80`."""
     if port.published_range not in ((), ANY_PORT):
         raise WrongUsage(f"--publish-add cannot choose a free port; give one, as in 8080:{port.target_port}")
     return attrs.evolve(port, published_range=())
@@ -412,7 +423,7 @@ def _as_fixed(port: PortConfig) -> PortConfig:
 def _edit_list(
     values: Sequence[str], arguments: Arguments, option_name: str, meaning: Callable[[str], object] = str
 ) -> tuple[str, ...]:
-    """Remove and add values. Texts with the same `meaning` are one value."""
+    """Apply the `-rm` and `-add` forms of an option. Two texts are equal if `meaning` returns the same for both."""
     removed = arguments.get_texts(f"{option_name}_rm")
     for value in removed:
         if meaning(value) not in map(meaning, values):

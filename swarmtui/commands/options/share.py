@@ -35,7 +35,10 @@ SHARE_ADDRESS = option(
 
 
 def share_address(arguments: Arguments) -> ShareAddress | None:
-    return arguments.if_declared(SHARE_ADDRESS) or (ShareAddress() if arguments.if_declared("share") else None)
+    """Return the address to share the screen on, or None if it is not to be shared."""
+    if address := arguments.if_declared(SHARE_ADDRESS):
+        return address
+    return ShareAddress() if arguments.if_declared("share") else None
 
 
 SHARE_OPTIONS = (flag("--share", "Print a URL at which browsers can watch this screen, read-only"), SHARE_ADDRESS)

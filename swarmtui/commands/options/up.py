@@ -69,7 +69,8 @@ class UpOptions:
             raise WrongUsage("--build cannot be combined with --no-build")
         if (self.detach or self.wait) and self.in_foreground:
             foreground_option = next(name for name in FOREGROUND_OPTIONS if getattr(self, name)).replace("_", "-")
-            raise WrongUsage(f"{'--detach' if self.detach else '--wait'} cannot be combined with --{foreground_option}")
+            background_option = "detach" if self.detach else "wait"
+            raise WrongUsage(f"--{background_option} cannot be combined with --{foreground_option}")
         if self.watch and self.in_foreground:
             raise WrongUsage("--watch cannot be combined with --foreground; see the output with: swarmtui logs -f")
 
@@ -92,7 +93,9 @@ class UpOptions:
     @property
     def timeout_s(self) -> float:
         """How long to wait without progress. As in Compose, 0 means no limit."""
-        return WAIT_TIMEOUT_S if self.wait_timeout is None else self.wait_timeout or math.inf
+        if self.wait_timeout is None:
+            return WAIT_TIMEOUT_S
+        return self.wait_timeout or math.inf
 
     @property
     def allows_slow_starts(self) -> bool:
@@ -102,11 +105,11 @@ class UpOptions:
     @property
     def selection_arguments(self) -> tuple[str, ...]:
         """The arguments that make another `up` select the same services."""
-        return (
-            *(f"--file={path}" for path in self.file),
-            *([f"--project-name={self.project_name}"] if self.project_name else []),
-            *(f"--env-file={path}" for path in self.env_file),
-            *(f"--profile={name}" for name in self.profile),
-            *(["--no-deps"] if self.no_deps else []),
-            *self.names,
-        )
+        words = [f"--file={path}" for path in self.file]
+        if self.project_name:
+            words.append(f"--project-name={self.project_name}")
+        words += [f"--env-file={path}" for path in self.env_file]
+        words += [f"--profile={name}" for name in self.profile]
+        if self.no_deps:
+            words.append("--no-deps")
+        return (*words, *self.names)
