@@ -24,7 +24,8 @@ PREDICTION_TIMEOUT_S = 3.0  # node commands must work even if the cluster does n
 
 async def confirm_and_run(context: Context, command: Command, arguments: Arguments) -> None:
     """Run a command, first prompting an interactive user if it is risky. Raises CommandFailed if the user declines."""
-    if command.effect is not None and not arguments.get(YES) and context.confirm is not None and is_interactive():
+    may_prompt = command.effect is not None and not arguments.get(YES) and context.confirm is not None
+    if may_prompt and is_interactive():
         await _confirm(context, command, arguments)
     await command.run(context, arguments)
 

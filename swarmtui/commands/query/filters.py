@@ -37,9 +37,10 @@ def apply_filters(objects: Iterable[T], filters: Iterable[tuple[str, str]], matc
     for key, value in filters:
         if key not in matches:
             raise WrongUsage(f"invalid filter {key!r}; {typo_hint(key, sorted(matches))}")
-        value = value.lower() if key in VALUES else value
-        if value not in VALUES.get(key, (value,)):
-            raise WrongUsage(f"invalid filter '{key}={value}'; {typo_hint(value, VALUES[key])}")
+        if key in VALUES:
+            value = value.lower()
+            if value not in VALUES[key]:
+                raise WrongUsage(f"invalid filter '{key}={value}'; {typo_hint(value, VALUES[key])}")
         values_by_key.setdefault(key, []).append(value)
 
     def is_match(item: T, key: str) -> bool:
@@ -73,6 +74,7 @@ SERVICE_FILTERS: Mapping[str, Match[Service]] = {
 
 
 def task_filters(task_names: Mapping[str, str], node_names: Mapping[str, str]) -> Mapping[str, Match[Task]]:
+    """Return the filters for tasks. The arguments map task IDs and node IDs to names."""
 
     def on_node(task: Task, value: str) -> bool:
         return value in (task.node_id, node_names.get(task.node_id)) or bool(value and task.node_id.startswith(value))

@@ -67,8 +67,9 @@ def to_api_json(record: Record) -> dict[str, Any]:
 def with_defaults(service: Service, cluster: Cluster) -> Service:
     """Fill in the cluster's defaults for unset fields, like Docker's insertDefaults=true."""
     previous_spec = service.previous_spec
-    previous = None if previous_spec is None else _spec_with_defaults(previous_spec, cluster)
-    return attrs.evolve(service, spec=_spec_with_defaults(service.spec, cluster), previous_spec=previous)
+    if previous_spec is not None:
+        previous_spec = _spec_with_defaults(previous_spec, cluster)
+    return attrs.evolve(service, spec=_spec_with_defaults(service.spec, cluster), previous_spec=previous_spec)
 
 
 def _spec_with_defaults(spec: ServiceSpec, cluster: Cluster) -> ServiceSpec:
@@ -271,12 +272,12 @@ def _node_json(node: Node) -> dict[str, Any]:
 
 def manager_fields(node: Node, status: str) -> dict[str, Any]:
     """Return the ManagerStatus field, if any. `status` is the node's MANAGER STATUS in `node ls`."""
-    fields = {
-        **({"Leader": True} if status == "Leader" else {}),
-        "Reachability": "unreachable" if status == "Unreachable" else "reachable",
-        "Addr": node.status.address,
-    }
-    return {"ManagerStatus": fields} if status else {}
+    if not status:
+        return {}
+    fields: dict[str, Any] = {"Leader": True} if status == "Leader" else {}
+    fields["Reachability"] = "unreachable" if status == "Unreachable" else "reachable"
+    fields["Addr"] = node.status.address
+    return {"ManagerStatus": fields}
 
 
 def _service_json(service: Service) -> dict[str, Any]:

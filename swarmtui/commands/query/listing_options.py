@@ -32,12 +32,14 @@ CONSISTENT = flag("--consistent", "Fail instead of showing possibly stale state"
 
 
 def given_filters(arguments: Arguments) -> list[tuple[str, str]]:
+    """Return the (key, value) pairs of --filter and --status."""
     states: tuple[str, ...] = arguments.if_declared(STATUS.name) or ()
     return [*arguments.repeated(FILTER), *(("status", state) for state in states)]
 
 
 def filter_tasks(arguments: Arguments, tables: TableSnapshot, tasks: Sequence[Task]) -> list[Task]:
-    names = {task.id: task_display_name(task, {} if arguments.get(NO_RESOLVE) else tables.node_names) for task in tasks}
+    node_names = {} if arguments.get(NO_RESOLVE) else tables.node_names
+    names = {task.id: task_display_name(task, node_names) for task in tasks}
     down = down_nodes(tables.nodes)
     by_field = task_filters(names, tables.node_names)
     matches = {**by_field, "status": lambda task, value: container_state(task, down) == value}
@@ -48,7 +50,8 @@ def show_tasks(context: Context, arguments: Arguments, tables: TableSnapshot, ta
     """Print Docker's table of these tasks, honouring --filter, --no-trunc and --no-resolve."""
     resolve = not arguments.get(NO_RESOLVE)
     shown_tasks = filter_tasks(arguments, tables, list(tasks))
-    now, by_service = context.wall(), tables.tasks_by_service()
+    now = context.wall()
+    by_service = tables.tasks_by_service()
     crash_loops: dict[str, str] = {}
     for service in tables.services:
         crash_loops |= _describe_crash_loops(account_for_slots(service, by_service[service.id], tables.nodes), now)

@@ -68,7 +68,8 @@ class RowFormat(Struct, frozen=True):
     def format_image(self, name: str) -> str:
         """Hide the digest that Docker pins to every tagged image, unless --no-trunc is given."""
         tagged = name.partition("@")[0]
-        return tagged if self.on_docker and not self.no_trunc and ":" in tagged.rpartition("/")[2] else name
+        has_tag = ":" in tagged.rpartition("/")[2]
+        return tagged if self.on_docker and has_tag and not self.no_trunc else name
 
     @property
     def stale_marker_fields(self) -> Mapping[str, Any]:
@@ -97,9 +98,10 @@ def node_listing(
 
 
 def _host_name(node: Node) -> str:
-    """Return the host name. Keep the start of the ID that was appended to it because another node has it too."""
+    """Return the node's host name. If nodes share one, return the name that has the start of the ID appended."""
     hostname = node.description.hostname
-    return node.name if not hostname or node.id.startswith(node.name.removeprefix(f"{hostname}-")) else hostname
+    has_id_suffix = node.id.startswith(node.name.removeprefix(f"{hostname}-"))
+    return node.name if not hostname or has_id_suffix else hostname
 
 
 def manager_status(node: Node, status: ClusterStatus) -> str:
@@ -144,8 +146,9 @@ def format_replicas(service: Service, tasks: Iterable[Task], down_node_ids: Coll
         return f"{running}/{desired} ({describe_job(service, run_progress(service, tasks))})"
     if completed := completed_slot_count(service, tasks):
         return f"{running}/{desired} ({completed}/{max(desired, completed)} completed)"
-    most = service.spec.task_template.placement.max_replicas
-    return f"{running}/{desired}" + (f" (max {most} per node)" if most else "")
+    if max_replicas := service.spec.task_template.placement.max_replicas:
+        return f"{running}/{desired} (max {max_replicas} per node)"
+    return f"{running}/{desired}"
 
 
 def task_listing(
@@ -163,11 +166,13 @@ def task_listing(
     `reasons`, keyed by task ID, fills the ERROR column of current tasks that have no error of their own.
     `closed_ports`, also by task ID, are left out of the PORTS column.
     """
-    tasks, nodes = list(tasks), list(nodes)
+    tasks = list(tasks)
+    nodes = list(nodes)
     node_names = {node.id: node.name for node in nodes}
     down = down_nodes(nodes)
     names = {task.id: task_display_name(task, node_names if resolve else {}) for task in tasks}
-    rows, previous_name = [], None
+    rows = []
+    previous_name = None
 
     def sort_key(task: Task) -> tuple[object, ...]:
         return (
@@ -179,7 +184,8 @@ def task_listing(
 
     for task in sorted(tasks, key=sort_key):
         name = names[task.id]
-        has_process = task.status.state is TaskState.RUNNING and task.status.pid > 0 and task.node_id not in down
+        is_running = task.status.state is TaskState.RUNNING and task.node_id not in down
+        has_process = is_running and task.status.pid > 0
         state = f"{task.status.state.word} {time_ago(task.status.timestamp, row_format.now)}".rstrip()
         values = {
             "ID": short_id(task.id, row_format.no_trunc),
@@ -189,9 +195,7 @@ def task_listing(
             "DesiredState": task.desired_state.word,
             "CurrentState": state,
             "Error": f'"{task.status.error}"' if task.status.error else "",
-            "Ports": _task_ports(task, row_format)
-            if task.status.state is TaskState.RUNNING and task.node_id not in down
-            else "",
+            "Ports": _task_ports(task, row_format) if is_running else "",
             "NodeID": task.node_id,
             "PID": task.status.pid if has_process else None,
             "ContainerID": short_id(task.status.container_id, row_format.no_trunc),
@@ -204,7 +208,8 @@ def task_listing(
         cells = {"Name": f" \\_ {values['Name']}"} if name == previous_name else {}
         if container_state(task, down) is ContainerState.PAUSED:  # Docker's task states have no word for it
             cells["CurrentState"] = f"Paused {time_ago(task.status.paused_at, row_format.now)}"
-        if not task.status.error and task.desired_state <= TaskState.RUNNING and (reason := reasons.get(task.id)):
+        reason = reasons.get(task.id)
+        if reason and not task.status.error and task.desired_state <= TaskState.RUNNING:
             cells["Error"] = reason
         table_cells = {}
         if container_state(task, down) is ContainerState.RUNNING and task.status.health in HEALTH_WORDS:
@@ -229,7 +234,8 @@ def _service_ports(service: Service, row_format: RowFormat) -> str:
 
 
 def format_local_ports(spec: ServiceSpec) -> str:
-    assigned = f"{LOOPBACK}:{format_number_range(ports)}/tcp" if (ports := slot_ports(spec)) else ""
+    ports = slot_ports(spec)
+    assigned = f"{LOOPBACK}:{format_number_range(ports)}/tcp" if ports else ""
     return ", ".join(filter(None, (assigned, format_ports(spec.endpoint_spec, LOOPBACK))))
 
 

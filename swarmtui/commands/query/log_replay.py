@@ -1,4 +1,4 @@
-"""Finds the managers that are still starting because their log is long, as up to 0.9.0 it could be.
+"""Finds the managers that are still starting because their log is long. Releases up to 0.9.0 can leave such logs.
 
 A manager first reads its log, with its port still closed, and then applies the entries. A restart begins both again.
 """

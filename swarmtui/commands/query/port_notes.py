@@ -24,15 +24,13 @@ async def show_assigned_ports(context: Context) -> None:
 
 def pending_ports(report: HostReport) -> list[int]:
     """Return the published ports that are not listening yet but have no error."""
-    return [
-        published.port
-        for published in report.published
-        if not (published.listening or published.trouble or published.is_killed)
-    ]
+    return [entry.port for entry in report.published if not (entry.listening or entry.trouble or entry.is_killed)]
 
 
 def port_problems(report: HostReport, ports: Collection[int] | None = None) -> list[str]:
-    return [port_trouble_text(one) for one in report.published if one.trouble and (ports is None or one.port in ports)]
+    """Describe the problems of these published ports, or of all if `ports` is None."""
+    entries = (entry for entry in report.published if ports is None or entry.port in ports)
+    return [port_trouble_text(entry) for entry in entries if entry.trouble]
 
 
 async def show_port_problems(context: Context, ports: Collection[int]) -> None:

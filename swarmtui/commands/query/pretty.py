@@ -17,6 +17,7 @@ from swarmtui.objects.specs import (
     ContainerSpec,
     HealthConfig,
     JobMode,
+    Placement,
     ReplicatedJobMode,
     Resources,
     UpdateConfig,
@@ -25,8 +26,10 @@ from swarmtui.objects.specs import (
 
 
 def pretty_service(service: Service, *, on_docker: bool = False) -> str:
-    spec, template = service.spec, service.spec.task_template
-    container, restart, placement = template.container_spec, template.restart_policy, template.placement
+    spec = service.spec
+    template = service.spec.task_template
+    container = template.container_spec
+    restart = template.restart_policy
     lines = [("ID", service.id), ("Name", service.name), *_label_lines(spec.labels), ("Service Mode", spec.mode.WORD)]
     if (replicas := replicas_of(spec.mode)) is not None:
         lines.append((" Replicas", str(replicas)))
@@ -36,40 +39,55 @@ def pretty_service(service: Service, *, on_docker: bool = False) -> str:
         lines.append((" Schedule", f"{spec.mode.schedule} {spec.mode.timezone}".strip()))
     if service.update_status is not None:
         lines += [("UpdateStatus", ""), (" State", service.update_status.state)]
-        lines += [(" Message", service.update_status.message)] if service.update_status.message else []
-    if placement.constraints or placement.preferences or placement.max_replicas:
-        lines.append(("Placement", ""))
-        lines += [(" Constraints", ", ".join(placement.constraints))] if placement.constraints else []
-        if placement.preferences:
-            lines.append((" Preferences", ", ".join(f"spread={key}" for key in placement.preferences)))
-        lines += [(" Max Replicas Per Node", str(placement.max_replicas))] if placement.max_replicas else []
+        if service.update_status.message:
+            lines.append((" Message", service.update_status.message))
+    lines += _placement_lines(template.placement)
     if not service.is_job:
         lines += _update_lines("UpdateConfig", spec.update_config)
         lines += _update_lines("RollbackConfig", spec.rollback_config)
     lines += [("ContainerSpec", ""), (" Image", container.image), (" Args", shlex.join(container.args))]
-    lines += [(" Env", " ".join(container.env))] if container.env else []
-    lines += [(" Dir", container.dir)] if container.dir else []
-    lines += [(f" {kind.title()}", f"{one.name} at {target_path(kind, one)}") for kind, one in references_of(container)]
+    if container.env:
+        lines.append((" Env", " ".join(container.env)))
+    if container.dir:
+        lines.append((" Dir", container.dir))
+    for kind, reference in references_of(container):
+        lines.append((f" {kind.title()}", f"{reference.name} at {target_path(kind, reference)}"))
     lines += _container_lines(container)
     lines += [(" StopSignal", container.stop_signal or "image default")]
     lines += [(" StopGracePeriod", format_duration_ns(container.stop_grace_period_ns))]
     lines += _health_lines(container.healthcheck)
     delay = "timing profile default" if restart.delay_ns is None else format_duration_ns(restart.delay_ns)
     lines += [("RestartPolicy", ""), (" Condition", restart.condition.value), (" Delay", delay)]
-    lines += [(" MaxAttempts", str(restart.max_attempts))] if restart.max_attempts else []
-    lines += [("DependsOn", "")] if spec.depends_on else []
-    lines += [(f" {dependency.service}", dependency.condition.value) for dependency in spec.depends_on]
+    if restart.max_attempts:
+        lines.append((" MaxAttempts", str(restart.max_attempts)))
+    if spec.depends_on:
+        lines.append(("DependsOn", ""))
+        lines += [(f" {dependency.service}", dependency.condition.value) for dependency in spec.depends_on]
     lines += [("Resources", "")]
     lines += _resource_lines(" Reservations", template.resources.reservations)
     lines += _resource_lines(" Limits", template.resources.limits)
     networks = ", ".join(" ".join((attachment.network.key, *attachment.addresses)) for attachment in container.networks)
-    lines += [("Networks", networks)] if networks else []
-    lines += [("NetworkMode", container.network_mode)] if container.network_mode else []
+    if networks:
+        lines.append(("Networks", networks))
+    if container.network_mode:
+        lines.append(("NetworkMode", container.network_mode))
     if spec.task_template.is_container and not (on_docker or container.network_mode):
         lines.append(("Endpoint Mode", "dnsrr (the name resolves to the tasks; there is no virtual IP)"))
     ports = format_ports(spec.endpoint_spec) if on_docker else format_local_ports(spec)
-    lines += [("Ports", ports)] if ports else []
+    if ports:
+        lines.append(("Ports", ports))
     return _align_columns(lines)
+
+
+def _placement_lines(placement: Placement) -> list[tuple[str, str]]:
+    lines = []
+    if placement.constraints:
+        lines.append((" Constraints", ", ".join(placement.constraints)))
+    if placement.preferences:
+        lines.append((" Preferences", ", ".join(f"spread={key}" for key in placement.preferences)))
+    if placement.max_replicas:
+        lines.append((" Max Replicas Per Node", str(placement.max_replicas)))
+    return [("Placement", ""), *lines] if lines else []
 
 
 def _container_lines(spec: ContainerSpec) -> list[tuple[str, str]]:
@@ -81,7 +99,7 @@ def _container_lines(spec: ContainerSpec) -> list[tuple[str, str]]:
     lines += [(" PostStart", shlex.join(hook.command)) for hook in spec.post_start]
     lines += [(" PreStop", shlex.join(hook.command)) for hook in spec.pre_stop]
     lines += [(f" {key.removeprefix('HostConfig.')}", json.dumps(value)) for key, value in spec.engine_options.items()]
-    return [line for line in lines if line[1]]
+    return [(title, text) for title, text in lines if text]
 
 
 def pretty_secret_or_config(value: Secret | Config) -> str:
@@ -102,9 +120,11 @@ def pretty_node(node: Node, manager_status: str) -> str:
         (" State", node.status.state.value.capitalize()),
         (" Availability", node.spec.availability.value.capitalize()),
         (" Address", node.status.address),
-        *([(" Message", node.status.message)] if node.status.message else []),
     ]
-    lines += [("Manager Status", ""), (" Reachability", manager_status)] if manager_status else []
+    if node.status.message:
+        lines.append((" Message", node.status.message))
+    if manager_status:
+        lines += [("Manager Status", ""), (" Reachability", manager_status)]
     lines += [("Platform", ""), (" Operating System", description.os), (" Architecture", description.architecture)]
     lines += _resource_lines("Resources", description.resources)
     if description.limits_by:
@@ -122,21 +142,24 @@ def _health_lines(health: HealthConfig | None) -> list[tuple[str, str]]:
     if health is None:
         return []
     timing = health_timing(health)
-    return [
+    lines = [
         ("Healthcheck", ""),
         (" Test", shlex.join(health.test)),
         (" Interval", f"{timing.interval_s:g}s"),
         (" Timeout", f"{timing.timeout_s:g}s"),
         (" Retries", str(timing.retries)),
-        *([(" StartPeriod", f"{timing.start_period_s:g}s")] if timing.start_period_s else []),
     ]
+    if timing.start_period_s:
+        lines.append((" StartPeriod", f"{timing.start_period_s:g}s"))
+    return lines
 
 
 def _update_lines(title: str, config: UpdateConfig) -> list[tuple[str, str]]:
+    lines = [(title, ""), (" Parallelism", str(config.parallelism))]
+    if config.delay_ns:
+        lines.append((" Delay", format_duration_ns(config.delay_ns)))
     return [
-        (title, ""),
-        (" Parallelism", str(config.parallelism)),
-        *([(" Delay", format_duration_ns(config.delay_ns))] if config.delay_ns else []),
+        *lines,
         (" On failure", config.failure_action.value),
         (" Monitoring Period", format_duration_ns(config.monitor_ns)),
         (" Max failure ratio", f"{config.max_failure_ratio:g}"),

@@ -53,7 +53,11 @@ async def quorum_advice(cluster: Cluster, status: ClusterStatus | None = None) -
         return f"restore the quorum with: swarmtui start {' '.join(off_names)}"
     if refused := [node for node in recoverable if node.power is Power.REFUSED]:
         return "; ".join(f"{node.name} is refused: {node.text}" for node in refused)
-    silent = [node for node in recoverable if await cluster.report(node.name) is None]
+    silent = []
+    for node in recoverable:
+        report = await cluster.report(node.name)
+        if report is None:
+            silent.append(node)
     if not silent:
         return ""
     if reading := await managers_reading_logs(cluster, silent):
@@ -82,9 +86,8 @@ class _VoterStates(Struct, frozen=True):
             return ""
         why = "; ".join(f"{survey.name}: {survey.text}" for survey in self.lost)
         problem = f"{_names_with_verb(survey.name for survey in self.lost)} permanently lost ({why})"
-        if len(self.lost) == len(self.voters) and all(
-            survey.condition is not DirectoryCondition.OLDER for survey in self.lost
-        ):
+        has_older_copy = any(survey.condition is DirectoryCondition.OLDER for survey in self.lost)
+        if len(self.lost) == len(self.voters) and not has_older_copy:
             return f"{problem}: restore a backup in another directory, or here, which deletes the volumes: {RESTORE}"
         return f"{problem}: recover from a surviving manager: {FORCE_NEW_CLUSTER}"
 
@@ -107,7 +110,10 @@ async def _inspect_voters(cluster: Cluster, status: ClusterStatus | None) -> _Vo
 async def _find_voters(cluster: Cluster, managers: Sequence[NodePower]) -> Sequence[NodePower]:
     """Return the voters according to the first manager that responds, or all managers if none does."""
     for node in managers:
-        if node.power is Power.RUNNING and (report := await cluster.report(node.name)) is not None and report.voters:
+        if node.power is not Power.RUNNING:
+            continue
+        report = await cluster.report(node.name)
+        if report is not None and report.voters:
             voter_ids = {id for id, _ in report.voters}
             return [manager for manager in managers if manager.node_id in voter_ids]
     return managers
@@ -134,11 +140,10 @@ async def with_quorum_advice(context: Context, raised: Exception) -> Exception:
     """Return the error to raise for a failed command, with recovery advice added if it failed for lack of a quorum."""
     error = primary_error(raised)
     may_lack_quorum = isinstance(error, ExpectedError) and error.is_temporary
-    if (
-        context.connected_cluster is None
-        or not may_lack_quorum
-        or not (advice := await quorum_advice(context.connected_cluster))
-    ):
+    if context.connected_cluster is None or not may_lack_quorum:
+        return raised
+    advice = await quorum_advice(context.connected_cluster)
+    if not advice:
         return raised
     if isinstance(error, SomeFailed):  # the failures were already printed
         context.out.show(Failure(advice))

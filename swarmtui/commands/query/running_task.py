@@ -31,13 +31,17 @@ _RESPONDING = (*LIVE_MANAGER_STATES, "learner", "worker")
 
 def replica_name(word: str, arguments: Arguments) -> str:
     """Apply --index to a service name: `--index 2 web` becomes `web.2`."""
-    return word if (index := arguments.get(REPLICA)) is None else f"{word}.{index}"
+    index = arguments.get(REPLICA)
+    return word if index is None else f"{word}.{index}"
 
 
 async def running_tasks(context: Context, words: Sequence[str]) -> list[Task]:
     """Return the running tasks of these services or slots, or all running tasks if there are no arguments."""
     view = await fetch_view(context, "node", "service", "task")
-    tasks = [] if words else [task for service in view.services for task in _live_tasks(view, ServiceTarget(service))]
+    tasks: list[Task] = []
+    if not words:
+        for service in view.services:
+            tasks += _live_tasks(view, ServiceTarget(service))
     for word in words:
         target = resolve(word, view, (TargetKind.TASK, TargetKind.SERVICE))
         assert not isinstance(target, NodeTarget)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from itertools import compress
 from typing import TYPE_CHECKING, Any
 
@@ -52,7 +52,12 @@ def format_status(
 ) -> str:
     """Format `status` as text. `advice` says how to restore a lost quorum; `waiting` describes starting services."""
     quorum = status.quorum
-    leader = f", leader {status.leader}" if status.leader else ", no leader" if quorum.known else ""
+    if status.leader:
+        leader = f", leader {status.leader}"
+    elif quorum.known:
+        leader = ", no leader"
+    else:
+        leader = ""
     term = f", term {status.term}" if is_local and status.term else ""
     is_unread = is_local and status.stale and not status.term and not status.services
     lines = [
@@ -69,18 +74,20 @@ def format_status(
     lines += [f"NOTE: {text}" for text in status.ports if text not in trouble_texts]
     if not advice:  # the advice already says why each node is off
         lines += [f"NOTE: {node.name}: {node.why}" for node in status.nodes if node.why]
-    hidden = RAFT_HEADINGS if is_single_manager else () if is_local else LOCAL_HEADINGS
-    shown = [heading not in hidden for heading in HEADINGS]
-    rows = [list(compress(row, shown)) for row in (HEADINGS, *(_node_row(node, status.stale) for node in status.nodes))]
-    widths = [max(len(row[column]) for row in rows) for column in range(sum(shown))]
+    hidden_headings: Collection[str] = ()
+    if is_single_manager:
+        hidden_headings = RAFT_HEADINGS
+    elif not is_local:
+        hidden_headings = LOCAL_HEADINGS
     lines.append("")
-    lines += ["  ".join(cell.ljust(width) for cell, width in zip(row, widths, strict=True)).rstrip() for row in rows]
+    lines += _node_table(status, hidden_headings)
     lines.append("")
     tasks = ", ".join(f"{count} {state}" for state, count in status.tasks.items()) or "none"
     if status.services:
         words = ", ".join(map(_describe_service, status.services))
         lines.append(f"services: {words}")
-    lines += [f"  {line}" for line in (*(one for one in troubles if one.kind is not TroubleKind.TASK_PAUSED), *waiting)]
+    lines += [f"  {trouble}" for trouble in troubles if trouble.kind is not TroubleKind.TASK_PAUSED]
+    lines += [f"  {line}" for line in waiting]
     lines.append("tasks: not known, because no manager answers" if is_unread else f"tasks: {tasks}")
     lines += [f"fault: {fault}" for fault in status.faults]
     paused = paused_tasks(faults)
@@ -91,6 +98,15 @@ def format_status(
     if paused:
         lines.append(resume_advice(paused))
     return "\n".join(lines)
+
+
+def _node_table(status: ClusterStatus, hidden_headings: Collection[str]) -> list[str]:
+    """Return the lines of the table of nodes, without the columns that have these headings."""
+    is_shown = [heading not in hidden_headings for heading in HEADINGS]
+    full_rows = [HEADINGS, *(_node_row(node, status.stale) for node in status.nodes)]
+    rows = [list(compress(row, is_shown)) for row in full_rows]
+    widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
+    return ["  ".join(cell.ljust(width) for cell, width in zip(row, widths, strict=True)).rstrip() for row in rows]
 
 
 def _describe_service(service: ServiceStatus) -> str:

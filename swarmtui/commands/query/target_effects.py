@@ -82,9 +82,8 @@ def restart_effect(view: TargetView, arguments: Arguments, action: PowerAction =
 
 def stop_effect(view: TargetView, arguments: Arguments) -> PredictedEffect:
     """Like `power_off_effect`, but a stopped service stays down, even a global one."""
-    targets = [
-        resolve(word, view) for word in arguments.get_texts("targets") or [service.id for service in view.services]
-    ]
+    words = arguments.get_texts("targets") or [service.id for service in view.services]
+    targets = [resolve(word, view) for word in words]
     services_effect = predict_service_stop(
         view, [target.service for target in targets if isinstance(target, ServiceTarget)], "until it is started again"
     )
@@ -92,11 +91,8 @@ def stop_effect(view: TargetView, arguments: Arguments) -> PredictedEffect:
     other_endings = tuple(
         ending for ending in other_effect.endings if ending.service not in services_effect.last_replicas
     )
-    return attrs.evolve(
-        other_effect,
-        text="; ".join(filter(None, (other_effect.text, services_effect.text))),
-        endings=services_effect.endings + other_endings,
-    )
+    text = "; ".join(filter(None, (other_effect.text, services_effect.text)))
+    return attrs.evolve(other_effect, text=text, endings=services_effect.endings + other_endings)
 
 
 def removal_effect(view: TargetView, arguments: Arguments) -> PredictedEffect:

@@ -35,6 +35,7 @@ class AmbiguousTarget(CommandFailed):
 
 @contextmanager
 def as_command_errors() -> Iterator[None]:
+    """Convert the client's errors about targets into the errors of commands."""
     try:
         yield
     except targets.NoSuchTarget as error:
@@ -84,6 +85,7 @@ def find_node(word: str, nodes: Sequence[Node]) -> Node:
 
 
 def _suggest_names(word: str, names: Iterable[str]) -> str:
+    """Return a hint to append to an error: a similar name, or the available names if they are few, or ""."""
     unique_names = sorted(set(names))
     suggestion = did_you_mean(word, unique_names, cutoff=LOOSELY_SIMILAR)
     if suggestion:

@@ -27,8 +27,10 @@ def parse_moment(text: str) -> Moment:
     try:
         moment = float(text) if text.replace(".", "", 1).isdecimal() else _timestamp(text)
     except ValueError:
-        expected = 'a duration such as "42m" (ago) or a timestamp such as "2026-01-31T13:23:37Z"'
-        raise ValueError(f"invalid time {text!r}: expected {expected}") from None
+        raise ValueError(
+            f"invalid time {text!r}: "
+            'expected a duration such as "42m" (ago) or a timestamp such as "2026-01-31T13:23:37Z"'
+        ) from None
     return lambda _: moment
 
 
@@ -56,7 +58,8 @@ class Span:
 
 def requested_span(arguments: Arguments, now: float) -> Span:
     """Return the interval of --since and --until. Raises WrongUsage if it ends before it begins."""
-    since, until = arguments.get(SINCE), arguments.get(UNTIL)
+    since = arguments.get(SINCE)
+    until = arguments.get(UNTIL)
     span = Span(None if since is None else since(now), None if until is None else until(now))
     if span.since is not None and span.until is not None and span.until < span.since:
         raise WrongUsage(f"--until is {span.since - span.until:.3g} s before --since; use a later time")

@@ -46,7 +46,10 @@ class TableSnapshot(Struct, frozen=True):
 
     @property
     def why_stale(self) -> str:
-        return (self.frozen or "no quorum: nothing changes until more managers come back") if self.stale else ""
+        """The reason why the records may be out of date, or "" if they are current."""
+        if not self.stale:
+            return ""
+        return self.frozen or "no quorum: nothing changes until more managers come back"
 
     @property
     def node_names(self) -> dict[str, str]:
@@ -88,7 +91,10 @@ async def fetch(
     """Fetch tables; warn if stale unless `quiet`. With `wait_for_leader`, a consistent read waits for an election."""
     consistency = Consistency.LINEARIZABLE if consistent else Consistency.VIEW
     read = partial(context.state.records, *tables, service_id=service_id, node_id=node_id)
-    records = await (read_consistent(read) if consistent and wait_for_leader else read(consistency=consistency))
+    if consistent and wait_for_leader:
+        records = await read_consistent(read)
+    else:
+        records = await read(consistency=consistency)
     if records.refused:
         raise TryLater(records.refused)
     if records.stale and not quiet:
@@ -122,7 +128,8 @@ def stale_warning(status: ClusterStatus, records: Records) -> str:
 async def paused_nodes(cluster: client.Cluster) -> set[str]:
     """Return the IDs of the paused nodes, so that callers need not wait for them to respond."""
     with trio.move_on_after(HOST_TIMEOUT_S), suppress(ExpectedError):
-        return {node.node_id for node in (await cluster.host.report()).nodes if node.power is Power.PAUSED}
+        report = await cluster.host.report()
+        return {node.node_id for node in report.nodes if node.power is Power.PAUSED}
     return set()
 
 
@@ -131,7 +138,9 @@ async def fetch_view(context: Context, *tables: str) -> TargetView:
     from swarmtui.commands.framework.effects import TargetView  # slow to import, and listings do not need it
 
     async def fetch_tables() -> TableSnapshot:
-        return await fetch(context, *tables) if tables else TableSnapshot(0, False)
+        if not tables:
+            return TableSnapshot(0, stale=False)
+        return await fetch(context, *tables)
 
     status, snapshot = await gather(context.state.status, fetch_tables)
     return TargetView(status, snapshot.nodes, snapshot.services, snapshot.tasks, snapshot.stale, context.wall())
