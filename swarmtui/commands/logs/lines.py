@@ -93,11 +93,12 @@ class LinePrinter:
             earlier_lines = dict(self._unfinished)
             await trio.sleep(PREVIEW_S)
             for key, (source, line) in earlier_lines.items():
-                if self._unfinished.get(key) is earlier_lines[key] and (
-                    new := line.text[self._previewed.get(key, 0) :]
-                ):
+                if self._unfinished.get(key) is not earlier_lines[key]:
+                    continue  # the line has changed meanwhile
+                if new_text := line.text[self._previewed.get(key, 0) :]:
                     self._previewed[key] = len(line.text)
-                    document = _make_document(source, line, attrs.evolve(line, text=f"{new}…", raw=b""), self._request)
+                    preview = attrs.evolve(line, text=f"{new_text}…", raw=b"")
+                    document = _make_document(source, line, preview, self._request)
                     self._context.out.show(replace(document, value={}, shade=self._shades[source.task.service_id]))
 
     def finish(self) -> None:
@@ -116,6 +117,7 @@ def _join_parts(earlier_part: OutputLine, line: OutputLine) -> OutputLine:
 def _make_document(
     source: LogSource, line: OutputLine, joined_line: OutputLine, request: LogRequest, *, is_partial: bool = False
 ) -> Document:
+    """Build the output for a line. JSON gets only the part `line`, and text formats get the whole `joined_line`."""
     head = "" if request.raw else f"{source.prefix}    | "
     if request.with_time:
         moment = datetime.fromtimestamp(line.time, UTC).isoformat(timespec="microseconds").replace("+00:00", "Z")

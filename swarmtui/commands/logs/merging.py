@@ -34,7 +34,7 @@ class _Backlog:
     has_responded: bool = False  # a response has arrived, possibly without lines
     complete: bool = False
     latest: float = 0.0  # time of the latest line queued for printing
-    room: trio.Event = attrs.field(factory=trio.Event)
+    room: trio.Event = attrs.field(factory=trio.Event)  # set when the buffer has room again
 
     def next_line_time(self) -> float:
         """Return the time by which to sort the next line. It never decreases, so a task's lines keep their order."""

@@ -98,6 +98,8 @@ def sources_for_tasks(
 def make_source(task: Task, names: Mapping[str, str], arguments: Arguments, since: float = 0.0) -> LogSource:
     shown_names = {} if arguments.get_flag("no_resolve") else names
     with_id = arguments.get_flag("no_trunc") and not arguments.get_flag("no_task_ids")
-    name = task_display_name(task, shown_names) + (f".{task.id}" if with_id else "")
+    name = task_display_name(task, shown_names)
+    if with_id:
+        name += f".{task.id}"
     prefix = f"{name}@{shown_names.get(task.node_id, task.node_id)}"
     return LogSource(task, task_display_name(task, names), names.get(task.node_id, task.node_id), prefix, since)

@@ -75,7 +75,9 @@ async def show_logs(
     request = LogRequest.of(arguments, context.wall(), as_docker)
     printer = LinePrinter(context, request)
     shows_all = as_docker or arguments.if_declared("all") or request.span.since is not None
-    started_at = 0.0 if shows_all else await _cluster_start_time(context)
+    started_at = 0.0
+    if not shows_all:
+        started_at = await _cluster_start_time(context)
 
     def find(latest_view: TargetView, targets: Sequence[str] = words) -> list[LogSource]:
         return resolve_sources(targets, latest_view, arguments, kinds, started_at)
@@ -86,7 +88,8 @@ async def show_logs(
 
         def find_remaining(latest_view: TargetView) -> list[LogSource]:
             sources: list[LogSource] = []
-            for targets in [[word] for word in words] or [[]]:
+            target_lists = [[word] for word in words] or [[]]  # no targets means all tasks
+            for targets in target_lists:
                 with suppress(ExpectedError):  # this target is gone, and the others are still followed
                     sources += find(latest_view, targets)
             return sources
@@ -108,7 +111,8 @@ async def show_logs(
 async def show_stored_logs(context: Context, arguments: Arguments, stream: Stream, started_at: float) -> None:
     """Run `logs` on a stopped cluster, ignoring -f."""
     request = attrs.evolve(LogRequest.of(arguments, context.wall(), split_streams=False), follow=False)
-    printer, view = LinePrinter(context, request), await fetch_view(context, "node", "service", "task")
+    printer = LinePrinter(context, request)
+    view = await fetch_view(context, "node", "service", "task")
     since = 0.0 if arguments.get_flag("all") or request.span.since is not None else started_at
     sources = resolve_sources(arguments.get_texts("targets"), view, arguments, since=since)
     await _show_past_output(request, sources, printer.show, _MissingOutputNotes(context), stream, math.inf)
@@ -131,7 +135,8 @@ async def _show_from_nodes(
     skipped = [source for source in sources if source.task.node_id in paused]
     sources = [source for source in sources if source.task.node_id not in paused]
     await _show_past_output(request, sources, show, notes, context.cluster.stream, FIRST_RESPONSE_TIMEOUT_S)
-    for source in {source.prefix: source for source in skipped}.values():
+    skipped_by_prefix = {source.prefix: source for source in skipped}
+    for source in skipped_by_prefix.values():
         notes.report_unread(source, TryLater(f"{source.node_name} is paused, so its output is not shown"))
 
 
@@ -175,7 +180,8 @@ async def _follow_logs(
     notes: _MissingOutputNotes,
 ) -> None:
     followed_ids = {source.task.id for source in sources}
-    past, live = PastMerger(printer.show, sources), LiveMerger(printer.show)
+    past = PastMerger(printer.show, sources)
+    live = LiveMerger(printer.show)
     limit_s = math.inf if request.span.until is None else request.span.until - context.wall() + UNTIL_GRACE_S
 
     started_ids = {task.id for task in view.tasks if task.status.state >= TaskState.RUNNING} | followed_ids
@@ -259,13 +265,16 @@ class _MissingOutputNotes:
         self._with_output.update((source.task.id, source.task.service_id))
 
     async def report(self, source: LogSource, missing: str) -> None:
+        """Note that some of the task's output is missing. `missing` says why."""
         if self._held is None or source.task.id in self._with_output:
             await self._print_notes([(source, missing)])
         else:
             self._held.append((source, missing))
 
     async def flush(self) -> None:
-        held_notes, self._held = self._held or (), None
+        """Print the held notes of the services without output. Later notes are printed at once."""
+        held_notes = self._held or ()
+        self._held = None
         await self._print_notes(
             [(source, missing) for source, missing in held_notes if source.task.service_id not in self._with_output]
         )
@@ -286,8 +295,9 @@ class _MissingOutputNotes:
         """Fetch the current error of each task by ID, since tasks may have failed after they were selected."""
         if not service_ids:
             return {}
+        only_service_id = min(service_ids) if len(service_ids) == 1 else ""
         try:
-            tables = await fetch(self._context, "task", service_id=min(service_ids) if len(service_ids) == 1 else "")
+            tables = await fetch(self._context, "task", service_id=only_service_id)
         except ExpectedError:
             return {}
         return {task.id: task.status.error for task in tables.tasks}
@@ -303,7 +313,8 @@ async def _stream_task_output(
     position = ReadPosition(source.since if request.span.since is None else request.span.since)
     tail = OUTPUT_TAIL_MAX if request.needs_client_side_tail else request.tail
     status = source.task.status
-    ended_earlier = status.state.is_terminal and status.timestamp < position.time  # its error would pass for a new one
+    # A note about a task that ended before the requested period would read like a new failure.
+    ended_earlier = status.state.is_terminal and status.timestamp < position.time
     while True:
         call = TaskOutput(source.task.id, follow=request.follow, tail=tail, since=position.time)
         try:
