@@ -26,12 +26,12 @@ def in_dependency_order(words: Sequence[str], action: str, view: Names) -> list[
             if isinstance(target := resolve(word, view), ServiceTarget):
                 services_by_word[word] = target.service
     groups = starting_order(services_by_word.values(), view.services)
-    rank = {
-        service.id: -number if action == "stop" else number for number, group in enumerate(groups) for service in group
-    }
-    ordered = iter(
-        sorted((word for word in words if word in services_by_word), key=lambda word: rank[services_by_word[word].id])
-    )
+    rank = {}
+    for number, group in enumerate(groups):
+        for service in group:
+            rank[service.id] = -number if action == "stop" else number
+    service_words = [word for word in words if word in services_by_word]
+    ordered = iter(sorted(service_words, key=lambda word: rank[services_by_word[word].id]))
     return [next(ordered) if word in services_by_word else word for word in words]
 
 
@@ -45,14 +45,12 @@ async def for_all_services(
 ) -> None:
     """Call `handler` with each service's ID. Skip services that `up` left out, and never run a scheduled job early."""
     all_services = (await fetch(context, "service")).services
-    included = (
-        service
-        for service in all_services
-        if service.run_state is not RunState.LEFT_OUT and service.name not in skipped
-    )
-    services = {
-        service.name: service for service in included if action == "stop" or service.stopped or not service.schedule
-    }
+    services = {}
+    for service in all_services:
+        if service.run_state is RunState.LEFT_OUT or service.name in skipped:
+            continue
+        if action == "stop" or service.stopped or not service.schedule:
+            services[service.name] = service
     errors = []
 
     async def attempt(name: str) -> None:
@@ -63,7 +61,9 @@ async def for_all_services(
             context.out.show(Failure(str(error) or f"cannot {action} {name}"))
 
     groups = list(topological_groups(services, dependency_graph(service.spec for service in services.values())))
-    for group in reversed(groups) if action == "stop" else groups:
+    if action == "stop":
+        groups.reverse()
+    for group in groups:
         async with trio.open_nursery() as nursery:
             for name in group:
                 nursery.start_soon(attempt, name)

@@ -63,7 +63,7 @@ from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.host_calls import HostReport, NodePower
 
 PORT_TAKEN_TIMEOUT_S = 1.5  # the port's holder may be exiting, and the host retries every second
-PROGRAM_FINDS_PORT_TAKEN = "already in use"  # how the system, and so a program's last output, words EADDRINUSE
+PROGRAM_FINDS_PORT_TAKEN = "already in use"  # the system's text for EADDRINUSE, found in a program's last output
 
 
 class HealthOutcome(Struct, frozen=True):
@@ -133,7 +133,10 @@ class HealthWait:
         self._poller = Poller(allows_slow_starts=self._options.allows_slow_starts)
 
     async def wait(self, *, has_written: bool = True) -> HealthOutcome:
-        """Without `has_written`, the first poll is at once. A service that was just written has no tasks yet."""
+        """Poll until there is an outcome.
+
+        With `has_written`, pause before the first poll, because a service that was just written has no tasks yet.
+        """
         if has_written:
             await self._poller.pause()
         while True:
@@ -142,7 +145,8 @@ class HealthWait:
             except ExpectedError as error:
                 if not is_retryable(self._context, error):
                     raise
-                self.reasons, outcome = [str(error)], None
+                self.reasons = [str(error)]
+                outcome = None
             if outcome is not None:
                 self._report_port_holders(outcome.troubles)
                 return outcome
@@ -155,7 +159,9 @@ class HealthWait:
         lacking_port = {trouble.service for trouble in crashed if PROGRAM_FINDS_PORT_TAKEN in trouble.text.lower()}
         lacking_port |= troubled & self._with_taken_port
         for name, port in self._ports:
-            if name in lacking_port and (holder := self._context.machine.describe_port_holder(port)):
+            if name not in lacking_port:
+                continue
+            if holder := self._context.machine.describe_port_holder(port):
                 self._context.out.show(Note(f"port {port} is taken by {holder}"))
 
     async def _poll(self) -> HealthOutcome | None:
@@ -166,12 +172,16 @@ class HealthWait:
             status, records, report = await context.cluster.status_with_sources()
         if status is None or status.leader is None or not status.quorum.held:
             fail_if_cluster_stopped(context)
-            self.reasons, self._healthy_since = ["no leader"], None
+            self.reasons = ["no leader"]
+            self._healthy_since = None
             self._progress.show_cluster_starting("no leader")
             return None
         # On a busy machine, either may have missed the short timeout of the status.
         report = report or await context.cluster.host.report()
-        tables = tables_from_records(records) if records else await fetch(context, "service", "task", "node")
+        if records:
+            tables = tables_from_records(records)
+        else:
+            tables = await fetch(context, "service", "task", "node")
         counted_status = status if records else None
         if tables.frozen:  # a task that has exited would still seem to run
             raise CommandFailed(f"the tasks' states are not known: {tables.frozen}")
@@ -182,7 +192,8 @@ class HealthWait:
         ]
         self._with_taken_port = frozenset(port.service for port in report.published if port.is_taken)
         by_service = tables.tasks_by_service()
-        now, unready = context.wall(), {node.name for node in status.nodes if not _is_ready(node)}
+        now = context.wall()
+        unready = {node.name for node in status.nodes if not _is_ready(node)}
         lookup = make_lookup(tables.services, tables.tasks, tables.nodes, now)
         one_shots = unfinished_one_shots(filter(self._is_awaited, tables.services), lookup)
         all_states = [_service_state(verdict, lookup, one_shots) for verdict in tables.verdicts()]
@@ -210,9 +221,15 @@ class HealthWait:
         if waiting:
             self._healthy_since = None
         is_stable = not waiting and self._is_stable(states)
-        if is_stable and (waiting := await self._reasons_to_wait_for_ports(states)):
-            is_stable = False
-        self.reasons = [*waiting, *lost_nodes] if waiting else [] if is_stable else ["tasks are not stable yet"]
+        if is_stable:
+            waiting = await self._reasons_to_wait_for_ports(states)
+            is_stable = not waiting
+        if waiting:
+            self.reasons = [*waiting, *lost_nodes]
+        elif is_stable:
+            self.reasons = []
+        else:
+            self.reasons = ["tasks are not stable yet"]
         lasting = tuple(trouble for trouble in troubles if trouble not in recoverable)
         self._show_progress(nodes, states, lasting if is_stable else ())
         if not is_stable:
@@ -221,7 +238,7 @@ class HealthWait:
             self._env_file, tables.services, by_service, withheld_names(context.cluster.directory)
         ):
             context.out.show(Note(text))
-        for task in (task for state in states for task in state.tasks):
+        for task in all_tasks:
             if task.status.state is TaskState.COMPLETE and task.status.error and task.status.timestamp >= self._began:
                 context.out.show(Note(f"{task.name} exited: {task.status.error}"))
         self._show_nonfatal_notes([state for state in all_states if not self._is_awaited(state.service)], report)
@@ -263,6 +280,7 @@ class HealthWait:
                 yield trouble
 
     def _lasting_port_troubles(self, troubles: Sequence[Trouble]) -> list[Trouble]:
+        """Return the port troubles that have lasted for PORT_TAKEN_TIMEOUT_S, and note when the others began."""
         now = trio.current_time()
         self._taken_since = {
             trouble.text: self._taken_since.get(trouble.text, now)
@@ -307,10 +325,9 @@ class HealthWait:
             return [
                 f"{silent_task.task.name} is not listening on port {silent_task.port} yet" for silent_task in silent
             ]
-        for one in {
-            one.task.service_id: one for one in reversed(silent)
-        }.values():  # one note per service, for its first task
-            self._context.out.show(Note(str(one)))
+        first_by_service = {silent_task.task.service_id: silent_task for silent_task in reversed(silent)}
+        for silent_task in first_by_service.values():
+            self._context.out.show(Note(str(silent_task)))
         return []
 
     def _is_stable(self, states: Sequence[_ServiceState]) -> bool:
@@ -318,7 +335,8 @@ class HealthWait:
 
         The time is measured on both the wall clock and the monotonic clock, because the wall clock can be set back.
         """
-        now, wall = trio.current_time(), self._context.wall()
+        now = trio.current_time()
+        wall = self._context.wall()
         if self._healthy_since is None:
             self._healthy_since = now
         running = (task for state in states for task in state.tasks if task.status.state is TaskState.RUNNING)
@@ -334,7 +352,8 @@ class HealthWait:
         self._progress.update(nodes, lines.values())
 
     def _progress_line(self, state: _ServiceState) -> ProgressLine:
-        name, quiet = state.service.name, self._options.quiet_pull
+        name = state.service.name
+        quiet = self._options.quiet_pull
         if name in self._silent_ports:
             return ProgressLine(
                 name, SlotMark.MOVING, "waiting", f"for it to listen on port {self._silent_ports[name]}"
@@ -377,7 +396,7 @@ def _is_ready(node: NodeStatus) -> bool:
 
 def _why_not_ready(node: NodeStatus, power: NodePower | None) -> str:
     if power is not None and power.power in OFF:
-        return f"{power.power}, not ready" + (f" ({power.text})" if power.text else "")
+        return f"{power.power}, not ready ({power.text})" if power.text else f"{power.power}, not ready"
     if node.state in ("paused", "stopped", "down", "unknown"):
         return f"{node.state}, not ready"
     return f"not ready ({node.status})"
@@ -393,8 +412,10 @@ async def final_status_line(context: Context, outcome: HealthOutcome, rejected_c
         verdict = f"{status.name} is running, but there are problems with {names}"
     elif rejected_count:
         verdict = f"{status.name} is running, but some changes were not applied"
+    elif outcome.lost_nodes:
+        verdict = f"{status.name} is running, but not on all nodes"
     else:
-        verdict = f"{status.name} is running, but not on all nodes" if outcome.lost_nodes else f"{status.name} is up"
+        verdict = f"{status.name} is up"
     leader = f"leader {status.leader}, " if status.quorum.voters > 1 else ""
     # A problem ends the wait early, so other tasks may be about to run, or run without being healthy.
     placed = (state for state in TaskState if TaskState.PENDING < state < TaskState.RUNNING)

@@ -33,7 +33,8 @@ async def wait_for_one_shots(context: Context, service_ids: Sequence[str], *, qu
         names = unfinished_one_shots(services, lookup) & {service.name for service in services}
         if not names:
             return
-        one_shots, first_name = [service for service in services if service.name in names], min(names)
+        one_shots = [service for service in services if service.name in names]
+        first_name = min(names)
         _raise_if_failed(one_shots, tables, lookup)
         if not quiet:
             context.out.show(

@@ -25,17 +25,21 @@ async def wait_for_job(context: Context, service: Service, *, quiet: bool) -> No
     Raises CommandFailed if tasks have failed for good, are in a crash loop, or cannot start, or if the job is stopped
     meanwhile.
     """
-    poller, was_stopped = Poller(), service.stopped
+    poller = Poller()
+    was_stopped = service.stopped
     async for _ in poller:
         service, tables = await _fetch_job(context, service)
-        name, status, run = service.name, job_status_of(service), run_progress(service, tables.tasks)
+        name = service.name
+        status = job_status_of(service)
+        run = run_progress(service, tables.tasks)
         if service.stopped and not (was_stopped or run.is_complete):
             raise CommandFailed(f"{name} was stopped before it completed", advice=f"run it with: swarmtui start {name}")
         if service.stopped:
             context.out.show(Note(f"{name} is stopped; start it with: swarmtui start {name}"))
             return
         is_current = status.spec_version == service.spec_version and not is_run_requested(service)
-        if service.schedule and is_current and status.next_at and status.ordered_by != service.spec_version:
+        waits_for_schedule = service.schedule and status.next_at and status.ordered_by != service.spec_version
+        if is_current and waits_for_schedule:
             context.out.show(Note(next_run_text(service)))
             return
         done = run.is_over and is_current and (not service.schedule or status.next_at > 0)
@@ -59,7 +63,8 @@ def next_run_text(service: Service) -> str:
 
 
 async def _fetch_job(context: Context, service: Service) -> tuple[Service, TableSnapshot]:
-    tables = await fetch(context, "service", "task", "node", service_id="" if service.spec.depends_on else service.id)
+    only_service_id = "" if service.spec.depends_on else service.id  # the tasks of its dependencies are needed too
+    tables = await fetch(context, "service", "task", "node", service_id=only_service_id)
     for stored in tables.services:
         if stored.id == service.id:
             return stored, tables
@@ -93,11 +98,14 @@ def _waiting_reason(run: JobRun, tables: TableSnapshot, wall: float) -> str:
     if tables.stale:
         return tables.why_stale
     lookup = make_lookup(tables.services, tables.tasks, tables.nodes, wall)
-    return next(filter(None, (*run.scheduling_errors, *(why_not_running(task, lookup) for task in run.active))), "")
+    task_reasons = (why_not_running(task, lookup) for task in run.active)
+    return next(filter(None, (*run.scheduling_errors, *task_reasons)), "")
 
 
 def _slot_progress(task: Task, node_names: Mapping[str, str]) -> SlotProgress:
     state = task.status.state
     mark = SlotMark.WAITING if state < TaskState.ASSIGNED else SlotMark.MOVING
-    text = state.name.lower() + (f", attempt {task.restarts + 1}" if task.restarts else "")
+    text = state.name.lower()
+    if task.restarts:
+        text += f", attempt {task.restarts + 1}"
     return SlotProgress(str(task.slot or node_names.get(task.node_id, task.node_id)), mark, text)

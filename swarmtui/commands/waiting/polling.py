@@ -70,7 +70,8 @@ class Poller:
             now - self._starting_since[task.id] < _max_start_time_s(task) for task in starting
         )
         if snapshot != self._seen or (is_slow and self._allows_slow_starts):
-            self._seen, self.progress_at = snapshot, now
+            self._seen = snapshot
+            self.progress_at = now
 
     def _without_failing_slots(self, tasks: Sequence[Task]) -> list[Task]:
         exited = [task for task in tasks if unrequested_exit(task) is not None]
@@ -92,9 +93,8 @@ def _max_start_time_s(task: Task) -> float:
     if is_unhealthy(task) or task.desired_state is not TaskState.RUNNING:
         return 0.0
     health_check = container.healthcheck or HealthConfig()
-    if enabled_health_check(container) is None and (
-        health_check.test or not task.spec.is_container
-    ):  # it has no health check
+    uses_image_check = task.spec.is_container and not health_check.test
+    if enabled_health_check(container) is None and not uses_image_check:
         return 0.0
     check_s = _max_time_to_unhealthy_s(health_timing(health_check))
     return max(IMAGE_CHECK_S, check_s) if task.spec.is_container else check_s  # the image supplies the unset timings

@@ -87,9 +87,8 @@ async def wait_for_service(
             convergence = replace(convergence, failures=slot_verdict.convergence.failures)
             verdict = replace(verdict, convergence=convergence)
         wait.fail_if_tasks_failed(verdict, context.wall())
-        done = wait.is_done(
-            service, convergence, not tables.stale and not why_not_ready(verdict, CHANGE, context.wall())
-        )
+        is_ready = not tables.stale and not why_not_ready(verdict, CHANGE, context.wall())
+        done = wait.is_done(service, convergence, is_ready)
         lookup = make_lookup(tables.services, tables.tasks, tables.nodes, context.wall())
         wait_reason = next(filter(None, (why_not_running(task, lookup) for task in tasks)), "")
         progress = _build_progress(service, convergence, done, wait.has_converged, tables.why_stale, wait_reason)
@@ -134,11 +133,9 @@ class UpdateOutcome:
             raise CommandFailed(str(paused_update_trouble(service, update.message, convergence)))
         self.is_open = update is not None
         status = service.update_status
-        if (
-            status is not None
-            and is_automatic_rollback(status)
-            and (self.is_open or status.since >= self._written_version)
-        ):
+        if status is None or not is_automatic_rollback(status):
+            return
+        if self.is_open or status.since >= self._written_version:
             self.rolled_back = status.message
 
 
@@ -147,7 +144,9 @@ class _ServiceWait:
 
     def __init__(self, outcome: UpdateOutcome, until_updated: bool, stall_timeout_s: float) -> None:
         self.poller = Poller()
-        self._outcome, self._until_updated, self._stall_timeout_s = outcome, until_updated, stall_timeout_s
+        self._outcome = outcome
+        self._until_updated = until_updated
+        self._stall_timeout_s = stall_timeout_s
         self._placeable_at = trio.current_time()
         self._steady_since: float | None = None
         self._ended_before: set[str] | None = None
@@ -183,14 +182,15 @@ class _ServiceWait:
         return now - self._steady_since >= steady_s and not self._awaits_update
 
     def fail_if_stalled(self, service: Service, convergence: Convergence, wait_reason: str) -> None:
-        now, name = trio.current_time(), service.name
-        if self.has_converged and self._awaits_update and not convergence.wanted and self.poller.has_stalled(STUCK_S):
+        now = trio.current_time()
+        name = service.name
+        is_update_blocked = self.has_converged and self._awaits_update and not convergence.wanted
+        if is_update_blocked and self.poller.has_stalled(STUCK_S):
             raise CommandFailed(f"{name}: the update is waiting for an available node", advice="see: swarmtui node ls")
         if not (convergence.stuck and convergence.is_settled):
             self._placeable_at = now
-        has_stalled = now - self._placeable_at >= STUCK_S or self.poller.has_stalled(
-            self._stall_timeout_s + _expected_pause_s(service)
-        )
+        limit_s = self._stall_timeout_s + _expected_pause_s(service)
+        has_stalled = now - self._placeable_at >= STUCK_S or self.poller.has_stalled(limit_s)
         if has_stalled and not self.has_converged:
             why = explain_delay(service, convergence) or wait_reason or _describe_lack_of_progress(convergence)
             count = f"{convergence.running} of {convergence.wanted} tasks running"
@@ -214,9 +214,8 @@ def _changed_at(service: Service) -> float:
 
 def _expected_pause_s(service: Service) -> float:
     """Return how long an update may normally show no progress: the stop grace period plus the update delay."""
-    return (
-        service.spec.task_template.container_spec.stop_grace_period_ns + active_update_config(service).delay_ns
-    ) / SECOND_NS
+    grace_ns = service.spec.task_template.container_spec.stop_grace_period_ns
+    return (grace_ns + active_update_config(service).delay_ns) / SECOND_NS
 
 
 def _restarted_or_updated(service: Service) -> str:

@@ -136,13 +136,15 @@ class StartupWait:
             await fetch(self._context, "node", consistent=True)  # ensures that later reads include the registrations
 
     async def wait_for_holds(self) -> None:
-        """Wait until the host has ended the last `down`. It first stops and holds services (`markers.left_out`).
+        """Wait until the host has recorded that the cluster is no longer shutting down.
 
-        A hold that came after `up` has released the services would never end.
+        Before that, it stops and holds services (`markers.left_out`). A hold that came after `up` has released the
+        services would never end.
         """
         self.reasons = ["the host has not recorded that the cluster is up"]
         async for _ in Poller(FIRST_POLL_S):
-            if not any(one.shutting_down for one in (await fetch(self._context, "cluster", consistent=True)).clusters):
+            tables = await fetch(self._context, "cluster", consistent=True)
+            if not any(cluster.shutting_down for cluster in tables.clusters):
                 return
 
 
@@ -167,9 +169,11 @@ async def _fail_if_quorum_impossible(context: Context, status: ClusterStatus) ->
     """
     report = await context.cluster.host.report()
     managers = [node for node in report.nodes if node.role == "manager"]
-    problems = [why for node in managers if (why := _explain_node_off(node, report))]
+    explanations = [_explain_node_off(node, report) for node in managers]
+    problems = [text for text in explanations if text]
     can_run = len(managers) - len(problems)
-    if managers and can_run < (status.quorum.needed if status.term else 1):
+    needed = status.quorum.needed if status.term else 1
+    if managers and can_run < needed:
         advice = await recovery_advice(context.cluster)  # preferred, as replacing a manager needs a quorum
         raise CommandFailed(advice or "; ".join(problems))
 
@@ -192,12 +196,14 @@ def _is_off_or_cut_off(node: NodePower, report: HostReport) -> bool:
 def explain_lost_node(node: NodePower, report: HostReport, now: float) -> str:
     """Explain why an unready node will not recover by itself, and how to fix it. Return "" if it still may."""
     cuts = _lasting_faults(node, report, "partition", "cut")
-    if cuts and node.power is Power.RUNNING and not 0 <= now - node.since < NODE_START_S:
+    is_starting = 0 <= now - node.since < NODE_START_S
+    if cuts and node.power is Power.RUNNING and not is_starting:
         return f"{node.name} is cut off ({cuts[-1].text}); reconnect it with: swarmtui heal"
     return _explain_node_off(node, report)
 
 
 def _lasting_faults(node: NodePower, report: HostReport, *kinds: str) -> list[FaultReport]:
+    """Return the node's faults of these kinds that have no time limit."""
     return [
         fault for fault in report.faults if fault.until is None and fault.kind in kinds and node.name in fault.nodes
     ]

@@ -51,8 +51,11 @@ async def warn_of_tasks_left(context: Context, service: Service) -> None:
     live_nodes = await nodes_with_process(context)
     for task in stranded_tasks:
         if node := live_nodes.get(task.node_id):
-            runs = f"{task.name_on(node)} may still run on {node}, which is down"
-            context.out.show(Note(f"warning: {runs}; to end that node: swarmtui kill {node}"))
+            warning = (
+                f"warning: {task.name_on(node)} may still run on {node}, which is down; "
+                f"to end that node: swarmtui kill {node}"
+            )
+            context.out.show(Note(warning))
 
 
 async def nodes_with_process(context: Context) -> dict[str, str]:
@@ -98,7 +101,8 @@ async def wait_until_replaced(context: Context, task: Task) -> None:
 
 async def release_held_services(context: Context) -> None:
     """Start the services that this or an earlier `up` held back until the project file was applied."""
-    held = (service for service in (await fetch(context, "service")).services if service.run_state is RunState.HELD)
+    tables = await fetch(context, "service")
+    held = (service for service in tables.services if service.run_state is RunState.HELD)
     await gather(*(partial(change_service, context.cluster, service, without_hold) for service in held))
 
 

@@ -54,8 +54,13 @@ class ExitWatcher:
         if self._options.attach and not self._options.awaits_exit:
             return self._attached_exit_code(ended, tables)
         service = self._options.exit_code_from
-        aborts = self._options.abort_on_container_exit or self._options.abort_on_container_failure
-        if self.cannot_start and (not self._is_awaited_service_running(tables) if service else aborts):
+        if not self.cannot_start:
+            return None
+        if service:
+            will_never_exit = not self._is_awaited_service_running(tables)
+        else:
+            will_never_exit = self._options.abort_on_container_exit or self._options.abort_on_container_failure
+        if will_never_exit:
             context.out.show(Note(f"{service or 'the project'} cannot start"))
             return 1
         return None
@@ -85,14 +90,15 @@ def awaited_exit_code(options: UpOptions, ended: Sequence[Task], tables: TableSn
     awaited_exits = [task for task in ended if _is_awaited(options, task)]
     if not awaited_exits:
         return None
-    job = next(
-        (service for service in tables.services if service.name == options.exit_code_from and service.is_job), None
-    )
+    jobs = (service for service in tables.services if service.is_job)
+    job = next((service for service in jobs if service.name == options.exit_code_from), None)
     if job is not None:
         awaited_exits = [task for task in awaited_exits if task.status.state is not TaskState.COMPLETE]
         if not awaited_exits:
             run = run_progress(job, tables.tasks)
-            return (0 if run.is_complete else 1) if run.is_over else None
+            if not run.is_over:
+                return None
+            return 0 if run.is_complete else 1
     status = min(awaited_exits, key=lambda task: task.status.timestamp).status
     exit_code = 1 if status.exit_code is None else status.exit_code
     return 0 if status.state is TaskState.COMPLETE else exit_code
@@ -101,11 +107,14 @@ def awaited_exit_code(options: UpOptions, ended: Sequence[Task], tables: TableSn
 def _is_awaited(options: UpOptions, task: Task) -> bool:
     if options.abort_on_container_failure and task.status.state is not TaskState.COMPLETE:
         return True
-    return task.service_name == options.exit_code_from if options.exit_code_from else options.abort_on_container_exit
+    if options.exit_code_from:
+        return task.service_name == options.exit_code_from
+    return options.abort_on_container_exit
 
 
 def _describe_exit(task: Task, tables: TableSnapshot) -> str:
-    name, status = task_display_name(task, tables.node_names), task.status
+    name = task_display_name(task, tables.node_names)
+    status = task.status
     if status.exit_code is None:
         return f"{name} stopped: {status.error or status.state.word.lower()}"
     # With a non-zero exit code, omit the error: the task's output already shows the cause.
