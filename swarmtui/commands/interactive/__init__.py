@@ -3,7 +3,8 @@
 one_off, one_off_container  prepare the process or container of `run`
 attach                      relays between the terminal and a running task
 containers                  calls the container engine directly
-exec_guard                  ends the command of an `exec` in a container along with its lock
+exec_guard                  stops the command of an `exec` in a container when its lock ends
 unread_output               keeps a slow reader of `attach` from blocking a container
 local_terminal              this process's standard streams and terminal modes
+lent_terminal               restores the terminal after another program has used it
 """

@@ -84,7 +84,7 @@ class LauncherEndpoint:
 
 
 async def attach_terminal(path: str, *, is_terminal: bool, keys: bytes | None) -> int:
-    """Attach this terminal to a task through the launcher socket at `path`. Raises NotReached and Incomplete."""
+    """Attach this terminal to a task through the launcher socket at `path`. Raises TaskUnreachable and Incomplete."""
     try:
         stream = await trio.open_unix_socket(path)
     except OSError as error:
@@ -104,16 +104,16 @@ async def relay_terminal(task: TaskEndpoint, *, is_terminal: bool, keys: bytes |
     if keys is not None and is_keyboard:
         mode = raw_terminal() if is_terminal else line_terminal(keys[-1:])
     status: int | None = None
-    is_detached, has_missed_output = True, False
+    is_detached = True
+    has_missed_output = False
     sys.stdout.flush()
     with mode:
         async with open_unwrapping_nursery() as nursery:
             if is_terminal:
                 nursery.start_soon(_send_size_changes, task)
             if keys is not None:
-                nursery.start_soon(
-                    _forward_input, task, DetachFilter(keys) if is_keyboard else None, nursery.cancel_scope
-                )
+                detach_filter = DetachFilter(keys) if is_keyboard else None
+                nursery.start_soon(_forward_input, task, detach_filter, nursery.cancel_scope)
             async for frame in task.frames():
                 if isinstance(output := frame.get("shown"), str):
                     # In a thread, so that a container's output is still received while a pipe is full.
@@ -127,7 +127,9 @@ async def relay_terminal(task: TaskEndpoint, *, is_terminal: bool, keys: bytes |
             nursery.cancel_scope.cancel()
     if status is None and not is_detached:  # A launcher kills its tasks and exits when its node dies.
         raise Incomplete("the task was killed, because its node stopped", SIGNALED + signal.SIGKILL)
-    code = SIGNALED - status if status and status < 0 else status or 0
+    code = status or 0
+    if code < 0:  # the negated number of the signal that killed the task
+        code = SIGNALED - code
     if has_missed_output:
         raise Incomplete("some output was skipped, because it was not read in time; see: swarmtui logs", code or 1)
     return code

@@ -29,7 +29,7 @@ USAGE_TIMEOUT_S = 5.0
 
 @contextlib.asynccontextmanager
 async def connect_to_engine(address: str) -> AsyncIterator[Engine]:
-    """Connect to a container engine, translating its errors into NotReached."""
+    """Connect to a container engine, translating its errors into TaskUnreachable."""
     try:
         async with contextlib.aclosing(Engine(address)) as engine:
             yield engine
@@ -40,7 +40,7 @@ async def connect_to_engine(address: str) -> AsyncIterator[Engine]:
 
 
 async def remove_stack_network(directory: Path, cluster_id: str, stack: str) -> None:
-    """Remove a stopped stack's networks, because an engine has room for only about 30 networks. Raises NotReached."""
+    """Remove a stopped stack's networks, because an engine has room for only about 30. Raises TaskUnreachable."""
     for address in node_engines(directory):
         async with connect_to_engine(address) as engine:
             for network in await engine.networks(network_labels(cluster_id, stack)):
@@ -106,14 +106,13 @@ def read_usage(stats: Mapping[str, Any]) -> Usage:
     """Parse the engine's statistics. As in `docker stats`, memory excludes inactive file cache (cgroups v1 and v2)."""
     memory = stats.get("memory_stats") or {}
     details = memory.get("stats") or {}
+    inactive_bytes = details.get("total_inactive_file", details.get("inactive_file", 0))
     disk = (stats.get("blkio_stats") or {}).get("io_service_bytes_recursive") or ()
     networks = (stats.get("networks") or {}).values()
     return Usage(
         time.monotonic(),
         cpu_s=(stats.get("cpu_stats") or {}).get("cpu_usage", {}).get("total_usage", 0) / 1e9,
-        memory_bytes=max(
-            0, memory.get("usage", 0) - details.get("total_inactive_file", details.get("inactive_file", 0))
-        ),
+        memory_bytes=max(0, memory.get("usage", 0) - inactive_bytes),
         read_bytes=sum(entry["value"] for entry in disk if entry["op"].lower() == "read"),
         written_bytes=sum(entry["value"] for entry in disk if entry["op"].lower() == "write"),
         processes=(stats.get("pids_stats") or {}).get("current", 0),

@@ -1,7 +1,8 @@
 """Ends the command of an `exec` in a container when `exec` is interrupted or killed, as `lock` requires.
 
-The command is no child of ours, and the engine has no request to kill it. So its processes are marked with a variable,
-and a shell in the container waits for a word from us. If its input just ends, we were killed, and it kills them.
+The command is not a child of this process, and the engine has no request to kill it. So its processes are marked with
+a variable, and a guard shell in the container reads one word: `leave` or `stop`. If the shell's input ends without a
+word, `exec` was killed, and the shell kills the marked processes.
 """
 
 from __future__ import annotations
@@ -20,7 +21,8 @@ from swarmtui.engine.api import Attachment, EngineAway, EngineRefused
 MARK_VARIABLE = "SWARMTUI_EXEC"
 STOP_TIMEOUT_S = 5.0
 READY = b"ready"
-# The second of grace is less than the time after which `lock` kills us. Later rounds find what was forked meanwhile.
+# The grace period of 1 s is shorter than the time after which `lock` kills `exec`. SIGKILL is sent in several rounds,
+# to reach the processes that were forked meanwhile.
 SCRIPT = f"""{SIGNAL_MARKED}
 exec 2> /dev/null
 echo {READY.decode()}
@@ -41,7 +43,7 @@ class ExecGuard:
 
 @contextlib.asynccontextmanager
 async def guard_command(address: str, container: str, user: str) -> AsyncIterator[ExecGuard]:
-    """Stop the marked processes on exit, and wait for that. Raises NotReached.
+    """Stop the marked processes on exit, and wait for that. Raises TaskUnreachable.
 
     `user` must be the command's, because even root in a container cannot read another user's environment.
     """
@@ -54,14 +56,17 @@ async def guard_command(address: str, container: str, user: str) -> AsyncIterato
                 await engine.create_exec(container, argv, {"AttachStdin": True, "User": user})
             )
             stack.push_async_callback(shell.aclose)
-            if (await anext(aiter(shell), (1, b"")))[1].startswith(READY):
+            _, first_output = await anext(aiter(shell), (1, b""))
+            if first_output.startswith(READY):
                 guard.variables[MARK_VARIABLE] = value
                 stack.push_async_callback(_finish, shell, guard)
         yield guard
 
 
 async def _finish(shell: Attachment, guard: ExecGuard) -> None:
+    """Tell the guard shell whether to stop the marked processes, and wait until it exits."""
+    word = b"leave\n" if guard.has_command_ended else b"stop\n"
     with trio.move_on_after(STOP_TIMEOUT_S, shield=True), contextlib.suppress(EngineAway):  # the container has exited
-        await shell.write(b"leave\n" if guard.has_command_ended else b"stop\n")
+        await shell.write(word)
         async for _ in shell:
             pass

@@ -14,7 +14,8 @@ from collections.abc import Awaitable, Callable, Iterator
 import trio
 
 READ_BYTES = 64 * 1024
-STANDARD_INPUT, STANDARD_OUTPUT = 0, 1
+STANDARD_INPUT = 0
+STANDARD_OUTPUT = 1
 
 
 async def read_input() -> bytes:

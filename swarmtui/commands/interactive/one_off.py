@@ -67,7 +67,8 @@ class Project:
 def command_as_user(user: str, command: Sequence[str]) -> tuple[str, ...]:
     """Wrap a command to run as `user`, if this process may switch users. Raises CannotRun."""
     try:
-        return run_as(account, command) if (account := task_account(user)) else tuple(command)
+        account = task_account(user)
+        return run_as(account, command) if account else tuple(command)
     except TaskRejected as error:
         raise CannotRun(str(error)) from None
 
@@ -90,7 +91,9 @@ def prepare_one_off(
             make_task_credentials(env, private, task.spec.container_spec.user)
         port = _choose_port(service, env.manifest)
         program = make_program(task, env, port, private, project.addresses, entrypoint if command else None)
-        removed_names = {MARK, *(() if project.manifest is not None else CLUSTER_VARIABLES)}
+        removed_names = {MARK}
+        if project.manifest is None:
+            removed_names.update(CLUSTER_VARIABLES)
         variables = {key: value for key, value in program.env.items() if key not in removed_names}
         yield attrs.evolve(program, argv=(*program.argv, *command), env=variables)
     except TaskRejected as error:
@@ -124,7 +127,8 @@ def _without_health_check(service: ServiceSpec) -> ServiceSpec:
 
 def _choose_port(service: ServiceSpec, manifest: Manifest) -> int:
     """Return $PORT. Where a task gets a port of its own, prefer the published port that would lead to it."""
-    ports, container = service.endpoint_spec.ports, service.task_template.container_spec
+    ports = service.endpoint_spec.ports
+    container = service.task_template.container_spec
     fixed = fixed_task_port(ports)
     if fixed or not needs_task_port(ports, container):
         return fixed

@@ -12,7 +12,7 @@ from swarmtui.agent.launcher.attach import AHEAD_BYTES_MAX, SLOW_CLIENT_S, UNREA
 
 
 class UnreadOutput:
-    """The engine blocks a container until every attached client has read its output, so we must keep receiving."""
+    """Buffers a container's output, because the engine blocks a container until every attached client has read it."""
 
     def __init__(self) -> None:
         self._send, self._receive = trio.open_memory_channel[bytes](math.inf)
