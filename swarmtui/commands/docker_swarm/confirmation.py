@@ -37,7 +37,8 @@ async def confirm(
     """
     if context.confirm is None or not needs_confirmation(context, arguments):
         return
-    interrupted, context.interrupted = context.interrupted, "nothing was changed"
+    interrupted = context.interrupted
+    context.interrupted = "nothing was changed"
     confirmed_question = ""
     while True:
         view = await read_view(context.swarm, tasks=effects is not describe_unchanged_quorum)

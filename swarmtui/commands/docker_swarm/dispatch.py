@@ -75,17 +75,18 @@ async def run_on_docker(command: Command, context: Context, arguments: Arguments
             raise
         raise Reworded(error, add_docker_flags(str(error), target.context)) from None
     finally:
-        context.follow_up, context.interrupted = (
-            docker_context.follow_up,
-            add_docker_flags(docker_context.interrupted, target.context),
-        )
+        context.follow_up = docker_context.follow_up
+        context.interrupted = add_docker_flags(docker_context.interrupted, target.context)
 
 
 def add_docker_flags(text: str, name: str) -> str:
     """Add `--docker NAME`, and `--write` if needed, to the commands in a message, so that they can be pasted."""
 
     def add_flags(hint: re.Match[str]) -> str:
-        return f"{hint[0]}--docker {shlex.quote(name)} " + ("--write " if _CHANGE.match(text, hint.end()) else "")
+        flags = f"--docker {shlex.quote(name)} "
+        if _CHANGE.match(text, hint.end()):
+            flags += "--write "
+        return hint[0] + flags
 
     return _HINT.sub(add_flags, text)
 
@@ -101,6 +102,8 @@ def _unavailable_message(words: str, name: str) -> str:
 
 @attrs.frozen
 class _HintingOutput:
+    """Adds `--docker NAME` to the commands that notes and failures advise."""
+
     out: Output
     name: str
 

@@ -40,10 +40,13 @@ async def run_docker(
         capture_stderr=True,
         start_new_session=context.stays_connected,  # ssh must not prompt on the console's terminal
     )
-    for line in () if quiet else result.stdout.decode(errors="replace").splitlines():
-        context.out.show(Line(line))
+    if not quiet:
+        for line in result.stdout.decode(errors="replace").splitlines():
+            context.out.show(Line(line))
     errors = redacted_error(result.stderr.decode(errors="replace"), specs)
-    errors = (ignore.sub("", errors) if ignore else errors).strip()
+    if ignore:
+        errors = ignore.sub("", errors)
+    errors = errors.strip()
     if result.returncode:
         raise CommandFailed(errors or f"docker exited with code {result.returncode}")
     for line in filter(None, errors.splitlines()):

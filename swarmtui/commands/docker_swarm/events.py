@@ -21,11 +21,14 @@ from swarmtui.objects.quantities import SECOND_NS
 
 
 async def show(context: Context, arguments: Arguments) -> None:
-    is_wanted, now = event_filter(arguments), context.wall()
+    is_wanted = event_filter(arguments)
+    now = context.wall()
     if has_filter(arguments.repeated(EVENT_FILTER), "node"):
         raise WrongUsage("the events of a Docker swarm do not come from single nodes; filter by text=NODE instead")
     span = requested_span(arguments, now)
-    end = min(now if arguments.get_flag("no_follow") else math.inf, math.inf if span.until is None else span.until)
+    end = math.inf if span.until is None else span.until
+    if arguments.get_flag("no_follow"):
+        end = min(now, end)
 
     def show_event(event: Event) -> None:
         if is_wanted(event) and event.time in span:
@@ -59,14 +62,17 @@ async def _follow_events(context: Context, show_event: Callable[[Event], None]) 
 
 def _convert_event(event: JsonFields, source: str, number: int) -> Event:
     """Convert a Docker event to ours, with a text such as `service web updated: replicas 2 -> 5`."""
-    kind, actor = event.text("Type"), event["Actor"]
+    kind = event.text("Type")
+    actor = event["Actor"]
     attributes = actor["Attributes"]
     keys = sorted(key.removesuffix(".new") for key in attributes.json if key.endswith(".new"))
     changes = ", ".join(
         f"{key} {attributes.text(f'{key}.old') or 'none'} -> {attributes.text(f'{key}.new')}" for key in keys
     )
     name = attributes.text("name") or actor.text("ID")
-    text = f"{kind} {name} {event.text('Action')}d" + (f": {changes}" if changes else "")
+    text = f"{kind} {name} {event.text('Action')}d"
+    if changes:
+        text += f": {changes}"
     return Event(
         event.get("timeNano", 0) / SECOND_NS, source, number, kind, text, object=actor.text("ID"), data=attributes.json
     )

@@ -24,11 +24,10 @@ async def inspect_services(context: Context, arguments: Arguments) -> None:
     tables = await fetch(context, "service")
     services, missing = look_up_all(arguments.get_texts("services"), lambda word: find_service(word, tables.services))
     objects = [await context.swarm.get(f"/services/{service.id}", {"insertDefaults": "true"}) for service in services]
-    shown = (
-        attrs.evolve(service, spec=_pretty_spec(raw["Spec"], service))
+    pretty = (
+        pretty_service(attrs.evolve(service, spec=_pretty_spec(raw["Spec"], service)), on_docker=True)
         for service, raw in zip(services, objects, strict=True)
     )
-    pretty = (pretty_service(service, on_docker=True) for service in shown)
     context.out.show(Inspection(objects, "\n\n".join(pretty) if arguments.get_flag("pretty") else ""))
     report_missing(context, missing)
 

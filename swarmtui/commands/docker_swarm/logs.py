@@ -31,6 +31,8 @@ FOLLOWED_MAX = 8  # each service takes a connection, and sshd starts to refuse l
 SORTED_LINES_MAX = 100_000  # longer output is sorted in parts of this size
 SILENCE_S = 10.0  # timeout for a silent stream: Docker keeps it open while waiting for a failed node
 
+SourcedLine = tuple[LogSource, OutputLine]
+
 
 async def show(context: Context, arguments: Arguments) -> None:
     await _show_logs(context, arguments, arguments.get_texts("targets"), EVERY_KIND, split_streams=False)
@@ -55,7 +57,10 @@ async def _show_logs(
         if why := why_unreadable(service.spec.task_template):
             context.out.show(Note(f"{service.name}: {why}"))
     reader = _LogReader(context, arguments, request, view, targets)
-    await (reader.follow(services) if request.follow else reader.read(services))
+    if request.follow:
+        await reader.follow(services)
+    else:
+        await reader.read(services)
 
 
 class _LogReader:
@@ -64,13 +69,17 @@ class _LogReader:
     def __init__(
         self, context: Context, arguments: Arguments, request: LogRequest, view: TargetView, targets: set[str]
     ) -> None:
-        self._context, self._arguments, self._request, self._targets = context, arguments, request, targets
-        self._view, self._node_names = view, node_names(view)
+        self._context = context
+        self._arguments = arguments
+        self._request = request
+        self._targets = targets
+        self._view = view
+        self._node_names = node_names(view)
         self._tasks = {task.id: task for task in view.tasks}
         self._printer = LinePrinter(context, request)
         self._tail = None if request.needs_client_side_tail or request.tail == OUTPUT_TAIL_MAX else request.tail
         self._since = request.span.since or 0.0
-        self._held: list[tuple[LogSource, OutputLine]] = []
+        self._held: list[SourcedLine] = []
         self._is_incomplete = False
 
     async def read(self, services: Sequence[Service]) -> None:
@@ -83,22 +92,23 @@ class _LogReader:
             raise SomeFailed(TryLater.exit_code)
 
     async def _read_service(self, service: Service) -> None:
-        last_lines: defaultdict[str, deque[tuple[LogSource, OutputLine]]] = defaultdict(
-            lambda: deque(maxlen=self._request.tail)
-        )
+        last_lines: defaultdict[str, deque[SourcedLine]] = defaultdict(lambda: deque(maxlen=self._request.tail))
         swarm = self._context.swarm
         with trio.move_on_after(SILENCE_S) as silence:
             async with open_logs(swarm, "service", service.id, tail=self._tail, since=self._since) as lines:
                 async for line in lines:
                     silence.deadline = math.inf  # printing may block, as in a pipe to a pager
-                    if found := await self._convert_line(service, line):
-                        (last_lines[found[0].task.id] if self._request.needs_client_side_tail else self._held).append(
-                            found
-                        )
+                    if sourced_line := await self._convert_line(service, line):
+                        if self._request.needs_client_side_tail:
+                            source, _ = sourced_line
+                            last_lines[source.task.id].append(sourced_line)
+                        else:
+                            self._held.append(sourced_line)
                     if len(self._held) >= SORTED_LINES_MAX:
                         self._print_buffered()
                     silence.deadline = trio.current_time() + SILENCE_S
-        self._held += (found for kept in last_lines.values() for found in kept)
+        for task_lines in last_lines.values():
+            self._held += task_lines
         if silence.cancelled_caught:
             self._is_incomplete = True
             self._context.out.show(
@@ -106,15 +116,18 @@ class _LogReader:
             )
 
     def _print_buffered(self) -> None:
-        held, self._held = self._held, []
-        for source, line in sorted(held, key=lambda found: found[1].time):
+        held = self._held
+        self._held = []
+        for source, line in sorted(held, key=lambda sourced_line: sourced_line[1].time):
             self._printer.show(source, line)
 
     async def follow(self, services: Sequence[Service]) -> None:
         if len(services) > FOLLOWED_MAX:
             raise WrongUsage(f"cannot follow {len(services)} services of a Docker swarm; name at most {FOLLOWED_MAX}")
-        live, until = LiveMerger(self._printer.show), self._request.span.until
-        with trio.move_on_after(math.inf if until is None else max(0.0, until - self._context.wall()) + UNTIL_GRACE_S):
+        live = LiveMerger(self._printer.show)
+        until = self._request.span.until
+        limit_s = math.inf if until is None else max(0.0, until - self._context.wall()) + UNTIL_GRACE_S
+        with trio.move_on_after(limit_s):
             async with trio.open_nursery() as printing:
                 printing.start_soon(live.run)
                 async with trio.open_nursery() as nursery:
@@ -124,8 +137,9 @@ class _LogReader:
 
     async def _follow_service(self, service: Service, live: LiveMerger) -> None:
         async def report(line: SwarmLogLine | LogGap) -> None:
-            if found := await self._convert_line(service, line):
-                live.hold(found[0], [found[1]])
+            if sourced_line := await self._convert_line(service, line):
+                source, output_line = sourced_line
+                live.hold(source, [output_line])
 
         # Report the down nodes now, because Docker reports them only when the stream ends.
         node_ids = {task.node_id for task in self._view.tasks if task.service_id == service.id}
@@ -134,12 +148,12 @@ class _LogReader:
         await follow_logs(self._context.swarm, "service", service.id, report, tail=self._tail, since=self._since)
         self._context.out.show(Note(f"{service.name} was removed"))
 
-    async def _convert_line(self, service: Service, line: SwarmLogLine | LogGap) -> tuple[LogSource, OutputLine] | None:
+    async def _convert_line(self, service: Service, line: SwarmLogLine | LogGap) -> SourcedLine | None:
         """Return the line with its source, or None if it is filtered out. Missing output (LogGap) prints a note."""
         if isinstance(line, LogGap):
             nodes = ", ".join(sorted({self._node_names.get(id, id) for id in line.node_ids}))
             problem = f"cannot read the logs on {nodes}" if nodes else line.text
-            self._context.out.show(Note(f"{service.name}: " + problem))
+            self._context.out.show(Note(f"{service.name}: {problem}"))
             self._is_incomplete |= not line.node_ids or any(self._is_wanted_on(service, id) for id in line.node_ids)
             return None
         if line.time not in self._request.span or not self._targets & {service.id, line.node_id, line.task_id}:

@@ -7,6 +7,7 @@ from collections.abc import Collection, Iterator
 
 import attrs
 
+from swarmtui.commands.framework.docker_text import counted
 from swarmtui.commands.framework.effects import TargetView
 from swarmtui.objects.constraints import meets_placement
 from swarmtui.objects.records import Node, Service
@@ -21,19 +22,24 @@ def constraint_change_warnings(
 ) -> Iterator[str]:
     """Warn if new constraints lead a service away from its volumes. `in_use` holds the IDs of its tasks' nodes."""
     volumes = _local_volumes(old) & _local_volumes(new)
-    before, after = ({node.id for node in nodes if meets_placement(node, spec.placement)} for spec in (old, new))
+    before = {node.id for node in nodes if meets_placement(node, old.placement)}
+    after = {node.id for node in nodes if meets_placement(node, new.placement)}
     used_names = {node.id: node.name for node in nodes if node.id in in_use}
     if not volumes or not used_names or not after or before == after:
         return
     if vacated := [used_names[id] for id in used_names.keys() - after]:
         yield f"{name} must leave {_join(vacated)}; {_describe_volumes(volumes)}"
     elif after - before - used_names.keys():
-        yield f"new tasks of {name} may start on other nodes than {_join(used_names.values())}; {_describe_volumes(volumes)}"
+        yield (
+            f"new tasks of {name} may start on other nodes than {_join(used_names.values())}; "
+            f"{_describe_volumes(volumes)}"
+        )
 
 
 def rollback_warnings(service: Service, view: TargetView) -> Iterator[str]:
     if service.previous_spec is not None:
-        old, new = service.spec.task_template, service.previous_spec.task_template
+        old = service.spec.task_template
+        new = service.previous_spec.task_template
         yield from constraint_change_warnings(service.name, old, new, _nodes_in_use(service, view), view.nodes)
 
 
@@ -43,13 +49,16 @@ def node_change_warnings(changed: Collection[Node], view: TargetView) -> Iterato
     After a drain every service must, so only those with volumes are named.
     """
     for service in view.services:
-        spec, in_use = service.spec.task_template, _nodes_in_use(service, view)
-        used_nodes, volumes = [node for node in changed if node.id in in_use], _local_volumes(spec)
+        spec = service.spec.task_template
+        in_use = _nodes_in_use(service, view)
+        used_nodes = [node for node in changed if node.id in in_use]
+        volumes = _local_volumes(spec)
         if unfit := [node.name for node in used_nodes if not meets_placement(node, spec.placement)]:
             yield f"this stops the tasks of {service.name} on {_join(unfit)}, because of its placement constraints"
         drained = [node.name for node in used_nodes if node.spec.availability is Availability.DRAIN]
-        if volumes and (left := {*unfit, *drained}):
-            yield f"{service.name} must leave {_join(left)}; {_describe_volumes(volumes)}"
+        vacated = {*unfit, *drained}
+        if volumes and vacated:
+            yield f"{service.name} must leave {_join(vacated)}; {_describe_volumes(volumes)}"
 
 
 def no_room_warnings(drained: Collection[str], view: TargetView, already_named: Collection[str]) -> Iterator[str]:
@@ -73,7 +82,7 @@ def no_room_warnings(drained: Collection[str], view: TargetView, already_named: 
         elif refusals and task.service_name not in already_named:
             reasons[task.service_name].append(explain(filter(None, refusals.values())))
     for name, task_reasons in sorted(reasons.items()):
-        yield f"no other node can take {len(task_reasons)} {'task' if len(task_reasons) == 1 else 'tasks'} of {name}: {task_reasons[-1]}"
+        yield f"no other node can take {counted(len(task_reasons), 'task')} of {name}: {task_reasons[-1]}"
 
 
 def _nodes_in_use(service: Service, view: TargetView) -> set[str]:
@@ -82,13 +91,14 @@ def _nodes_in_use(service: Service, view: TargetView) -> set[str]:
 
 
 def _local_volumes(spec: TaskSpec) -> set[str]:
-    """Return the named volumes of which each node has its own. A driver or its options may share a volume."""
+    """Return the named volumes that exist separately on each node. Another driver, or driver options, may share one."""
     volumes = (mount for mount in spec.container_spec.mounts if mount.type is MountType.VOLUME and mount.source)
     return {mount.source for mount in volumes if mount.driver in ("", "local") and not mount.driver_opts}
 
 
 def _describe_volumes(volumes: Collection[str]) -> str:
-    return f"the data in {'volume' if len(volumes) == 1 else 'volumes'} {_join(volumes)} is not copied to other nodes"
+    noun = "volume" if len(volumes) == 1 else "volumes"
+    return f"the data in {noun} {_join(volumes)} is not copied to other nodes"
 
 
 def _join(names: Collection[str]) -> str:

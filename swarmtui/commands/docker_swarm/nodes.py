@@ -37,7 +37,8 @@ from swarmtui.docker_swarm.specs import read_node_spec
 from swarmtui.objects.records import Node
 from swarmtui.objects.states import Availability, NodeRole, NodeState, UpdateOrder
 
-ROLE, AVAILABILITY = ("Role",), ("Availability",)
+ROLE = ("Role",)
+AVAILABILITY = ("Availability",)
 ROLE_TIMEOUT_S = 30.0  # for `node update`, which has no --timeout
 
 Values = Mapping[Field, str]
@@ -85,8 +86,10 @@ async def _change_nodes(
         change = await begin_change(context.swarm, Node.TABLE, node.id, node.name)
         changes[node.name] = with_labels(change.with_values(values), arguments)
     names = [name for name, change in changes.items() if change.is_needed]
-    drained = nodes if values.get(AVAILABILITY) is Availability.DRAIN else ()
-    losses = [loss for node in drained for loss in await drain_warnings(context, node.id)]
+    losses = []
+    if values.get(AVAILABILITY) is Availability.DRAIN:
+        for node in nodes:
+            losses += await drain_warnings(context, node.id)
     if names:
         _check_role_change(values, names, view)
         details = [f"{name}: {line}" for name in names for line in changes[name].describe()]
@@ -106,7 +109,9 @@ async def _change_nodes(
             await write_change(context, change)
         if ROLE in values and not arguments.if_declared("detach"):
             timeout_s = arguments.if_declared(node_options.ROLE_TIMEOUT)
-            await _wait_for_role(context, change, ROLE_TIMEOUT_S if timeout_s is None else timeout_s)
+            if timeout_s is None:
+                timeout_s = ROLE_TIMEOUT_S
+            await _wait_for_role(context, change, timeout_s)
         context.out.show(Line(format_result(name, change.is_needed)))
 
     await for_each(context, list(changes), change_node)
@@ -115,15 +120,22 @@ async def _change_nodes(
 
 
 def _check_role_change(values: Values, names: Sequence[str], view: TargetView) -> None:
-    if values.get(ROLE) is NodeRole.WORKER and (effect := predict_demotion(view, names)).loses_quorum:
-        raise CommandFailed(f"cannot demote {', '.join(names)}: {effect.text}")
-    for node in view.nodes if values.get(ROLE) is NodeRole.MANAGER else ():
-        if node.name in names and node.role is NodeRole.WORKER and node.status.state is not NodeState.READY:
-            raise CommandFailed(f"cannot promote {node.name} while its status is {node.status.state}")
+    """Raise CommandFailed if a demotion would lose the quorum, or if a worker to promote is not ready."""
+    role = values.get(ROLE)
+    if role is NodeRole.WORKER:
+        effect = predict_demotion(view, names)
+        if effect.loses_quorum:
+            raise CommandFailed(f"cannot demote {', '.join(names)}: {effect.text}")
+    elif role is NodeRole.MANAGER:
+        for node in view.nodes:
+            if node.name in names and node.role is NodeRole.WORKER and node.status.state is not NodeState.READY:
+                raise CommandFailed(f"cannot promote {node.name} while its status is {node.status.state}")
 
 
 def _node_after(change: SwarmChange, view: TargetView) -> Node:
-    node, spec = find_node(change.seen["ID"], view.nodes), read_node_spec(msgspec.to_builtins(change.new_spec))
+    """Return the node as it will be after the change."""
+    node = find_node(change.seen["ID"], view.nodes)
+    spec = read_node_spec(msgspec.to_builtins(change.new_spec))
     return attrs.evolve(node, spec=attrs.evolve(spec, name=node.name), role=spec.role)
 
 
@@ -134,10 +146,10 @@ def _describe_effects(values: Values, changed_nodes: Sequence[Node], view: Targe
     if values.get(AVAILABILITY) is Availability.DRAIN:
         lines = _drain_effects(view, names)
     lines += node_change_warnings(changed_nodes, view)
-    if ROLE in values and (
-        text := (predict_promotion if values[ROLE] is NodeRole.MANAGER else predict_demotion)(view, names).text
-    ):
-        return [*lines, text]
+    if ROLE in values:
+        predict = predict_promotion if values[ROLE] is NodeRole.MANAGER else predict_demotion
+        if text := predict(view, names).text:
+            return [*lines, text]
     return [*lines, *describe_unchanged_quorum(view)]
 
 
@@ -160,7 +172,9 @@ async def _wait_for_role(context: Context, change: SwarmChange, timeout_s: float
             # During its demotion, a manager fails with various errors. The last one says that it is not a manager.
             is_own_demotion = role is NodeRole.WORKER and change.seen["ID"] == context.swarm.node_id
             return is_own_demotion and error.status == HTTPStatus.SERVICE_UNAVAILABLE
-        return not status if role is NodeRole.WORKER else bool(status and status["Reachability"] == "reachable")
+        if role is NodeRole.WORKER:
+            return not status
+        return bool(status and status["Reachability"] == "reachable")
 
     with trio.move_on_after(timeout_s) as limit:
         await wait_until(context, has_role)

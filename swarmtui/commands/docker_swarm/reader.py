@@ -32,7 +32,8 @@ class SwarmReader:
     ) -> Records:
         await trio.sleep_until(self._next_read_at)
         began = trio.current_time()
-        snapshot = await self._swarm.snapshot(tasks=[service_id] if service_id else Task.TABLE in tables)
+        task_selection = [service_id] if service_id else Task.TABLE in tables  # one service's tasks, all, or none
+        snapshot = await self._swarm.snapshot(tasks=task_selection)
         now = trio.current_time()
         self._next_read_at = now + min(REST_MAX_S, REST_FACTOR * (now - began))
         tasks = (task for task in snapshot.tasks if node_id in ("", task.node_id))

@@ -34,7 +34,8 @@ Contents = dict[str, dict[str, str]]
 async def remove_services(context: Context, arguments: Arguments) -> None:
     services = (await fetch(context, "service")).services
     targets = {word: find_service(word, services) for word in arguments.get_texts("services")}
-    await confirm(context, arguments, f"remove {', '.join(service.name for service in targets.values())}", [PERMANENT])
+    names = ", ".join(service.name for service in targets.values())
+    await confirm(context, arguments, f"remove {names}", [PERMANENT])
 
     async def remove(word: str) -> None:
         await context.swarm.delete(f"/services/{targets[word].id}")
@@ -46,7 +47,9 @@ async def remove_services(context: Context, arguments: Arguments) -> None:
 async def remove_stacks(context: Context, arguments: Arguments) -> None:
     """Remove exactly the objects that the confirmation prompt listed."""
     stacks = {stack: await _fetch_stack_contents(context, stack) for stack in arguments.get_texts("stacks")}
-    details = [f"{kind}s: {', '.join(ids)}" for contents in stacks.values() for kind, ids in contents.items() if ids]
+    details = []
+    for contents in stacks.values():
+        details += [f"{kind}s: {', '.join(ids)}" for kind, ids in contents.items() if ids]
     await confirm(context, arguments, f"remove stack {', '.join(stacks)}", [*details, PERMANENT])
 
     async def remove(stack: str) -> None:
@@ -63,10 +66,15 @@ async def _fetch_stack_contents(context: Context, stack: str) -> Contents:
     contents = {}
     for kind in KINDS:
         objects = await _list_stack_objects(context, kind, stack)
-        contents[kind] = dict(sorted((one.get("Spec", one)["Name"], one.get("ID") or one["Id"]) for one in objects))
+        contents[kind] = dict(sorted(map(_name_and_id, objects)))
     if not any(contents.values()):
         raise empty_stack_error(stack)
     return contents
+
+
+def _name_and_id(docker_object: Any) -> tuple[str, str]:
+    """Return an object's name and ID. Unlike the other kinds, a network has no `Spec`, and its ID is in `Id`."""
+    return docker_object.get("Spec", docker_object)["Name"], docker_object.get("ID") or docker_object["Id"]
 
 
 async def _remove_stack(context: Context, stack: str, contents: Contents, *, detach: bool) -> None:
@@ -95,7 +103,8 @@ async def _remove_stack(context: Context, stack: str, contents: Contents, *, det
 async def _tasks_have_stopped(context: Context, stack: str) -> bool:
     """Whether the stack's tasks are gone. Tasks on nodes that are down are ignored: they never report a stop."""
     down = down_nodes((await fetch(context, "node")).nodes)
-    return all(task.get("NodeID") in down for task in await _list_stack_objects(context, "task", stack))
+    tasks = await _list_stack_objects(context, "task", stack)
+    return all(task.get("NodeID") in down for task in tasks)
 
 
 async def _wait_with_timeout(context: Context, stack: str, condition: Callable[[], Awaitable[bool]]) -> None:

@@ -39,16 +39,14 @@ HANDED_OVER = {"image", "env_add", "env_rm", "container_label_add", "container_l
 async def scale(context: Context, arguments: Arguments) -> None:
     services = (await fetch(context, "service")).services
     counts = dict(arguments.repeated(SCALES))
-    changes = {
-        word: _with_replicas(await _begin_change(context, find_service(word, services)), counts[word])
-        for word in counts
-    }
+    changes = {}
+    for word, count in counts.items():
+        change = await _begin_change(context, find_service(word, services))
+        changes[word] = _with_replicas(change, count)
     if needed_changes := [change for change in changes.values() if change.is_needed]:
-        steps = (
-            f"{one.name} from {one.old_value(key)} to {new}"
-            for one in needed_changes
-            for key, new in one.values.items()
-        )
+        steps = []
+        for change in needed_changes:
+            steps += [f"{change.name} from {change.old_value(key)} to {new}" for key, new in change.values.items()]
         await confirm(
             context,
             arguments,
@@ -105,8 +103,9 @@ async def rollback(context: Context, arguments: Arguments) -> None:
     )
     await write_change(context, change)
     context.out.show(Line(arguments.get_text("service")))
-    for line in () if arguments.get_flag("quiet") else details:
-        context.out.show(Note(line))
+    if not arguments.get_flag("quiet"):
+        for line in details:
+            context.out.show(Note(line))
     await wait_until_converged(context, arguments, [service.id], until_updated=True, is_rollback=True)
 
 
@@ -129,16 +128,20 @@ async def update(context: Context, arguments: Arguments) -> None:
     handed_over = _docker_options(arguments, [name for name in options if name in HANDED_OVER], hide_values=True)
     is_needed = bool(handed_over) or change.is_needed or _is_paused(change)
     if is_needed:
-        if handed_over and (warning := await context.swarm.client_warning()):
-            context.out.show(Note(warning))
+        if handed_over:
+            warning = await context.swarm.client_warning()
+            if warning:
+                context.out.show(Note(warning))
         details = [*change.describe(), *handed_over, *_side_effect_warnings([change])]
         await confirm(
             context, arguments, f"update {service.name}", details, make_effects_callback(update_effect, arguments)
         )
         if handed_over:
             words = _docker_options(arguments, options)
-            if (image := arguments.get_text("image")) and (await find_login(image, context.place.environment)).header:
-                words.append("--with-registry-auth")
+            if image := arguments.get_text("image"):
+                login = await find_login(image, context.place.environment)
+                if login.header:
+                    words.append("--with-registry-auth")
             specs = [change.seen, {"Env": _option_values(arguments, "env_add")}]
             await run_docker(context, ("service", "update", "--detach", *words, service.id), specs=specs, quiet=True)
         else:
@@ -148,13 +151,21 @@ async def update(context: Context, arguments: Arguments) -> None:
 
 
 def _docker_options(arguments: Arguments, names: Sequence[str], *, hide_values: bool = False) -> list[str]:
-    given = ((name, text) for name in names for text in _option_values(arguments, name))
-    return [f"{_option_flag(name)}={_redact_option(name, text) if hide_values else text}" for name, text in given]
+    """Return these options as arguments of the docker command, or with `hide_values` for display."""
+    words = []
+    for name in names:
+        for text in _option_values(arguments, name):
+            value = _redact_option(name, text) if hide_values else text
+            words.append(f"{_option_flag(name)}={value}")
+    return words
 
 
 def _option_values(arguments: Arguments, name: str) -> list[str]:
-    given = arguments.by_name(name)
-    values = () if given is None else given if isinstance(given, tuple) else (given,)
+    """Return an option's values as text, such as `KEY=VALUE` for a label."""
+    parsed = arguments.by_name(name)
+    if parsed is None:
+        return []
+    values = parsed if isinstance(parsed, tuple) else (parsed,)
     return ["=".join(value) if isinstance(value, tuple) else str(value) for value in values]
 
 

@@ -33,5 +33,6 @@ async def show(context: Context, arguments: Arguments) -> None:
         status = attrs.evolve(view.status, services=services, tasks=task_counts(view.tasks, down))
         diagnosed = find_troubles(verdicts, None, context.wall())
         troubles = [replace(trouble, see=add_docker_flags(trouble.see, status.name)) for trouble in diagnosed]
-        values, text = status_json(status, troubles), format_status(status, troubles=troubles, is_local=False)
+        values = status_json(status, troubles)
+        text = format_status(status, troubles=troubles, is_local=False)
     context.out.show(Document({**values, "term": None}, text))

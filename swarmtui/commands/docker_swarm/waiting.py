@@ -22,7 +22,7 @@ PULL_STALL_TIMEOUT_S = 600.0  # Docker reports no progress while it pulls an ima
 
 
 async def retry_through_outages(context: Context, wait: Callable[[], Awaitable[None]]) -> None:
-    """Run `wait`, restarting it after each outage. Raises OutcomeUnknown if an outage lasts too long."""
+    """Run `wait`, restarting it after each outage. Raises ChangeUnconfirmed if an outage lasts too long."""
     while True:
         try:
             return await wait()
@@ -49,6 +49,7 @@ async def wait_until(context: Context, condition: Callable[[], Awaitable[bool]])
 
 
 async def _wait_for_recovery(context: Context) -> bool:
+    """Wait until the swarm responds again, and return whether it did so in time."""
     with trio.move_on_after(OUTAGE_MAX_S):
         while True:
             await trio.sleep(POLL_S)

@@ -51,8 +51,10 @@ def check_specs(plan: DeployPlan, preview: Preview, api_version: tuple[int, ...]
 def placement_warnings(spec: Json, nodes: Collection[Node]) -> Iterator[str]:
     constraints = JsonFields(spec)["TaskTemplate"]["Placement"].text_list("Constraints")
     if constraints and not any(meets_placement(node, Placement(constraints=constraints)) for node in nodes):
-        effect = "Docker stops any task that it has, and new tasks stay pending"
-        yield f"{spec['Name']}: no node meets {' and '.join(constraints)}; {effect}"
+        yield (
+            f"{spec['Name']}: no node meets {' and '.join(constraints)}; "
+            "Docker stops any task that it has, and new tasks stay pending"
+        )
 
 
 def check_networks(plan: DeployPlan, created: Sequence[tuple[str, str]]) -> None:
@@ -60,13 +62,16 @@ def check_networks(plan: DeployPlan, created: Sequence[tuple[str, str]]) -> None
     existing = plan.existing["networks"]
     for name in sorted(name for kind, name in created if kind == "network" and name in existing):
         plan.errors.append(f"a network named {name} exists outside this stack; to use it, declare it as external")
-    for key, declared in ({"default": {}} | plan.tables.get("networks", {})).items():
+    declared_networks = {"default": {}} | plan.tables.get("networks", {})
+    for key, declared in declared_networks.items():
         name = declared.get("name") or plan.full_name(key)
         if external_name(key, declared) or stack_of(existing.get(name, {}).get("Labels") or {}) != plan.stack:
             continue
         if keys := ", ".join(_changed_network_settings(declared, existing[name])):
-            problem = f"network {name} differs from the file in {keys}, and Docker cannot change a network"
-            plan.warnings.append(f"{problem}; give it a new name, or remove the stack first")
+            plan.warnings.append(
+                f"network {name} differs from the file in {keys}, and Docker cannot change a network; "
+                "give it a new name, or remove the stack first"
+            )
 
 
 def _changed_network_settings(declared: Json, network: Json) -> list[str]:
@@ -88,8 +93,10 @@ def volume_warnings(diff: ServiceDiff) -> Iterator[str]:
     fields = [change.field[len(MOUNTS) :] for change in diff.fields if change.field[: len(MOUNTS)] == MOUNTS]
     for mount in dict.fromkeys(field[0] for field in fields if field[1:3] == VOLUME_DRIVER):
         if (mount, "Source") not in fields:
-            problem = f"a node that already has the volume at {mount[1:-1]} keeps its old driver and options"
-            yield f"{diff.name}: {problem}; give the volume a new name, or remove it there"
+            yield (
+                f"{diff.name}: a node that already has the volume at {mount[1:-1]} keeps its old driver and options; "
+                "give the volume a new name, or remove it there"
+            )
 
 
 def check_ignored_restrictions(plan: DeployPlan, file: SwarmFile) -> None:
@@ -106,13 +113,13 @@ def check_volume_subpaths(plan: DeployPlan, posted: Mapping[str, Any], diffs: Se
     for key, service in plan.tables["services"].items():
         name = plan.full_name(key)
         mounts = posted[name]["TaskTemplate"]["ContainerSpec"].get("Mounts", ())
-        kept_targets = {
-            mount["Target"] for mount in mounts if mount.get("VolumeOptions", {}).get("Subpath") and name not in too_old
-        }
+        kept_targets = set()  # of the mounts whose subpath reaches the engine
+        if name not in too_old:
+            kept_targets = {mount["Target"] for mount in mounts if mount.get("VolumeOptions", {}).get("Subpath")}
         for mount in service.get("volumes", ()):
             has_subpath = isinstance(mount, dict) and mount.get("source") and mount.get("volume", {}).get("subpath")
             if has_subpath and mount.get("target") not in kept_targets:
-                needs = "needs Docker Engine 26 and the docker command 28"
                 plan.errors.append(
-                    f"{key}: the subpath of volume {mount['source']} {needs}, and {ConversionReason.WIDER_ACCESS}"
+                    f"{key}: the subpath of volume {mount['source']} needs Docker Engine 26 and the docker command 28, "
+                    f"and {ConversionReason.WIDER_ACCESS}"
                 )

@@ -83,7 +83,8 @@ class _Deploy:
 
 async def deploy(context: Context, arguments: Arguments) -> None:
     context.interrupted = "nothing was changed"
-    project, reader = translate_project(context, arguments, to_deploy=True), ValueReader()
+    project = translate_project(context, arguments, to_deploy=True)
+    reader = ValueReader()
     prepared = await _prepare_deploy(context, arguments, project, reader, shown_warnings=())
     stack = prepared.plan.stack
     if arguments.get_flag("dry_run"):
@@ -105,8 +106,9 @@ async def deploy(context: Context, arguments: Arguments) -> None:
     except (CommandFailed, SwarmError) as error:
         raise Reworded(error, f"{error}; {context.interrupted}") from None
     if not arguments.get_flag("detach"):
-        see = f"swarmtui --docker {context.swarm.context} stack ps {stack}"
-        context.interrupted = f"Docker continues the deploy; see: {see}"
+        context.interrupted = (
+            f"Docker continues the deploy; see: swarmtui --docker {context.swarm.context} stack ps {stack}"
+        )
         names = [prepared.plan.full_name(key) for key in prepared.plan.tables["services"]]
         await watch.wait(names, arguments.get(DEPLOY_TIMEOUT) or DEFAULT_TIMEOUT_S)
 
@@ -132,8 +134,10 @@ async def _prepare_deploy(
     context: Context, arguments: Arguments, project: Translated, reader: ValueReader, shown_warnings: Sequence[str]
 ) -> _Deploy:
     """Plan and check the deploy. Print errors and new warnings, and raise CommandFailed if there are errors."""
-    swarm, registries = context.swarm, Registries(context.swarm, context.place.environment)
-    services = {one["Spec"]["Name"]: one for one in await swarm.get_unredacted("/services")}
+    swarm = context.swarm
+    registries = Registries(context.swarm, context.place.environment)
+    service_list = await swarm.get_unredacted("/services")
+    services = {service["Spec"]["Name"]: service for service in service_list}
     plan, values = await _make_plan(context, arguments, project, reader, services, registries)
     known_credentials = set(credentials.find_in_pairs(project.variables))  # hidden even within a command line
 
@@ -161,8 +165,9 @@ async def _prepare_deploy(
             if not plan.errors:
                 return _Deploy(plan, values, _file_for_docker(plan), preview, report)
     finally:
-        for warning in (warning for warning in plan.warnings if warning not in shown_warnings):
-            context.out.show(Note(warning))
+        for warning in plan.warnings:
+            if warning not in shown_warnings:
+                context.out.show(Note(warning))
     for error in plan.errors:
         context.out.show(Failure(error))
     raise CommandFailed(f"cannot deploy stack {plan.stack}; nothing was changed")
@@ -176,19 +181,20 @@ async def _make_plan(
     services: Mapping[str, Any],
     registries: Registries,
 ) -> tuple[DeployPlan, ValueChanges]:
-    swarm, file, prune = context.swarm, project.file, arguments.get_flag("prune")
+    swarm = context.swarm
+    file = project.file
+    prune = arguments.get_flag("prune")
     try:
         stack = arguments.get_text("stack") or check_stack_name(project.name)
     except ValueError as error:
         raise WrongUsage(f"{error}; specify one: stack deploy STACK") from None
-    existing = {
-        kind: {one["Spec"]["Name"]: one for one in await swarm.get_unredacted(f"/{kind}")}
-        for kind in ("secrets", "configs")
-    }
+    existing = {}
+    for kind in ("secrets", "configs"):
+        stored_values = await swarm.get_unredacted(f"/{kind}")
+        existing[kind] = {value["Spec"]["Name"]: value for value in stored_values}
     existing["services"] = {name: redacted(service) for name, service in services.items()}
-    existing["networks"] = {
-        one["Name"]: one for one in await swarm.get_unredacted("/networks") if one["Scope"] == "swarm"
-    }
+    networks = await swarm.get_unredacted("/networks")
+    existing["networks"] = {network["Name"]: network for network in networks if network["Scope"] == "swarm"}
 
     plan = DeployPlan(stack, unescape_dollars(file.tables), existing, warnings=list(file.notes))
     deployed = {
@@ -222,15 +228,21 @@ def _build_report(
     diffs: Sequence[ServiceDiff],
 ) -> DeployReport:
     specs = [preview.specs[name] for name in sorted(preview.specs)]
-    for diff in (diff for diff in diffs if diff.dropped):
-        engine = f"Docker Engine {context.swarm.engine_version}"
-        plan.warnings.append(f"{diff.name}: {engine} is too old for {', '.join(diff.dropped)}, and ignores it")
+    for diff in diffs:
+        if diff.dropped:
+            plan.warnings.append(
+                f"{diff.name}: Docker Engine {context.swarm.engine_version} is too old for {', '.join(diff.dropped)}, "
+                "and ignores it"
+            )
     plan.warnings += [text for spec in specs for text in placement_warnings(spec, deployed.nodes.values())]
     plan.warnings += [text for spec in specs for text in moved_volume_warnings(spec, deployed)]
     changes = [*(f"create {kind} {name}" for kind, name in sorted(preview.created)), *plan.changes]
     conversions = defaultdict[str, list[str]](list)
     for conversion in plan.conversions:
-        (conversions[plan.full_name(conversion.service)] if conversion.service else changes).append(conversion.text)
+        if conversion.service:
+            conversions[plan.full_name(conversion.service)].append(conversion.text)
+        else:
+            changes.append(conversion.text)
     files = [_file_name(context.place.start, path) for path in project.paths]
     return DeployReport(plan.stack, files, changes, diffs, conversions)
 
@@ -260,7 +272,8 @@ def _docker_warnings(preview: Preview) -> list[str]:
 
 
 async def _execute_deploy(context: Context, arguments: Arguments, prepared: _Deploy) -> None:
-    plan, quiet = prepared.plan, arguments.get_flag("quiet")
+    plan = prepared.plan
+    quiet = arguments.get_flag("quiet")
     for value in prepared.values.new:
         words = (value.kind, "create", *value.options, "--", value.name, "-")
         await run_docker(context, words, stdin=value.data, quiet=True)
@@ -270,11 +283,13 @@ async def _execute_deploy(context: Context, arguments: Arguments, prepared: _Dep
         await context.swarm.delete(f"/{kind}s/{docker_object['ID']}")
         if not quiet:
             context.out.show(Line(f"Removing {kind} {docker_object['Spec']['Name']}"))
+    options = ["--with-registry-auth"] if plan.sends_logins else []
+    shown_warnings = map(re.escape, _docker_warnings(prepared.preview))
     await run_docker(
         context,
-        _docker_arguments(arguments, plan, *(["--with-registry-auth"] if plan.sends_logins else [])),
+        _docker_arguments(arguments, plan, *options),
         specs=list(prepared.preview.specs.values()),
         stdin=prepared.file,
         quiet=quiet,
-        ignore=re.compile("|".join([_REDUNDANT_WARNINGS.pattern, *map(re.escape, _docker_warnings(prepared.preview))])),
+        ignore=re.compile("|".join([_REDUNDANT_WARNINGS.pattern, *shown_warnings])),
     )

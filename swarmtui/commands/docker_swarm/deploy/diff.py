@@ -50,7 +50,9 @@ class Deployed:
 async def read_deployed_stack(swarm: DockerSwarm, services: Mapping[str, Json], networks: Collection[str]) -> Deployed:
     """Read the services' tasks, nodes and networks. `networks` are the names or IDs that the new specs refer to."""
     ids = [service["ID"] for service in services.values()]
-    tasks = await swarm.get_unredacted("/tasks", filters(service=ids)) if ids else []
+    tasks = []
+    if ids:
+        tasks = await swarm.get_unredacted("/tasks", filters(service=ids))
     by_service = defaultdict(list)
     for task in tasks:
         by_service[task["ServiceID"]].append(task)
@@ -58,17 +60,16 @@ async def read_deployed_stack(swarm: DockerSwarm, services: Mapping[str, Json], 
     targets = {*networks, *(network["Target"] for template in templates for network in template.get("Networks", ()))}
     form = StoredForm(version_numbers(swarm.api_version), await swarm.network_names(targets))
     nodes = await swarm.nodes()
-    return Deployed(
-        services, by_service, await _outdated_task_ids(swarm, services, tasks), {one.id: one for one in nodes}, form
-    )
+    outdated = await _outdated_task_ids(swarm, services, tasks)
+    return Deployed(services, by_service, outdated, {node.id: node for node in nodes}, form)
 
 
 async def _outdated_task_ids(swarm: DockerSwarm, services: Mapping[str, Json], tasks: Sequence[Json]) -> set[str]:
-    ids = [
-        service["ID"]
-        for service in services.values()
-        if (service.get("UpdateStatus") or {}).get("State") in UNFINISHED_UPDATES
-    ]
+    ids = []
+    for service in services.values():
+        update_state = (service.get("UpdateStatus") or {}).get("State")
+        if update_state in UNFINISHED_UPDATES:
+            ids.append(service["ID"])
     if not ids:
         return set()
     up_to_date = await swarm.get("/tasks", {"filters": json.dumps({"service": ids, "_up-to-date": ["true"]})})
@@ -77,14 +78,15 @@ async def _outdated_task_ids(swarm: DockerSwarm, services: Mapping[str, Json], t
 
 def diff_service(posted: Json, deployed: Deployed, credentials: Collection[str]) -> ServiceDiff:
     """Compare a posted spec with the deployed service, hiding `credentials` wherever they appear."""
-    name, new = posted["Name"], deployed.form.stored_service(posted)
+    name = posted["Name"]
+    new = deployed.form.stored_service(posted)
     dropped = tuple(dict.fromkeys(map(field_name, deployed.form.unsupported_fields(posted))))
     if (service := deployed.services.get(name)) is None:
         fields = changed_fields({"Name": name}, new, credentials)
-        return ServiceDiff(
-            name, tuple(change for change in fields if change.new != {} or change.field[0] == "Mode"), None, dropped
-        )
-    old, tasks = deployed.form.stored_service(service["Spec"]), list(_current_tasks(service, deployed))
+        shown_fields = tuple(change for change in fields if change.new != {} or change.field[0] == "Mode")
+        return ServiceDiff(name, shown_fields, None, dropped)
+    old = deployed.form.stored_service(service["Spec"])
+    tasks = list(_current_tasks(service, deployed))
     after_rollback = CurrentTask(old["TaskTemplate"], old.get("EndpointSpec"), None)
     keeps_old_ports = bool(tasks) and may_keep_old_ports(new, [*tasks, after_rollback])
     fields = changed_fields(old, new, credentials)
@@ -92,7 +94,8 @@ def diff_service(posted: Json, deployed: Deployed, credentials: Collection[str])
 
 
 def moved_volume_warnings(posted: Json, deployed: Deployed) -> Iterator[str]:
-    service, new = deployed.services.get(posted["Name"]), read_task_spec(JsonFields(posted["TaskTemplate"]))
+    service = deployed.services.get(posted["Name"])
+    new = read_task_spec(JsonFields(posted["TaskTemplate"]))
     if service and new.placement.constraints:  # the plan already warns of a service that loses all its constraints
         old = read_task_spec(JsonFields(service["Spec"]["TaskTemplate"]))
         in_use = {task.node.id for task in _current_tasks(service, deployed) if task.node}

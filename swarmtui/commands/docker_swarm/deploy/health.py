@@ -15,7 +15,9 @@ import attrs
 from swarmtui.health.convergence import paused_node_text
 from swarmtui.health.slot_progress import SlotMark, SlotProgress
 
-STEADY_MIN_S, STEADY_MAX_S = 1.0, 5.0  # bounds on how long tasks must stay up (the service's `monitor` period)
+# The bounds on how long tasks must stay up (the service's `monitor` period).
+STEADY_MIN_S = 1.0
+STEADY_MAX_S = 5.0
 STUCK_S = 15.0  # longer than a removed service normally takes to free its ports and reservations
 CRASH_LOOP_EXITS = 3
 
@@ -86,7 +88,8 @@ def _count_tasks(service: Mapping[str, Any], tasks: Sequence[TaskReport]) -> _Ta
     ended = [task for task in current if task.state in (*_FAILED, "complete")]
     completed = [task for task in ended if task.state == "complete" and (is_job or restart_condition != "any")]
     running = [task for task in current if task.state == task.desired == "running"]
-    wanted_count = sizes.get("Replicas", sizes.get("TotalCompletions", len({task.slot for task in (*live, *ended)})))
+    used_slots = {task.slot for task in (*live, *ended)}
+    wanted_count = sizes.get("Replicas", sizes.get("TotalCompletions", len(used_slots)))
     ready = frozenset(task.id for task in (*running, *completed))
 
     activity = [task.state for task in live if not task.is_unplaceable and not task.state == task.desired == "running"]
@@ -100,12 +103,20 @@ def _count_tasks(service: Mapping[str, Any], tasks: Sequence[TaskReport]) -> _Ta
         obstacles += [paused_node_text(task.paused_node) for task in outdated]
     has_old_tasks = any(task.state == "running" and not task.is_current for task in tasks)
     has_no_node = mode.startswith("Global") and not wanted_count
-    obstacles += ["no node is eligible"] if has_no_node else []
+    if has_no_node:
+        obstacles.append("no node is eligible")
+    if is_job or (completed and not running):
+        word = "completed"
+    elif has_old_tasks:
+        word = "updated"
+    else:
+        word = "running"
+    has_wanted_tasks = len(running) == len(live) <= wanted_count <= len(ready)
     return _TaskCounts(
         ready,
         wanted_count,
-        is_reached=len(running) == len(live) <= wanted_count <= len(ready) and not activity and not has_no_node,
-        word="completed" if is_job or (completed and not running) else "updated" if has_old_tasks else "running",
+        is_reached=has_wanted_tasks and not activity and not has_no_node,
+        word=word,
         activity=", ".join(f"{number} {state}" for state, number in sorted(Counter(activity).items())),
         obstacle="" if activity else "; ".join(dict.fromkeys(obstacles)),
     )
@@ -119,7 +130,8 @@ class ServiceHealth:
         self.healthy_at: float | None = None
         self._seen_exits = set(old_exits)
         self._exits = Counter[str]()  # by slot; counted here because Docker deletes old tasks
-        self._last_exit_at, self._last_error = -math.inf, ""
+        self._last_exit_at = -math.inf
+        self._last_error = ""
         self._counts: _TaskCounts | None = None
         self._unchanged_since = 0.0
 
@@ -139,12 +151,15 @@ class ServiceHealth:
             tasks = [task for task in tasks if task.job_iteration == job["JobIteration"].get("Index", 0)]
         counts = _count_tasks(service, tasks)
         if counts != self._counts:
-            self._counts, self._unchanged_since = counts, now
+            self._counts = counts
+            self._unchanged_since = now
         self._record_exits(tasks, counts, now)
         mark, reason = self._evaluate_health(service, counts, now - self._unchanged_since, others_healthy_at)
         if mark is SlotMark.RUNNING and self.healthy_at is None:
             self.healthy_at = now
-        text = f"{len(counts.ready)}/{counts.wanted} {counts.word}" + (f"; {reason}" if reason else "")
+        text = f"{len(counts.ready)}/{counts.wanted} {counts.word}"
+        if reason:
+            text += f"; {reason}"
         return SlotProgress(self.name, mark, text)
 
     def _record_exits(self, tasks: Sequence[TaskReport], counts: _TaskCounts, now: float) -> None:
@@ -152,14 +167,18 @@ class ServiceHealth:
             is_restarted = task.state == "complete" and task.is_current and task.id not in counts.ready
             if (task.state in _FAILED or is_restarted) and task.id not in self._seen_exits:
                 self._seen_exits.add(task.id)
-                self._exits[task.slot] += task.is_current
-                self._last_exit_at, self._last_error = now, task.error or "exit code 0"
+                if task.is_current:
+                    self._exits[task.slot] += 1
+                self._last_exit_at = now
+                self._last_error = task.error or "exit code 0"
 
     def _evaluate_health(
         self, service: Mapping[str, Any], counts: _TaskCounts, unchanged_s: float, others_healthy_at: float
     ) -> tuple[SlotMark, str]:
+        """Return the service's mark and the reason to show beside it."""
         update = service.get("UpdateStatus") or {}
-        state, error = update.get("State"), f": {self._last_error}" if self._last_error else ""
+        state = update.get("State")
+        error = f": {self._last_error}" if self._last_error else ""
         if state == "paused" and counts.is_reached and counts.word == "completed":
             state = "completed"  # not a failure: Docker also pauses an update when a one-off task exits quickly
         is_stable = counts.is_reached and unchanged_s >= _stability_period_s(service)
@@ -168,7 +187,8 @@ class ServiceHealth:
         if state in ("paused", "rollback_paused", "rollback_completed"):
             return SlotMark.FAILED, f"{update.get('Message', state)}{error}"
         if counts.obstacle and not counts.is_reached:
-            return SlotMark.FAILED if unchanged_s >= STUCK_S else SlotMark.WAITING, counts.obstacle
+            mark = SlotMark.FAILED if unchanged_s >= STUCK_S else SlotMark.WAITING
+            return mark, counts.obstacle
         if state == "rollback_started":
             return SlotMark.MOVING, f"rolling back{error}"
         if is_stable:
@@ -176,7 +196,9 @@ class ServiceHealth:
         if max(self._exits.values(), default=0) >= CRASH_LOOP_EXITS and self._last_exit_at > others_healthy_at:
             return SlotMark.FAILED, f"keeps failing{error}"
         activity = "verifying" if counts.is_reached else counts.activity or "waiting for Docker"
-        return SlotMark.MOVING, activity + (f"; last exit{error}" if error else "")
+        if error:
+            activity += f"; last exit{error}"
+        return SlotMark.MOVING, activity
 
 
 def _stability_period_s(service: Mapping[str, Any]) -> float:

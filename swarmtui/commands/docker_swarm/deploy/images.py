@@ -28,24 +28,25 @@ class Registries:
     """Caches registry logins and image lookups, so that each is requested once."""
 
     def __init__(self, swarm: DockerSwarm, environment: Mapping[str, str]) -> None:
-        self._swarm, self._environment = swarm, environment
+        self._swarm = swarm
+        self._environment = environment
         self._logins: dict[str, Login] = {}
         self._answers: dict[str, Any] = {}
 
     async def get_login(self, image: str) -> Login:
-        if (registry := image_registry(image)) not in self._logins:
+        registry = image_registry(image)
+        if registry not in self._logins:
             self._logins[registry] = await find_login(image, self._environment)
         return self._logins[registry]
 
     async def look_up_image(self, image: str) -> Any:
-        """Return the image's digest and platforms. Raises Refused, or Unreachable if the registry does not respond."""
+        """Return the image's digest and platforms. Raises SwarmRefused, or SwarmUnreachable without a response."""
         tagged = image if ":" in image.rpartition("/")[2] else f"{image}:latest"
         if tagged not in self._answers:
             header = (await self.get_login(image)).header
+            headers = {"X-Registry-Auth": header} if header else {}
             try:
-                self._answers[tagged] = await self._swarm.get(
-                    f"/distribution/{tagged}/json", headers={"X-Registry-Auth": header} if header else {}
-                )
+                self._answers[tagged] = await self._swarm.get(f"/distribution/{tagged}/json", headers=headers)
             except (SwarmRefused, SwarmUnreachable) as error:
                 self._answers[tagged] = error
         if isinstance(answer := self._answers[tagged], Exception):
@@ -54,6 +55,7 @@ class Registries:
 
 
 async def check_images(plan: DeployPlan, swarm: DockerSwarm, built: Collection[str], registries: Registries) -> None:
+    """Add an error or a warning for each image that the swarm cannot pull. `built` names the services with a build."""
     deployed = plan.stack_objects("services")
     for key, service in plan.tables["services"].items():
         image = service.get("image", "")
@@ -97,7 +99,9 @@ async def _pull_error(registries: Registries, image: str) -> str:
     try:
         await registries.look_up_image(image)
     except (SwarmRefused, SwarmUnreachable) as error:
-        return "; ".join(filter(None, (" ".join(str(error).split()), (await registries.get_login(image)).problem)))
+        login = await registries.get_login(image)
+        refusal = " ".join(str(error).split())
+        return "; ".join(filter(None, (refusal, login.problem)))
     return ""
 
 

@@ -56,6 +56,7 @@ class DeployPlan:
         return external_name(key, declared) or declared.get("name") or self.full_name(key)
 
     def stack_objects(self, kind: str) -> dict[str, Any]:
+        """Return the swarm's objects of this kind that belong to the stack, by name."""
         return {
             name: docker_object
             for name, docker_object in self.existing[kind].items()
@@ -96,25 +97,35 @@ def plan_services(plan: DeployPlan, file: SwarmFile, *, prune: bool) -> None:
 def former_stack_warnings(plan: DeployPlan, former_names: Collection[str]) -> Iterator[str]:
     """Warn if the stack is new, and the swarm has one with a name that earlier releases gave this project."""
     stacks = {stack_of(get_labels(service)) for service in plan.existing["services"].values()}
-    for name in sorted(stacks.intersection(former_names) - {""}) if plan.stack not in stacks else ():
-        new = f"{plan.stack} is a new stack, named after the project"
-        yield f"{new}; to update the stack {name} instead, run: stack deploy {name}"
+    if plan.stack in stacks:
+        return
+    for name in sorted(stacks.intersection(former_names) - {""}):
+        yield (
+            f"{plan.stack} is a new stack, named after the project; "
+            f"to update the stack {name} instead, run: stack deploy {name}"
+        )
 
 
 def check_former_volumes(plan: DeployPlan, former: Mapping[str, Any]) -> None:
-    """Refuse to exchange a volume in use only because COMPOSE_PROJECT_NAME is now set. See `Translated`."""
+    """Add an error for each volume in use whose name would change only because COMPOSE_PROJECT_NAME is now set.
+
+    `former` has the volumes as they are declared without that variable; see `Translated`.
+    """
     tasks = (service["Spec"]["TaskTemplate"] for service in plan.stack_objects("services").values())
     mounted = {source for task in tasks for source in _mount_sources(task)}
     names = {key: plan.volume_name(key, declared) for key, declared in plan.tables.get("volumes", {}).items()}
     for key in sorted(names.keys() & former.keys()):
-        if (old := plan.volume_name(key, former[key])) in mounted.difference(names.values()):
-            problem = f"volume {key} was deployed as {old}, when COMPOSE_PROJECT_NAME was not set"
-            advice = f"to keep its data, write {old} as its name; to use {names[key]}, set the variable"
-            plan.errors.append(f"{problem}; {advice}")
+        old_name = plan.volume_name(key, former[key])
+        if old_name in mounted.difference(names.values()):
+            plan.errors.append(
+                f"volume {key} was deployed as {old_name}, when COMPOSE_PROJECT_NAME was not set; "
+                f"to keep its data, write {old_name} as its name; to use {names[key]}, set the variable"
+            )
 
 
 def _check_mode(plan: DeployPlan, key: str, deploy: Mapping[str, Any], deployed: Mapping[str, Any]) -> None:
-    (old_mode,), mode = deployed["Spec"]["Mode"], deploy.get("mode", "replicated")
+    (old_mode,) = deployed["Spec"]["Mode"]
+    mode = deploy.get("mode", "replicated")
     if mode.replace("-", "") != old_mode.lower():
         plan.errors.append(
             f"{key}: Docker cannot change a service's mode to {mode}; remove {plan.full_name(key)} first"
@@ -148,10 +159,8 @@ def _mount_warnings(plan: DeployPlan, service: Mapping[str, Any], deployed: Mapp
 def _check_ports(plan: DeployPlan) -> None:
     """Warn about public ports and report conflicts."""
     names = set(map(plan.full_name, plan.tables["services"]))
-    others = plan.existing["services"].items()
-    owners = _port_owners(
-        service for name, service in others if name not in names and ("service", service) not in plan.removals
-    )
+    other_services = [service for name, service in plan.existing["services"].items() if name not in names]
+    owners = _port_owners(service for service in other_services if ("service", service) not in plan.removals)
     for key, service in plan.tables["services"].items():
         for port in service.get("ports", ()):
             published, protocol, mode = _read_port(port)
@@ -167,10 +176,11 @@ def _check_moved_ports(plan: DeployPlan) -> None:
     """Report ports that move between the file's services. Docker updates them one by one, in a random order."""
     services = {plan.full_name(key): service for key, service in plan.tables["services"].items()}
     owners = _port_owners(service for name, service in plan.stack_objects("services").items() if name in services)
-    takes_from = {
-        name: {owner for port in service.get("ports", ()) for owner in _conflicting_owners(port, owners)} - {name}
-        for name, service in services.items()
-    }
+    takes_from: dict[str, set[str]] = {}  # for each service, the others that now have one of its ports
+    for name, service in services.items():
+        takes_from[name] = set()
+        for port in service.get("ports", ()):
+            takes_from[name] |= _conflicting_owners(port, owners) - {name}
     advice = "first deploy the file without the ports that move"
     try:
         TopologicalSorter(takes_from).prepare()
@@ -183,11 +193,11 @@ def _check_moved_ports(plan: DeployPlan) -> None:
 
 
 def _port_owners(services: Iterable[Mapping[str, Any]]) -> PortOwners:
-    return {
-        (port.get("PublishedPort"), port.get("Protocol"), port.get("PublishMode")): service["Spec"]["Name"]
-        for service in services
-        for port in service.get("Endpoint", {}).get("Ports", ())
-    }
+    owners = {}
+    for service in services:
+        for port in service.get("Endpoint", {}).get("Ports", ()):
+            owners[port.get("PublishedPort"), port.get("Protocol"), port.get("PublishMode")] = service["Spec"]["Name"]
+    return owners
 
 
 def _conflicting_owners(port: str | Mapping[str, Any], owners: PortOwners) -> set[str]:
@@ -215,7 +225,8 @@ def _check_external_objects(plan: DeployPlan) -> None:
     for kind in ("network", "secret", "config"):
         for key, declared in plan.tables.get(f"{kind}s", {}).items():
             name = external_name(key, declared)
-            if name and name not in plan.existing[f"{kind}s"] and not (kind == "network" and name in BUILT_IN_NETWORKS):
+            is_built_in = kind == "network" and name in BUILT_IN_NETWORKS
+            if name and name not in plan.existing[f"{kind}s"] and not is_built_in:
                 create = f"--driver overlay {name}" if kind == "network" else f"{name} FILE"
                 plan.errors.append(
                     f"external {kind} {name} is not in the swarm; on a manager, run: docker {kind} create {create}"
@@ -225,4 +236,7 @@ def _check_external_objects(plan: DeployPlan) -> None:
 def external_name(key: str, declared: Mapping[str, Any]) -> str:
     """Return the name of an external object, or "" if the stack creates it."""
     external = declared.get("external")
-    return str((external if isinstance(external, dict) else declared).get("name", key)) if external else ""
+    if not external:
+        return ""
+    table = external if isinstance(external, dict) else declared
+    return str(table.get("name", key))

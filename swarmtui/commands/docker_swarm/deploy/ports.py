@@ -24,7 +24,10 @@ def label_port_changes(plan: DeployPlan, to_replace: Collection[str] = ()) -> No
             continue
         labels = deployed[name]["Spec"]["TaskTemplate"].get("ContainerSpec", {}).get("Labels") or {}
         text = labels.get(PORT_CHANGES_LABEL, "")
-        if count := (int(text) if text.isdecimal() else 0) + (name in to_replace):
+        count = int(text) if text.isdecimal() else 0
+        if name in to_replace:
+            count += 1
+        if count:
             service["labels"] = as_pairs(service.get("labels", {})) | {PORT_CHANGES_LABEL: str(count)}
             if (conversion := Conversion(key, "labels", ConversionReason.PORTS)) not in plan.conversions:
                 plan.conversions.append(conversion)

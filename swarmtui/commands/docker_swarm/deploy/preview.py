@@ -73,7 +73,9 @@ class _Recorder:
     def __init__(
         self, swarm: DockerSwarm, plan: DeployPlan, values: Sequence[NewSwarmValue], registries: Registries
     ) -> None:
-        self._swarm, self._plan, self._registries = swarm, plan, registries
+        self._swarm = swarm
+        self._plan = plan
+        self._registries = registries
         self._names = {
             kind: {*plan.existing[kind], *(value.name for value in values if f"{value.kind}s" == kind)}
             for kind in ("secrets", "configs")
@@ -144,7 +146,8 @@ async def _serve_fake_api(recorder: _Recorder, api_version: str) -> AsyncIterato
 
     # Use /tmp, because TMPDIR may be too long for a socket path.
     with tempfile.TemporaryDirectory(prefix="swarmtui-", dir="/tmp") as directory, socket.socket(socket.AF_UNIX) as raw:
-        raw.bind(path := f"{directory}/preview.sock")
+        path = f"{directory}/preview.sock"
+        raw.bind(path)
         raw.listen()
         async with open_unwrapping_nursery() as nursery:
             nursery.start_soon(trio.serve_listeners, serve, [trio.SocketListener(trio.socket.from_stdlib_socket(raw))])

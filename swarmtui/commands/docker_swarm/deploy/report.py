@@ -38,7 +38,9 @@ class DeployReport:
         lines = [f"read {', '.join(self.files)}", *self.changes]
         for service in self.services:
             lines += [_heading(service), *(f"  {line}" for line in self._detail_lines(service))]
-        return lines + ([ROLLBACK_NOTE] if any(service.replacement for service in self.services) else [])
+        if any(service.replacement for service in self.services):
+            lines.append(ROLLBACK_NOTE)
+        return lines
 
     def json(self) -> dict[str, Any]:
         services = [

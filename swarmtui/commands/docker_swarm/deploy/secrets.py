@@ -89,7 +89,8 @@ class _DeclaredValue:
         return self.can_compare(stored) and self.may_equal(stored)
 
     def may_equal(self, stored: Mapping[str, Any]) -> bool:
-        spec, labels = stored["Spec"], get_labels(stored)
+        spec = stored["Spec"]
+        labels = get_labels(stored)
         if spec.get("Driver") or (spec.get("Templating") or {}).get("Name", "") != self.template_driver:
             return False
         if self.kind == CONFIG:
@@ -113,7 +114,8 @@ def plan_secrets_and_configs(
     plan: DeployPlan, sources: Sequence[ValueSource], reader: ValueReader, cluster_id: str, *, prune: bool
 ) -> ValueChanges:
     """Rewrite the plan's secrets and configs as external ones, and return the values to create or relabel."""
-    new_values, relabelled = [], []
+    new_values = []
+    relabelled = []
     names: dict[tuple[str, str, bytes], str] = {}  # two keys may declare the same value
     plan.warnings += [text for kind in KINDS for text in _outdated_external_warnings(plan, kind)]
     for source in sources:
@@ -147,11 +149,12 @@ def _reusable_versions(plan: DeployPlan, value: _DeclaredValue) -> list[Mapping[
     """
     used_names = _referenced_names(plan.stack_objects("services"), value.kind, "Spec")
     stack_values = plan.stack_objects(f"{value.kind}s")
-    versions = {
-        name: one
-        for name, one in plan.existing[f"{value.kind}s"].items()
-        if _is_version_of(value.base, name) and (name in stack_values or name in used_names or value.can_compare(one))
-    }
+    versions = {}
+    for name, stored in plan.existing[f"{value.kind}s"].items():
+        if not _is_version_of(value.base, name):
+            continue
+        if name in stack_values or name in used_names or value.can_compare(stored):
+            versions[name] = stored
     if value.kind != CONFIG and len(versions) > 1:  # skip unused secrets without a digest: they rarely match
         versions = {
             name: stored
@@ -167,16 +170,18 @@ def _is_version_of(base: str, name: str) -> bool:
 
 def _other_user_warnings(plan: DeployPlan, value: _DeclaredValue, name: str) -> Iterator[str]:
     """Name the services outside the file that keep another version than `name`."""
-    updated, stored = set(map(plan.full_name, plan.tables["services"])), plan.existing[f"{value.kind}s"]
+    updated = set(map(plan.full_name, plan.tables["services"]))
+    stored = plan.existing[f"{value.kind}s"]
     for service_name, service in sorted(plan.existing["services"].items()):
         if service_name in updated or ("service", service) in plan.removals:
             continue
-        for used_name in sorted(
-            (_referenced_names({service_name: service}, value.kind, "Spec") & stored.keys()) - {name}
-        ):
+        used_names = _referenced_names({service_name: service}, value.kind, "Spec") & stored.keys()
+        for used_name in sorted(used_names - {name}):
             if _is_version_of(value.base, used_name) and not value.is_known_to_equal(stored[used_name]):
-                problem = f"{service_name} is not part of this deploy, and keeps {value.kind} {used_name}"
-                yield f"{problem}; to give it this stack's value, make it use {name}"
+                yield (
+                    f"{service_name} is not part of this deploy, and keeps {value.kind} {used_name}; "
+                    f"to give it this stack's value, make it use {name}"
+                )
 
 
 def _outdated_external_warnings(plan: DeployPlan, kind: str) -> Iterator[str]:
@@ -191,33 +196,37 @@ def _outdated_external_warnings(plan: DeployPlan, kind: str) -> Iterator[str]:
             owner = stack_of(get_labels(stored))
             used_names = _referenced_names(attrs.evolve(plan, stack=owner).stack_objects("services"), kind, "Spec")
             if owner != plan.stack and version in used_names and name not in used_names:
-                problem = f"external {kind} {name} does not have the value that stack {owner} now uses"
-                yield f"{problem}; for that value, set its name to {version}"
+                yield (
+                    f"external {kind} {name} does not have the value that stack {owner} now uses; "
+                    f"for that value, set its name to {version}"
+                )
 
 
 def _plan_new_value(plan: DeployPlan, value: _DeclaredValue) -> NewSwarmValue:
     stored = plan.existing[f"{value.kind}s"]
     name = _next_version_name(value.base, stored)
-    incomparable = [
-        version
-        for version in sorted(stored)
-        if _is_version_of(value.base, version) and value.may_equal(stored[version])
-    ]
+    versions = [version for version in sorted(stored) if _is_version_of(value.base, version)]
+    incomparable = [version for version in versions if value.may_equal(stored[version])]
     used_names = _referenced_names(plan.stack_objects("services"), value.kind, "Spec")
     has_changed = any(_is_version_of(value.base, version) for version in used_names)
-    why = (
-        f", because {', '.join(incomparable)} cannot be compared"
-        if incomparable and not has_changed
-        else " with a new value"
-    )
-    effect = f"{why}; the file's tasks that use it are replaced" if name != value.base else ""
-    plan.changes.append(f"create {value.kind} {name}{effect}")
+    if name == value.base:
+        change = f"create {value.kind} {name}"
+    elif incomparable and not has_changed:
+        change = (
+            f"create {value.kind} {name}, because {', '.join(incomparable)} cannot be compared; "
+            "the file's tasks that use it are replaced"
+        )
+    else:
+        change = f"create {value.kind} {name} with a new value; the file's tasks that use it are replaced"
+    plan.changes.append(change)
     options = (*value.docker_options(value.labels), f"--label={DIGEST_LABEL}={value.digest(value.labels)}")
     return NewSwarmValue(value.kind, name, options, value.data)
 
 
 def _plan_value_reuse(plan: DeployPlan, value: _DeclaredValue, stored: Mapping[str, Any]) -> list[NewLabels]:
-    kind, name, old_labels = value.kind, stored["Spec"]["Name"], get_labels(stored)
+    kind = value.kind
+    name = stored["Spec"]["Name"]
+    old_labels = get_labels(stored)
     is_compared = value.can_compare(stored)
     labels = dict(value.labels if name in plan.stack_objects(f"{kind}s") else old_labels)  # keep other stacks' labels
     if kind != CONFIG or DIGEST_LABEL in old_labels:
@@ -230,15 +239,20 @@ def _plan_value_reuse(plan: DeployPlan, value: _DeclaredValue, stored: Mapping[s
         plan.changes.append(f"update the labels of {kind} {name}")
     if name not in _referenced_names(plan.existing["services"], kind, "Spec"):
         plan.changes.append(f"reuse {kind} {name}")
-    return [NewLabels(kind, stored, labels, None if is_compared else value.data)] if labels != old_labels else []
+    if labels == old_labels:
+        return []
+    return [NewLabels(kind, stored, labels, None if is_compared else value.data)]
 
 
 def _declare_as_external(plan: DeployPlan, source: ValueSource, name: str) -> None:
     declared = plan.tables[f"{source.kind}s"]
     declared[source.key] = {"external": True, "name": name}
-    for service in plan.tables["services"].values() if source.kind == CONFIG else ():
+    if source.kind != CONFIG:
+        return
+    for service in plan.tables["services"].values():
         if service.get("credential_spec") == {"config": source.key}:  # Docker needs the config's stored name
-            service["credential_spec"], declared[name] = {"config": name}, declared[source.key]
+            service["credential_spec"] = {"config": name}
+            declared[name] = declared[source.key]
 
 
 async def set_labels(swarm: DockerSwarm, changes: Sequence[NewLabels]) -> None:
@@ -257,15 +271,19 @@ async def set_labels(swarm: DockerSwarm, changes: Sequence[NewLabels]) -> None:
             await swarm.post(path, version, spec | {"Labels": {**get_labels(change.stored), DIGEST_LABEL: OTHER_VALUE}})
             outdated_names.append(spec["Name"])
     if outdated_names:
-        problem = f"the swarm has another value for secret {', '.join(outdated_names)}; no service was changed"
-        raise CommandFailed(f"{problem}; deploy again to store the new value and replace the tasks that use it")
+        raise CommandFailed(
+            f"the swarm has another value for secret {', '.join(outdated_names)}; no service was changed; "
+            "deploy again to store the new value and replace the tasks that use it"
+        )
 
 
 def _read_source(source: ValueSource) -> bytes:
     with read_value(source) as value:
         if not 0 < len(value) < BYTES_MAX[source.kind]:
-            limit = f"at least 1 byte and less than {BYTES_MAX[source.kind] // 1024} KiB"
-            raise CommandFailed(f"{source.kind} {source.key}: Docker requires {limit}")
+            raise CommandFailed(
+                f"{source.kind} {source.key}: Docker requires at least 1 byte and less than "
+                f"{BYTES_MAX[source.kind] // 1024} KiB"
+            )
         return bytes(value)
 
 
@@ -277,7 +295,8 @@ def _digest(data: bytes, salt: Sequence[str]) -> str:
 def _next_version_name(base: str, existing: Mapping[str, Any]) -> str:
     """Return the name of the next version. Names of pruned versions are not reused."""
     suffixes = (name.removeprefix(f"{base}.v") for name in existing if name.startswith(f"{base}.v"))
-    highest = max((int(suffix) for suffix in suffixes if suffix.isdecimal()), default=int(base in existing))
+    unsuffixed_version = 1 if base in existing else 0
+    highest = max((int(suffix) for suffix in suffixes if suffix.isdecimal()), default=unsuffixed_version)
     name = f"{base}.v{highest + 1}" if highest else base
     if len(name) > NAME_LENGTH_MAX:
         raise CommandFailed(f"the name {name} is longer than Docker's limit of {NAME_LENGTH_MAX} characters")
@@ -285,13 +304,13 @@ def _next_version_name(base: str, existing: Mapping[str, Any]) -> str:
 
 
 def _referenced_names(services: Mapping[str, Any], kind: str, *specs: str) -> set[str]:
-    versions = (service.get(spec, {}) for service, spec in itertools.product(services.values(), specs))
-    containers = (version.get("TaskTemplate", {}).get("ContainerSpec", {}) for version in versions)
-    return {
-        reference[f"{kind.title()}Name"]
-        for container in containers
-        for reference in container.get(f"{kind.title()}s", ())
-    }
+    """Return the names of the secrets or configs that the services use in `specs`: "Spec", "PreviousSpec" or both."""
+    names = set()
+    for service, spec in itertools.product(services.values(), specs):
+        container = service.get(spec, {}).get("TaskTemplate", {}).get("ContainerSpec", {})
+        for reference in container.get(f"{kind.title()}s", ()):
+            names.add(reference[f"{kind.title()}Name"])
+    return names
 
 
 def _plan_pruning(plan: DeployPlan) -> None:

@@ -24,7 +24,10 @@ class StackWatch:
     """Waits for a deployed stack. Call `record_earlier_exits` before the deploy, so that old failures are ignored."""
 
     def __init__(self, swarm: DockerSwarm, stack: str, out: Output, *, quiet: bool) -> None:
-        self._swarm, self._stack, self._out, self._quiet = swarm, stack, out, quiet
+        self._swarm = swarm
+        self._stack = stack
+        self._out = out
+        self._quiet = quiet
         self._label = [f"{STACK_LABEL}={stack}"]
         self._old_exits: set[str] = set()
         self._states: list[SlotProgress] = []
@@ -65,10 +68,13 @@ class StackWatch:
                 for state in states:
                     if not self._quiet and state not in self._states and state.mark is not SlotMark.FAILED:
                         self._out.show(Line(f"{state.name}: {state.text}"))
-                marks, previous_marks = [state.mark for state in states], [state.mark for state in self._states]
+                marks = [state.mark for state in states]
+                previous_marks = [state.mark for state in self._states]
                 # A failure must last for two polls, because the service may recover once another one is healthy.
                 has_failed = {*marks} <= {SlotMark.RUNNING, SlotMark.FAILED} and marks == previous_marks
-                self._states, self._outage, answered_at = states, "", trio.current_time()
+                self._states = states
+                self._outage = ""
+                answered_at = trio.current_time()
                 if has_failed or {*marks} == {SlotMark.RUNNING}:
                     return
             await trio.sleep(POLL_S)
@@ -86,11 +92,11 @@ class StackWatch:
             for node in nodes_json
             if node["Spec"].get("Availability") == "pause"
         }
-        services_by_name = {
-            one["Spec"]["Name"]: one for one in await self._swarm.get("/services", filters(label=self._label))
-        }
+        services_json = await self._swarm.get("/services", filters(label=self._label))
+        services_by_name = {service["Spec"]["Name"]: service for service in services_json}
 
-        up_to_date_ids, states = {task["ID"] for task in up_to_date}, []
+        up_to_date_ids = {task["ID"] for task in up_to_date}
+        states = []
         # Skip the unfinished tasks on lost nodes: Docker reports them as running until the node returns.
         tasks = [
             task
