@@ -18,14 +18,14 @@ from swarmtui.util.errors import ExpectedError
 from swarmtui.util.exception_groups import primary_error
 
 WORKS_WITHOUT_LEADER = (("status",), ("events",))
-IN_DOCKER = {
+DOCKER_CLI_COMMANDS = {
     "service create",
     "node rm",
     "swarm init",
     *(f"{kind} {verb}" for kind in ("secret", "config") for verb in ("create", "ls", "inspect", "rm")),
 }
 """Commands that are refused with --docker, but exist in the docker CLI under the same name."""
-ON_THE_NODE = {"exec", "attach", "cp", "top", "stats"}
+NODE_LOCAL_COMMANDS = {"exec", "attach", "cp", "top", "stats"}
 ALTERNATIVES = {
     "up": "stack deploy STACK",
     "down": "stack rm STACK",
@@ -93,9 +93,9 @@ def add_docker_flags(text: str, name: str) -> str:
 
 def _unavailable_message(words: str, name: str) -> str:
     text = f"{words} is not available on a Docker swarm"
-    if words in IN_DOCKER:
+    if words in DOCKER_CLI_COMMANDS:
         return f"{words} is not available with --docker; use: {docker_command_line(name, words)}"
-    if words in ON_THE_NODE:
+    if words in NODE_LOCAL_COMMANDS:
         return f"{text}; run docker {words} on the task's node, which you can find with: swarmtui ps"
     return f"{text}; use: swarmtui {ALTERNATIVES[words]}" if words in ALTERNATIVES else text
 
@@ -105,9 +105,9 @@ class _HintingOutput:
     """Adds `--docker NAME` to the commands that notes and failures advise."""
 
     out: Output
-    name: str
+    context_name: str
 
     def show(self, item: Item) -> None:
         if isinstance(item, Note | Failure):
-            item = attrs.evolve(item, text=add_docker_flags(item.text, self.name))
+            item = attrs.evolve(item, text=add_docker_flags(item.text, self.context_name))
         self.out.show(item)

@@ -25,7 +25,7 @@ from swarmtui.objects.stacks import STACK_LABEL
 
 KINDS = ("service", "secret", "config", "network")  # in removal order; services go first, as they use the rest
 STOP_TIMEOUT_S = 120.0
-PERMANENT = "all their tasks stop, and this cannot be undone"
+REMOVAL_WARNING = "all their tasks stop, and this cannot be undone"
 
 Contents = dict[str, dict[str, str]]
 """For each kind of object in a stack, the IDs by name."""
@@ -35,7 +35,7 @@ async def remove_services(context: Context, arguments: Arguments) -> None:
     services = (await fetch(context, "service")).services
     targets = {word: find_service(word, services) for word in arguments.get_texts("services")}
     names = ", ".join(service.name for service in targets.values())
-    await confirm(context, arguments, f"remove {names}", [PERMANENT])
+    await confirm(context, arguments, f"remove {names}", [REMOVAL_WARNING])
 
     async def remove(word: str) -> None:
         await context.swarm.delete(f"/services/{targets[word].id}")
@@ -50,7 +50,7 @@ async def remove_stacks(context: Context, arguments: Arguments) -> None:
     details = []
     for contents in stacks.values():
         details += [f"{kind}s: {', '.join(ids)}" for kind, ids in contents.items() if ids]
-    await confirm(context, arguments, f"remove stack {', '.join(stacks)}", [*details, PERMANENT])
+    await confirm(context, arguments, f"remove stack {', '.join(stacks)}", [*details, REMOVAL_WARNING])
 
     async def remove(stack: str) -> None:
         await _remove_stack(context, stack, stacks[stack], detach=arguments.get_flag("detach"))

@@ -31,8 +31,8 @@ from swarmtui.objects.records import Service
 
 FORCE_UPDATE = ("TaskTemplate", "ForceUpdate")
 REPLICA_FIELDS = (("Mode", "Replicated", "Replicas"), ("Mode", "ReplicatedJob", "TotalCompletions"))
-PATCHED = {"replicas", "force", "label_add", "label_rm"}
-HANDED_OVER = {"image", "env_add", "env_rm", "container_label_add", "container_label_rm"}
+API_OPTIONS = {"replicas", "force", "label_add", "label_rm"}
+CLI_OPTIONS = {"image", "env_add", "env_rm", "container_label_add", "container_label_rm"}
 """Options of `service update` whose values are passed to the docker command unchanged."""
 
 
@@ -115,7 +115,7 @@ async def update(context: Context, arguments: Arguments) -> None:
         await rollback(context, arguments)
         return
     options = changed_options(arguments)
-    if unsupported := [name for name in options if name not in PATCHED | HANDED_OVER]:
+    if unsupported := [name for name in options if name not in API_OPTIONS | CLI_OPTIONS]:
         flag = _option_flag("args" if unsupported[0] == "command" else unsupported[0])
         alternative = docker_command_line(context.swarm.context, f"service update {flag}")
         raise CommandFailed(f"service update {flag} is not available with --docker; use: {alternative}")
@@ -125,18 +125,18 @@ async def update(context: Context, arguments: Arguments) -> None:
         change = _with_replicas(change, replicas)
     if arguments.get_flag("force"):
         change = _with_forced_update(change)
-    handed_over = _docker_options(arguments, [name for name in options if name in HANDED_OVER], hide_values=True)
-    is_needed = bool(handed_over) or change.is_needed or _is_paused(change)
+    cli_options = _docker_options(arguments, [name for name in options if name in CLI_OPTIONS], hide_values=True)
+    is_needed = bool(cli_options) or change.is_needed or _is_paused(change)
     if is_needed:
-        if handed_over:
+        if cli_options:
             warning = await context.swarm.client_warning()
             if warning:
                 context.out.show(Note(warning))
-        details = [*change.describe(), *handed_over, *_side_effect_warnings([change])]
+        details = [*change.describe(), *cli_options, *_side_effect_warnings([change])]
         await confirm(
             context, arguments, f"update {service.name}", details, make_effects_callback(update_effect, arguments)
         )
-        if handed_over:
+        if cli_options:
             words = _docker_options(arguments, options)
             if image := arguments.get_text("image"):
                 login = await find_login(image, context.place.environment)

@@ -84,7 +84,7 @@ class PredictedEffect:
     @property
     def last_replicas(self) -> tuple[str, ...]:
         """The names of the services that would lose their last running task."""
-        return tuple(ending.service for ending in self.endings)
+        return tuple(outage.service for outage in self.endings)
 
     @property
     def needs_confirmation(self) -> bool:
@@ -97,11 +97,11 @@ def predict_node_loss(
     """Predict the effect of applying `action` to these nodes and tasks."""
     current_links = connectivity_from_status(view.status)
     lost = [name for name in names if name in current_links.live]
-    endings = _predict_endings(view, names, task_ids, action, nodes_return=action == "restart")
-    return _build_effect(view, current_links, current_links.without(lost), lost, "a node comes back", endings)
+    outages = _predict_outages(view, names, task_ids, action, nodes_return=action == "restart")
+    return _build_effect(view, current_links, current_links.without(lost), lost, "a node comes back", outages)
 
 
-def _predict_endings(
+def _predict_outages(
     view: TargetView,
     names: Collection[str],
     task_ids: Collection[str] = (),
@@ -119,7 +119,7 @@ def _predict_endings(
     running: dict[str, list[Task]] = {}
     for task in filter(_is_running, view.tasks):
         running.setdefault(task.service_id, []).append(task)
-    endings = []
+    outages = []
     for service in chain.from_iterable(starting_order(view.services)):
         running_tasks = running.get(service.id, [])
         lost_tasks = [task for task in running_tasks if task.node_id in node_ids or task.id in task_ids]
@@ -141,8 +141,8 @@ def _predict_endings(
             view = _with_tasks_ended(view, {task.id for task in lost_tasks})
         if len(lost_tasks) == len(running_tasks):
             wanted_count = service.mode.replicas if isinstance(service.mode, ReplicatedMode) else len(running_tasks)
-            endings.append(ServiceOutage(service.name, len(running_tasks), wanted_count, comes_back=not why, why=why))
-    return tuple(sorted(endings, key=lambda ending: ending.service))
+            outages.append(ServiceOutage(service.name, len(running_tasks), wanted_count, comes_back=not why, why=why))
+    return tuple(sorted(outages, key=lambda outage: outage.service))
 
 
 def _available_nodes(view: TargetView, without: Collection[str]) -> list[Node]:
@@ -187,9 +187,9 @@ def predict_service_stop(
 ) -> PredictedEffect:
     ids = {service.id for service in services}
     task_ids = {task.id for task in view.tasks if task.service_id in ids}
-    endings = tuple(attrs.evolve(ending, comes_back=False) for ending in _predict_endings(view, (), task_ids, "stop"))
-    text = "; ".join(f"{ending.service}: {_describe_ended_tasks(ending.running)} {duration_text}" for ending in endings)
-    return PredictedEffect(text, endings=endings)
+    outages = tuple(attrs.evolve(outage, comes_back=False) for outage in _predict_outages(view, (), task_ids, "stop"))
+    text = "; ".join(f"{outage.service}: {_describe_ended_tasks(outage.running)} {duration_text}" for outage in outages)
+    return PredictedEffect(text, endings=outages)
 
 
 def _describe_ended_tasks(count: int) -> str:
@@ -228,9 +228,9 @@ def predict_promotion(view: TargetView, names: Collection[str]) -> PredictedEffe
 def predict_node_removal(view: TargetView, names: Collection[str]) -> PredictedEffect:
     """Predict the effect of removing these nodes from the swarm: managers are demoted, and all their tasks end."""
     effect = predict_demotion(view, names)
-    endings = _predict_endings(view, names)
-    text = "; ".join(filter(None, [effect.text, _describe_last_task_losses(endings)]))
-    return attrs.evolve(effect, text=text, endings=endings)
+    outages = _predict_outages(view, names)
+    text = "; ".join(filter(None, [effect.text, _describe_last_task_losses(outages)]))
+    return attrs.evolve(effect, text=text, endings=outages)
 
 
 def predict_partition(view: TargetView, groups: Sequence[Collection[str]]) -> PredictedEffect:
@@ -243,7 +243,7 @@ def predict_partition(view: TargetView, groups: Sequence[Collection[str]]) -> Pr
     largest = max(sides, key=lambda side: current_links.within(side).reach)
     new_links = current_links.with_cuts(cuts_between(sides))
     lost = sorted(current_links.live.difference(largest))
-    return _build_effect(view, current_links, new_links, lost, "it is healed", _endings_after_cuts(view, new_links))
+    return _build_effect(view, current_links, new_links, lost, "it is healed", _outages_after_cuts(view, new_links))
 
 
 def predict_link_cut(view: TargetView, pairs: Iterable[tuple[str, str]]) -> PredictedEffect:
@@ -253,18 +253,18 @@ def predict_link_cut(view: TargetView, pairs: Iterable[tuple[str, str]]) -> Pred
     touched_names = sorted(name for pair in cut for name in pair if name in current_links.live)
     new_links = current_links.with_cuts(cut)
     return _build_effect(
-        view, current_links, new_links, touched_names, "it is healed", _endings_after_cuts(view, new_links)
+        view, current_links, new_links, touched_names, "it is healed", _outages_after_cuts(view, new_links)
     )
 
 
-def _endings_after_cuts(view: TargetView, new_links: Connectivity) -> tuple[ServiceOutage, ...]:
+def _outages_after_cuts(view: TargetView, new_links: Connectivity) -> tuple[ServiceOutage, ...]:
     """Return the services that stay down because the leader gives up the nodes that it can no longer hear from.
 
     The other services lose nothing: a task on such a node keeps running, and gets a replacement.
     """
     already_cut_off = _cut_off_nodes(view, connectivity_from_status(view.status))
-    endings = _predict_endings(view, _cut_off_nodes(view, new_links) - already_cut_off, nodes_return=True)
-    return tuple(ending for ending in endings if not ending.comes_back)
+    outages = _predict_outages(view, _cut_off_nodes(view, new_links) - already_cut_off, nodes_return=True)
+    return tuple(outage for outage in outages if not outage.comes_back)
 
 
 def _cut_off_nodes(view: TargetView, links: Connectivity) -> set[str]:
@@ -278,18 +278,20 @@ def _cut_off_nodes(view: TargetView, links: Connectivity) -> set[str]:
 
 def predict_drain(view: TargetView, names: Collection[str], *, stops_first: bool = True) -> PredictedEffect:
     """Predict the effect of draining these nodes on the services that would stay down."""
-    outages = _predict_endings(view, names)
-    endings = tuple(ending for ending in outages if ending.why == NO_NODE or (stops_first and not ending.comes_back))
-    stranded = [ending.service for ending in endings if ending.why == NO_NODE]
+    all_outages = _predict_outages(view, names)
+    outages = tuple(
+        outage for outage in all_outages if outage.why == NO_NODE or (stops_first and not outage.comes_back)
+    )
+    stranded = [outage.service for outage in outages if outage.why == NO_NODE]
     down = f"{', '.join(stranded)} will stay down" if stranded else ""
     if view.nodes and not _available_nodes(view, without=names):
         sentences = ["no other node is active and ready: its tasks cannot be replaced", down]
     else:
         sentences = [f"{down}: {NO_NODE}" if down else ""]
     sentences += [
-        f"{ending.service} will stay down: {ending.why}" for ending in endings if ending.service not in stranded
+        f"{outage.service} will stay down: {outage.why}" for outage in outages if outage.service not in stranded
     ]
-    return PredictedEffect("; ".join(filter(None, sentences)), endings=endings)
+    return PredictedEffect("; ".join(filter(None, sentences)), endings=outages)
 
 
 def describe_quorum(view: TargetView) -> str:
@@ -318,7 +320,7 @@ def _build_effect(
     new_links: Connectivity,
     lost: Sequence[str],
     recovery: str,
-    endings: tuple[ServiceOutage, ...],
+    outages: tuple[ServiceOutage, ...],
 ) -> PredictedEffect:
     """Describe how the connectivity changes. `recovery` completes the sentence "writes stop until …"."""
     quorum = view.status.quorum
@@ -337,18 +339,18 @@ def _build_effect(
             f"writes stop until {recovery}" if loses_quorum else _describe_outlook(quorum.voters, up_after, new_links)
         )
         sentences.append(f"{quorum.needed} needed: {outcome}")
-    text = "; ".join(filter(None, [*sentences, _describe_last_task_losses(endings)]))
+    text = "; ".join(filter(None, [*sentences, _describe_last_task_losses(outages)]))
     change = Voters(up_before, up_after, quorum.voters, quorum.needed) if up_before != up_after else None
     causes_quorum_loss = loses_quorum and (up_before != up_after or bool(lost))
-    return PredictedEffect(text, causes_quorum_loss, endings, change, may_stop)
+    return PredictedEffect(text, causes_quorum_loss, outages, change, may_stop)
 
 
-def _describe_last_task_losses(endings: Sequence[ServiceOutage]) -> str:
-    if not endings:
+def _describe_last_task_losses(outages: Sequence[ServiceOutage]) -> str:
+    if not outages:
         return ""
-    names = ", ".join(ending.service for ending in endings)
-    until = " until it is replaced" if all(ending.comes_back for ending in endings) else ""
-    if len(endings) == 1:
+    names = ", ".join(outage.service for outage in outages)
+    until = " until it is replaced" if all(outage.comes_back for outage in outages) else ""
+    if len(outages) == 1:
         return f"{names} loses its last running task{until}"
     return f"{names} lose their last running task{until}"
 

@@ -45,15 +45,15 @@ class DetachFilter:
     def __init__(self, keys: bytes) -> None:
         self._keys = keys
         self._held = b""
-        self.is_over = False
+        self.is_complete = False
 
     def filter_input(self, data: bytes) -> bytes:
-        """Return the input to forward to the task. Set `is_over` when the detach sequence is complete."""
+        """Return the input to forward to the task. Set `is_complete` when the detach sequence is complete."""
         forwarded = bytearray()
         for byte in data:
             self._held += bytes((byte,))
             if self._held == self._keys:
-                self.is_over = True
+                self.is_complete = True
                 return bytes(forwarded)
             while self._held and not self._keys.startswith(self._held):
                 forwarded.append(self._held[0])
@@ -151,7 +151,7 @@ async def _forward_input(task: TaskEndpoint, detach: DetachFilter | None, scope:
             forwarded = data if detach is None else detach.filter_input(data)
             if forwarded:
                 await task.send(type=forwarded.decode("latin-1"))
-            if detach is not None and detach.is_over:
+            if detach is not None and detach.is_complete:
                 scope.cancel()
                 return
         await task.send(eof=True)

@@ -71,10 +71,10 @@ class LinePrinter:
     # The number of characters already shown of each unfinished line.
     _previewed: dict[tuple[str, str], int] = attrs.field(factory=dict)
     _shades: dict[str, int] = attrs.field(factory=dict)  # colour index by service ID
-    any: bool = False
+    has_printed: bool = False
 
     def show(self, source: LogSource, line: OutputLine) -> None:
-        self.any = True
+        self.has_printed = True
         key = (source.task.id, line.stream)
         _, earlier_part = self._unfinished.pop(key, (source, None))
         joined_line = line if earlier_part is None else _join_parts(earlier_part, line)

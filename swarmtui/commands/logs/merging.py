@@ -32,7 +32,7 @@ class _Backlog:
     source: LogSource
     lines: deque[OutputLine] = attrs.field(factory=deque)
     has_responded: bool = False  # a response has arrived, possibly without lines
-    complete: bool = False
+    is_complete: bool = False
     latest: float = 0.0  # time of the latest line queued for printing
     room: trio.Event = attrs.field(factory=trio.Event)  # set when the buffer has room again
 
@@ -54,9 +54,9 @@ class PastMerger:
         self._backlogs = {source.task.id: _Backlog(source) for source in sources}
         self._awaited = dict(self._backlogs)  # tasks whose next line has not arrived yet
         self._ready: list[tuple[float, int, _Backlog]] = []  # heap of (time, tie-breaker, backlog)
-        self._numbers = itertools.count()
+        self._tie_breakers = itertools.count()
         self._changed = trio.Event()
-        self._shown = trio.Event()
+        self._all_shown = trio.Event()
 
     def is_merging(self, source: LogSource) -> bool:
         """Whether this task is still part of the merge, so that its lines count as past output."""
@@ -81,13 +81,13 @@ class PastMerger:
         """Record that all of this task's past lines have arrived."""
         backlog = self._backlogs.get(source.task.id)
         if backlog is not None:
-            backlog.complete = True
+            backlog.is_complete = True
             if self._awaited.pop(source.task.id, None):
                 self._drop_backlog(backlog)
                 self._changed.set()
 
     async def wait_until_shown(self) -> None:
-        await self._shown.wait()
+        await self._all_shown.wait()
 
     async def show_all(self, timeout_s: float) -> list[LogSource]:
         """Print the past lines of all tasks. Return the tasks that were dropped because they timed out."""
@@ -104,7 +104,7 @@ class PastMerger:
                 for backlog in silent or list(self._awaited.values()):
                     dropped_sources.append(backlog.source)
                     self._drop_backlog(backlog)
-        self._shown.set()
+        self._all_shown.set()
         return dropped_sources
 
     def show_held(self) -> None:
@@ -119,13 +119,13 @@ class PastMerger:
             backlog.room.set()
         if backlog.lines:
             self._enqueue_backlog(backlog)
-        elif backlog.complete:
+        elif backlog.is_complete:
             self._drop_backlog(backlog)
         else:
             self._awaited[backlog.source.task.id] = backlog
 
     def _enqueue_backlog(self, backlog: _Backlog) -> None:
-        heapq.heappush(self._ready, (backlog.next_line_time(), next(self._numbers), backlog))
+        heapq.heappush(self._ready, (backlog.next_line_time(), next(self._tie_breakers), backlog))
 
     def _drop_backlog(self, backlog: _Backlog) -> None:
         self._backlogs.pop(backlog.source.task.id, None)

@@ -104,7 +104,7 @@ async def show_logs(
         await _show_from_nodes(context, request, sources, printer.show, notes)
     printer.finish()
     notes.raise_if_unread()
-    if started_at and request.tail and not (printer.any or notes.concern_running_task):
+    if started_at and request.tail and not (printer.has_printed or notes.has_noted_running_task):
         context.out.show(Note("no output since the cluster started; for earlier output, use: logs --all"))
 
 
@@ -243,7 +243,7 @@ class _MissingOutputNotes:
     """
 
     _context: Context
-    concern_running_task: bool = False  # whether a note about a running task was printed
+    has_noted_running_task: bool = False
     _unread: dict[str, ExpectedError] = attrs.field(factory=dict)  # by task ID
     _printed: set[str] = attrs.field(factory=set)
     _with_output: set[str] = attrs.field(factory=set)  # IDs of the tasks and services that have output
@@ -286,7 +286,7 @@ class _MissingOutputNotes:
         for source, missing in sources_without_output:
             cause = source.task.status.error or errors.get(source.task.id)
             text = f"{source.prefix}: {cause}; {missing}" if cause else f"{source.prefix}: {missing}"
-            self.concern_running_task |= source.task.status.state is TaskState.RUNNING
+            self.has_noted_running_task |= source.task.status.state is TaskState.RUNNING
             if text not in self._printed:
                 self._printed.add(text)
                 self._context.out.show(Note(text))

@@ -228,13 +228,13 @@ FOREIGN: Mapping[str, str] = dict.fromkeys(
     (*_CONTAINER_FLAGS.split(), *_add_and_rm_flags(_EDITABLE_CONTAINER_FLAGS), "-t", "--tty"), USE_DOCKER_COMMAND
 )
 
-NO_SURROUNDINGS = ServiceInputs({})
+NO_INPUTS = ServiceInputs({})
 
 
 def build_spec(
     arguments: Arguments,
     name: str,
-    inputs: ServiceInputs = NO_SURROUNDINGS,
+    inputs: ServiceInputs = NO_INPUTS,
     warn: Callable[[str], None] = lambda text: None,
 ) -> Spec:
     """Build the spec for `service create`, passing warnings to `warn`. Raises WrongUsage or CommandFailed."""
@@ -282,7 +282,7 @@ def build_spec(
     return _check_fixed_port(attrs.evolve(spec, task_template=with_image_label(template)))
 
 
-def updated_spec(spec: Spec, arguments: Arguments, inputs: ServiceInputs = NO_SURROUNDINGS) -> Spec:
+def updated_spec(spec: Spec, arguments: Arguments, inputs: ServiceInputs = NO_INPUTS) -> Spec:
     """Apply the options of `service update` to `spec`. Raises WrongUsage."""
     container = spec.task_template.container_spec
     args = arguments.get_texts("command") or arguments.get(ARGS) or ()

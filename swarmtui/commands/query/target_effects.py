@@ -88,11 +88,11 @@ def stop_effect(view: TargetView, arguments: Arguments) -> PredictedEffect:
         view, [target.service for target in targets if isinstance(target, ServiceTarget)], "until it is started again"
     )
     other_effect = restart_effect(view, arguments, "stop")
-    other_endings = tuple(
-        ending for ending in other_effect.endings if ending.service not in services_effect.last_replicas
+    other_outages = tuple(
+        outage for outage in other_effect.endings if outage.service not in services_effect.last_replicas
     )
     text = "; ".join(filter(None, (other_effect.text, services_effect.text)))
-    return attrs.evolve(other_effect, text=text, endings=services_effect.endings + other_endings)
+    return attrs.evolve(other_effect, text=text, endings=services_effect.endings + other_outages)
 
 
 def removal_effect(view: TargetView, arguments: Arguments) -> PredictedEffect:

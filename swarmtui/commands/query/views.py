@@ -40,7 +40,7 @@ class TableSnapshot(Struct, frozen=True):
     services: tuple[Service, ...] = ()
     tasks: tuple[Task, ...] = ()
     clusters: tuple[Cluster, ...] = ()  # the cluster's settings record, if requested
-    answering: str = ""  # ID of the manager that responded
+    responder_id: str = ""  # ID of the manager that responded
     values: tuple[Secret | Config, ...] = ()
     frozen: str = ""  # see `Records.frozen`
 
@@ -111,7 +111,7 @@ def tables_from_records(records: Records) -> TableSnapshot:
         services=tuple(record for record in all_records if isinstance(record, Service)),
         tasks=tuple(record for record in all_records if isinstance(record, Task)),
         clusters=tuple(record for record in all_records if isinstance(record, Cluster)),
-        answering=records.node,
+        responder_id=records.node,
         frozen=records.frozen,
         values=tuple(record for record in all_records if isinstance(record, Secret | Config)),
     )

@@ -51,7 +51,7 @@ async def run_ls(context: Context, arguments: Arguments) -> None:
 
     tables, status = await gather(fetch_tables, context.state.status)
     nodes = apply_filters(tables.nodes, arguments.repeated(FILTER), NODE_FILTERS)
-    context.out.show(node_listing(nodes, status, tables.row_format(context, arguments), tables.answering))
+    context.out.show(node_listing(nodes, status, tables.row_format(context, arguments), tables.responder_id))
 
 
 async def run_inspect(context: Context, arguments: Arguments) -> None:
@@ -75,7 +75,7 @@ async def run_inspect(context: Context, arguments: Arguments) -> None:
 
 def _resolve_node_id(word: str, tables: TableSnapshot, view: TargetView) -> str:
     """Resolve a node argument to an ID. Docker's `self` means the manager that responded."""
-    return tables.answering if word == SELF and tables.answering else resolve_node(word, view).id
+    return tables.responder_id if word == SELF and tables.responder_id else resolve_node(word, view).id
 
 
 async def run_ps(context: Context, arguments: Arguments) -> None:

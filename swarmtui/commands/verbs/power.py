@@ -55,7 +55,7 @@ from swarmtui.commands.waiting.services import wait_for_changed_services
 from swarmtui.commands.waiting.stop_start import (
     wait_until_replaced,
     wait_until_stopped,
-    warn_of_tasks_left,
+    warn_of_stranded_tasks,
 )
 from swarmtui.commands.waiting.stop_timeout import stop_with_timeout
 from swarmtui.health.obstacles import is_coming_up
@@ -172,7 +172,7 @@ async def _apply_to_service_or_task(
     match step:
         case Stop(service):
             await wait_until_stopped(context, service, hint_command=f"swarmtui service ps {service.name}")
-            await warn_of_tasks_left(context, service)
+            await warn_of_stranded_tasks(context, service)
         case Start(service, is_restart=False) if service.stopped and service.schedule:
             pass  # a stopped scheduled job only resumes its schedule
         case Start() | Revive() if written is not None:

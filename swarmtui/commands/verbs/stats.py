@@ -98,18 +98,18 @@ def _running_tasks(view: TargetView, words: Sequence[str]) -> list[Task]:
 
 @attrs.frozen
 class _Samples:
-    now: Usage
-    before: Usage
+    current: Usage
+    previous: Usage
     machine_bytes: int
 
 
 def _task_row(task: Task, node_names: Mapping[str, str], samples: _Samples, no_trunc: bool) -> Row:
-    usage = samples.now
+    usage = samples.current
     limit = task.spec.resources.limits.memory_bytes or samples.machine_bytes
     return Row(
         {
             "BlockIO": f"{human_bytes(usage.read_bytes, 1000)} / {human_bytes(usage.written_bytes, 1000)}",
-            "CPUPerc": f"{usage.cpu_percent(samples.before):.2f}%",
+            "CPUPerc": f"{usage.cpu_percent(samples.previous):.2f}%",
             "Container": short_id(task.id, no_trunc),
             "ID": short_id(task.id, no_trunc),
             "MemPerc": f"{100 * usage.memory_bytes / limit:.2f}%",

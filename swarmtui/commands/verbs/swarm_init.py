@@ -46,11 +46,11 @@ COUNTED_TABLES = ("service", "secret", "config", "node")
 
 @attrs.frozen
 class RecoveryPlan:
-    """The manager to recover from and the `others` to exclude. `better` is a manager with a newer log, if any."""
+    """The manager to recover from and the `others` to exclude. `newer_manager` is one with a newer log, if any."""
 
     survivor: ManagerSurvey
     others: tuple[ManagerSurvey, ...]
-    better: ManagerSurvey | None = None
+    newer_manager: ManagerSurvey | None = None
 
 
 def plan_recovery(surveys: Sequence[ManagerSurvey], node_name: str, *, force: bool) -> RecoveryPlan:
@@ -121,8 +121,9 @@ def describe_recovery(plan: RecoveryPlan, cluster: str, contents: str) -> list[s
     ]
     if survivor.condition is DirectoryCondition.OLDER:
         lines.append(f"  certainly lost: what {survivor.name} lost when its directory was restored from a copy")
-    if plan.better is not None:
-        lines.append(f"  certainly lost: the later entries on {plan.better.name}, up to index {plan.better.last_index}")
+    newer = plan.newer_manager
+    if newer is not None:
+        lines.append(f"  certainly lost: the later entries on {newer.name}, up to index {newer.last_index}")
     lines += [f"  excluded: {other.name}, {_describe_exclusion(other)}" for other in plan.others]
     lines.append("  then: a new epoch; indexes and terms are skipped so that no version is reused")
     return lines

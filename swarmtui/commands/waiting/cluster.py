@@ -119,7 +119,9 @@ class HealthWait:
     _on_progress: Callable[[float], None] = lambda since: None
     reasons: Sequence[str] = attrs.field(default=(), init=False)  # why the wait is not over, for the timeout message
     _poller: Poller = attrs.field(init=False)
-    _began: float = attrs.field(init=False, default=attrs.Factory(lambda self: self._context.wall(), takes_self=True))
+    _began_at: float = attrs.field(
+        init=False, default=attrs.Factory(lambda self: self._context.wall(), takes_self=True)
+    )
     _healthy_since: float | None = None
     _silent_since: float | None = attrs.field(default=None, init=False)
     # The port that each service has yet to open, keyed by service name.
@@ -239,11 +241,15 @@ class HealthWait:
         ):
             context.out.show(Note(text))
         for task in all_tasks:
-            if task.status.state is TaskState.COMPLETE and task.status.error and task.status.timestamp >= self._began:
+            if (
+                task.status.state is TaskState.COMPLETE
+                and task.status.error
+                and task.status.timestamp >= self._began_at
+            ):
                 context.out.show(Note(f"{task.name} exited: {task.status.error}"))
         self._show_nonfatal_notes([state for state in all_states if not self._is_awaited(state.service)], report)
         for state in states:
-            for text in _notes_on_success(state.verdict, self._began, now):
+            for text in _notes_on_success(state.verdict, self._began_at, now):
                 context.out.show(Note(text))
         return HealthOutcome(lost_nodes, lasting, counted_status)
 
@@ -261,9 +267,9 @@ class HealthWait:
         troubles = [state.verdict.trouble(now) for state in states]
         if self._earlier_exits is None:
             self._earlier_exits = {
-                task_exit.task_id for state in states for task_exit in state.exits if task_exit.at < self._began
+                task_exit.task_id for state in states for task_exit in state.exits if task_exit.at < self._began_at
             }
-        troubles += [find_rollback_since(state.service, self._began) for state in states]
+        troubles += [find_rollback_since(state.service, self._began_at) for state in states]
         return worst_first(
             [*filter(None, troubles), *self._lasting_port_troubles(port_troubles(report, tables.services))]
         )

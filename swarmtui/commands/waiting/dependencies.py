@@ -20,7 +20,7 @@ from swarmtui.objects.dependencies import (
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.states import TaskState
 
-_FATAL = (TroubleKind.PAUSED, TroubleKind.CRASHING, TroubleKind.NOT_STARTING, TroubleKind.FAILED)
+_FATAL_KINDS = (TroubleKind.PAUSED, TroubleKind.CRASHING, TroubleKind.NOT_STARTING, TroubleKind.FAILED)
 
 
 async def wait_for_one_shots(context: Context, service_ids: Sequence[str], *, quiet: bool) -> None:
@@ -80,7 +80,7 @@ def _unmet_dependencies(service: Service, lookup: RecordLookup) -> list[Service]
 def _raise_if_failed(services: Iterable[Service], tables: TableSnapshot, lookup: RecordLookup) -> None:
     for service in services:
         trouble = diagnose_unmet(service, lookup, tables.nodes)
-        if trouble is not None and trouble.kind in _FATAL:
+        if trouble is not None and trouble.kind in _FATAL_KINDS:
             raise CommandFailed(str(trouble))
 
 

@@ -54,10 +54,10 @@ def outdated_env_notes(
         if names:
             outdated.add(service.name)
             variables |= names
-    return [_describe(sorted(outdated), sorted(variables), path)] if outdated else []
+    return [_describe_outdated(sorted(outdated), sorted(variables), path)] if outdated else []
 
 
-def _describe(services: list[str], variables: list[str], path: Path) -> str:
+def _describe_outdated(services: list[str], variables: list[str], path: Path) -> str:
     shown_names = variables[:NAMES_SHOWN_MAX]
     if len(variables) > NAMES_SHOWN_MAX:
         shown_names.append("…")

@@ -36,7 +36,7 @@ class Poller:
         self.progress_at = trio.current_time()
         self._pause_s = first_pause_s
         self._has_polled = False
-        self._seen: frozenset[Hashable] = frozenset()
+        self._last_snapshot: frozenset[Hashable] = frozenset()
         self._starting_since: dict[str, float] = {}
         self._earlier_exits: set[str] | None = None  # the IDs of the tasks that had exited at the first poll
         self._exits: defaultdict[str, set[str]] = defaultdict(set)  # the later ones, by slot
@@ -69,8 +69,8 @@ class Poller:
         is_slow = one_shot_runs or any(
             now - self._starting_since[task.id] < _max_start_time_s(task) for task in starting
         )
-        if snapshot != self._seen or (is_slow and self._allows_slow_starts):
-            self._seen = snapshot
+        if snapshot != self._last_snapshot or (is_slow and self._allows_slow_starts):
+            self._last_snapshot = snapshot
             self.progress_at = now
 
     def _without_failing_slots(self, tasks: Sequence[Task]) -> list[Task]:

@@ -149,7 +149,7 @@ class _ServiceWait:
         self._stall_timeout_s = stall_timeout_s
         self._placeable_at = trio.current_time()
         self._steady_since: float | None = None
-        self._ended_before: set[str] | None = None
+        self._earlier_exits: set[str] | None = None
 
     @property
     def has_converged(self) -> bool:
@@ -162,11 +162,11 @@ class _ServiceWait:
     def fail_if_tasks_failed(self, verdict: ServiceVerdict, now: float) -> None:
         """Raise CommandFailed if the tasks cannot recover."""
         exited_ids = {task_exit.task_id for task_exit in list_exits(verdict.slots)}
-        if self._ended_before is None:
-            self._ended_before = exited_ids
+        if self._earlier_exits is None:
+            self._earlier_exits = exited_ids
         trouble = verdict.trouble(now)
         if trouble is not None and is_fatal(
-            trouble, verdict, CHANGE, has_new_exit=bool(exited_ids - self._ended_before)
+            trouble, verdict, CHANGE, has_new_exit=bool(exited_ids - self._earlier_exits)
         ):
             raise CommandFailed(trouble.text, advice=trouble.see)
 

@@ -41,7 +41,7 @@ async def stop_service(context: Context, service: Service) -> None:
     await wait_until_stopped(context, service, hint_command=f"swarmtui service ps {service.name}")
 
 
-async def warn_of_tasks_left(context: Context, service: Service) -> None:
+async def warn_of_stranded_tasks(context: Context, service: Service) -> None:
     """Warn about tasks on paused or partitioned nodes, which miss the stop and keep using their data."""
     tables = await fetch(context, "task", "node", service_id=service.id)
     down = down_nodes(tables.nodes)

@@ -161,9 +161,9 @@ def test_only_the_complete_key_sequence_detaches() -> None:
     typed = DetachFilter(b"\x10\x11")
     assert typed.filter_input(b"a\x10") == b"a"
     assert typed.filter_input(b"b\x10\x10") == b"\x10b\x10"
-    assert not typed.is_over
+    assert not typed.is_complete
     assert typed.filter_input(b"\x11rest") == b""
-    assert typed.is_over
+    assert typed.is_complete
 
 
 @pytest.mark.parametrize(

@@ -46,7 +46,7 @@ def test_the_most_up_to_date_manager_is_chosen() -> None:
     surveys = [one(1, last=12, term=3), one(2, last=11, term=4), *lost(3, 4, 5)]
     plan = plan_recovery(surveys, "", force=False)
     assert plan.survivor.name == "n2"  # a later term counts more than a longer log
-    assert plan.better is None
+    assert plan.newer_manager is None
     assert [other.name for other in plan.others] == ["n1", "n3", "n4", "n5"]
 
 
@@ -59,7 +59,7 @@ def test_a_running_manager_wins_a_tie() -> None:
 
 def test_naming_another_manager_previews_the_lost_entries() -> None:
     plan = plan_recovery([one(1, last=9, commit=7), one(2, last=11), *lost(3, 4, 5)], "n1", force=False)
-    assert plan == RecoveryPlan(plan.survivor, plan.others, plan.better)
+    assert plan == RecoveryPlan(plan.survivor, plan.others, plan.newer_manager)
     lines = describe_recovery(plan, "dev", "3 services")
     assert lines[0] == "n1 will become the only manager of dev:"
     assert "index 9, term 3, including 2 not known to be committed: 3 services" in lines[1]
@@ -118,7 +118,7 @@ def test_a_manager_restored_from_a_copy_can_be_the_survivor() -> None:
     plan = plan_recovery([*lost(1), older(2), older(3, 11)], "", force=False)
     assert plan.survivor.name == "n3"
     assert any("its directory was restored from a copy" in line for line in describe_recovery(plan, "dev", ""))
-    assert plan_recovery([one(1), older(2), *lost(3)], "n2", force=False).better is None
+    assert plan_recovery([one(1), older(2), *lost(3)], "n2", force=False).newer_manager is None
 
 
 class RecoverableCluster(FakeCluster):
