@@ -26,6 +26,7 @@ DOCKER_CLI_COMMANDS = {
 }
 """Commands that are refused with --docker, but exist in the docker CLI under the same name."""
 NODE_LOCAL_COMMANDS = {"exec", "attach", "cp", "top", "stats"}
+"""Commands that Docker offers only on the node that runs the task."""
 ALTERNATIVES = {
     "up": "stack deploy STACK",
     "down": "stack rm STACK",

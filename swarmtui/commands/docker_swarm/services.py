@@ -32,6 +32,7 @@ from swarmtui.objects.records import Service
 FORCE_UPDATE = ("TaskTemplate", "ForceUpdate")
 REPLICA_FIELDS = (("Mode", "Replicated", "Replicas"), ("Mode", "ReplicatedJob", "TotalCompletions"))
 API_OPTIONS = {"replicas", "force", "label_add", "label_rm"}
+"""Options of `service update` that swarmtui writes through the API itself."""
 CLI_OPTIONS = {"image", "env_add", "env_rm", "container_label_add", "container_label_rm"}
 """Options of `service update` whose values are passed to the docker command unchanged."""
 

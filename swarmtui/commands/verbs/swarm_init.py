@@ -61,9 +61,8 @@ def plan_recovery(surveys: Sequence[ManagerSurvey], node_name: str, *, force: bo
     usable = [
         survey for survey in surveys if survey.condition in (DirectoryCondition.INTACT, DirectoryCondition.RUNNING)
     ]
-    older = [
-        survey for survey in surveys if survey.condition is DirectoryCondition.OLDER
-    ]  # restored from a copy; a last resort
+    # A manager that was restored from an older copy is a last resort.
+    older = [survey for survey in surveys if survey.condition is DirectoryCondition.OLDER]
     if not usable and not older:
         conditions = "; ".join(f"{survey.name}: {survey.text or survey.condition}" for survey in surveys)
         raise CommandFailed(f"no manager is left to recover from ({conditions}); restore a backup: {RESTORE}")

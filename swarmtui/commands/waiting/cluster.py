@@ -187,13 +187,13 @@ class HealthWait:
         counted_status = status if records else None
         if tables.frozen:  # a task that has exited would still seem to run
             raise CommandFailed(f"the tasks' states are not known: {tables.frozen}")
+
         self._ports = [
             (service.name, port.published_port)
             for service in tables.services
             for port in service.spec.endpoint_spec.ports
         ]
         self._with_taken_port = frozenset(port.service for port in report.published if port.is_taken)
-        by_service = tables.tasks_by_service()
         now = context.wall()
         unready = {node.name for node in status.nodes if not _is_ready(node)}
         lookup = make_lookup(tables.services, tables.tasks, tables.nodes, now)
@@ -205,6 +205,7 @@ class HealthWait:
             all_tasks, status.leader, frozenset(unready), one_shot_runs=is_any_service_running(one_shots, lookup)
         )
         self._on_progress(self._poller.progress_at)
+
         why_lost = {node.name: explain_lost_node(node, report, now) for node in report.nodes if node.name in unready}
         lost_nodes = tuple(filter(None, why_lost.values()))
         troubles = self._find_troubles(states, tables, report)
@@ -214,6 +215,7 @@ class HealthWait:
         if fatal := (*self._fatal_troubles(troubles, states), *incomplete):
             self._show_progress(nodes, states, fatal)
             return HealthOutcome(lost_nodes, fatal, counted_status)
+
         waiting = self._reasons_to_wait(status, report, states, [name for name in unready if not why_lost.get(name)])
         recoverable = [
             trouble for trouble in troubles if trouble.kind in (TroubleKind.CRASHING, TroubleKind.NOT_STARTING)
@@ -236,17 +238,9 @@ class HealthWait:
         self._show_progress(nodes, states, lasting if is_stable else ())
         if not is_stable:
             return None
-        for text in outdated_env_notes(
-            self._env_file, tables.services, by_service, withheld_names(context.cluster.directory)
-        ):
-            context.out.show(Note(text))
-        for task in all_tasks:
-            if (
-                task.status.state is TaskState.COMPLETE
-                and task.status.error
-                and task.status.timestamp >= self._began_at
-            ):
-                context.out.show(Note(f"{task.name} exited: {task.status.error}"))
+
+        self._show_outdated_env_notes(tables)
+        self._show_exit_notes(all_tasks)
         self._show_nonfatal_notes([state for state in all_states if not self._is_awaited(state.service)], report)
         for state in states:
             for text in _notes_on_success(state.verdict, self._began_at, now):
@@ -270,9 +264,8 @@ class HealthWait:
                 task_exit.task_id for state in states for task_exit in state.exits if task_exit.at < self._began_at
             }
         troubles += [find_rollback_since(state.service, self._began_at) for state in states]
-        return worst_first(
-            [*filter(None, troubles), *self._lasting_port_troubles(port_troubles(report, tables.services))]
-        )
+        troubles += self._lasting_port_troubles(port_troubles(report, tables.services))
+        return worst_first([trouble for trouble in troubles if trouble is not None])
 
     def _fatal_troubles(self, troubles: Sequence[Trouble], states: Sequence[_ServiceState]) -> Iterator[Trouble]:
         by_name = {state.service.name: state for state in states}
@@ -373,6 +366,18 @@ class HealthWait:
             must_complete=state.must_complete,
             quiet_pull=quiet,
         )
+
+    def _show_outdated_env_notes(self, tables: TableSnapshot) -> None:
+        withheld = withheld_names(self._context.cluster.directory)
+        for text in outdated_env_notes(self._env_file, tables.services, tables.tasks_by_service(), withheld):
+            self._context.out.show(Note(text))
+
+    def _show_exit_notes(self, tasks: Sequence[Task]) -> None:
+        """Show the error of each task that has completed with one during this wait."""
+        for task in tasks:
+            status = task.status
+            if status.state is TaskState.COMPLETE and status.error and status.timestamp >= self._began_at:
+                self._context.out.show(Note(f"{task.name} exited: {status.error}"))
 
     def _show_nonfatal_notes(self, other_states: Sequence[_ServiceState], report: HostReport) -> None:
         """Show notes that do not fail `up`: other services' troubles, scheduled runs and waiting connections."""

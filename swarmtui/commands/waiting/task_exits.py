@@ -53,9 +53,9 @@ class ExitWatcher:
             return code
         if self._options.attach and not self._options.awaits_exit:
             return self._attached_exit_code(ended, tables)
-        service = self._options.exit_code_from
         if not self.cannot_start:
             return None
+        service = self._options.exit_code_from
         if service:
             will_never_exit = not self._is_awaited_service_running(tables)
         else:
