@@ -47,7 +47,7 @@ def test_a_scale_changes_one_field_at_the_engines_version(shell, fake_swarm):
     assert tasks < set(fake_swarm.tasks)
 
 
-def test_a_change_that_changes_nothing_keeps_the_spec_for_a_rollback(shell, fake_swarm):
+def test_a_no_op_change_keeps_the_spec_for_a_rollback(shell, fake_swarm):
     shell("--write service scale shop_web=4")
     shell("--write activate n1")
     assert not writes(fake_swarm)
@@ -187,7 +187,7 @@ def test_an_ambiguous_host_name_is_rejected_with_both_nodes(shell, fake_swarm):
     shell(f"--write drain n4-{new}")
 
 
-def test_a_node_with_a_name_shows_its_host_name_and_answers_to_both(shell, fake_swarm):
+def test_a_named_node_shows_its_host_name_and_is_found_by_either_name(shell, fake_swarm):
     fake_swarm.find("nodes", "n4")["Spec"]["Name"] = "nick"
     assert shell("node ls --format {{.Hostname}}").out.split() == ["n1", "n2", "n3", "n4"]
     pretty = shell("node inspect --pretty nick n4").out

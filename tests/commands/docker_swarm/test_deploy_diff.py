@@ -130,7 +130,7 @@ def test_a_driver_secret_is_created_and_an_unsupported_field_is_reported(shell):
 
 
 @pytest.mark.slow
-def test_an_override_is_named_and_warned_of_unless_it_was_asked_for(shell, monkeypatch):
+def test_an_override_file_gets_a_warning_unless_it_was_asked_for(shell, monkeypatch):
     write({"web": {"command": ["--no-auth"]}}, "compose.override.yaml")
     warning = "compose.override.yaml is merged although it was not asked for; to leave it out, use: -c compose.yaml"
     for words in (DRY_RUN, f"{DRY_RUN} -c .", "stack config"):
@@ -202,7 +202,7 @@ def test_a_dry_run_lets_docker_negotiate_the_engines_version(shell, fake_swarm, 
     assert f"/v{subprocess.check_output(ask, text=True).strip()}/info" in paths
 
 
-def test_a_swappiness_of_zero_is_a_setting(shell, fake_swarm):
+def test_removing_a_swappiness_of_zero_replaces_the_tasks(shell, fake_swarm):
     fake_swarm.api_version = "1.52"
     for template in templates(fake_swarm):
         template["Resources"] = {"MemorySwappiness": 0}

@@ -92,7 +92,7 @@ def test_inspect_shows_the_port_that_docker_chose(shell, fake_swarm):
     assert "*:30000->80/tcp" in shell("service inspect --pretty solo").out
 
 
-def test_a_task_has_dockers_own_error(shell, fake_swarm):
+def test_service_ps_shows_dockers_error_for_a_task(shell, fake_swarm):
     fake_swarm.set_task(fake_swarm.tasks_of("solo")[0], "rejected", "No such image: box:1")
     assert "No such image: box:1" in shell("service ps --no-trunc solo").out
 

@@ -118,7 +118,7 @@ def plan_shared_value(stack, kind, existing):
 
 @pytest.mark.parametrize("kind", ["secret", "config"])
 @pytest.mark.parametrize("users", [{"app_web": "shared"}, {"app_web": "shared", "other_web": "shared.v2"}])
-def test_a_value_that_another_stack_has_stored_is_not_called_new(kind, users, monkeypatch):
+def test_a_value_that_another_stack_has_stored_is_not_reported_as_new(kind, users, monkeypatch):
     monkeypatch.setattr("swarmtui.commands.docker_swarm.deploy.secrets._digest", lambda data, salt: "old")
     existing = swarm_with_values(kind, users)
     for stored in existing[f"{kind}s"].values():

@@ -34,13 +34,13 @@ def declared(command: Command) -> set[str]:
 
 
 @pytest.mark.parametrize("reader", ["get_text", "get_texts", "get_flag", "by_name"])
-def test_a_misspelt_name_raises(reader):
+def test_reading_a_misspelt_argument_raises(reader):
     with pytest.raises(UndeclaredArgument, match="'al'"):
         getattr(Arguments.of(PARAMETERS), reader)("al")
 
 
 @pytest.mark.parametrize("reader", ["get", "value", "repeated"])
-def test_another_commands_parameter_raises(reader):
+def test_reading_another_commands_parameter_raises(reader):
     with pytest.raises(UndeclaredArgument, match="'yes'"):
         getattr(Arguments.of(PARAMETERS), reader)(YES)
 
@@ -73,6 +73,6 @@ def test_each_argument_that_shared_code_asks_for_is_declared_by_one_of_its_comma
     assert {read.name for _, read in asked if read not in found} == NOT_PARAMETERS
 
 
-def test_the_search_follows_calls_tables_and_composed_names():
+def test_argument_reads_are_found_through_calls_tables_and_composed_names():
     names = {read.name for read in reads_of(("service", "update"))}
     assert {"rollback_order", "limit_pids", "health_retries", "label_rm", "secret_add"} <= names

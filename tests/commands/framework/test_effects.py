@@ -63,7 +63,7 @@ async def test_killing_a_dead_manager_or_a_worker_has_no_effect(five):
     assert effect_of("kill n6 n7", view) == PredictedEffect()
 
 
-async def test_several_targets_are_added_up(five):
+async def test_the_effects_of_several_targets_are_combined(five):
     effect = effect_of("pause n2 n3 n4", await five.view())
     assert "5 of 5 -> 2 of 5" in effect.text
     assert effect.loses_quorum
@@ -81,7 +81,7 @@ async def test_services_that_lose_their_last_replica_are_named(five):
     assert set(effect_of("kill n1 n2", await five.view()).last_replicas) == {"ticker", "web"}
 
 
-async def test_a_partition_keeps_the_largest_side(five):
+async def test_the_largest_side_of_a_partition_decides_the_quorum(five):
     view = await five.view()
     effect = effect_of("partition n1 n2 / n3 n4 n5", view)
     assert effect.text == "n1 is the leader; reachable voters 5 of 5 -> 3 of 5; 3 needed: one more failure stops writes"
@@ -122,7 +122,7 @@ async def test_a_majority_around_another_manager_keeps_the_quorum():
     assert not effect_of("kill n4", view).needs_confirmation
 
 
-async def test_an_election_that_depends_on_the_logs_is_confirmed_but_not_called_a_loss():
+async def test_an_uncertain_election_needs_confirmation_but_is_not_a_lost_quorum():
     effect = effect_of("kill n1", await view_with_cuts(5, "12 34 35 45"))
     assert (effect.needs_confirmation, effect.loses_quorum) == (True, False)
     assert effect.text.endswith("writes may stop, because the cut links can prevent an election")

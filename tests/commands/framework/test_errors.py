@@ -29,7 +29,7 @@ def meaning(error: ExpectedError) -> tuple[bool, bool, bool, int]:
     ("errors", "expected"),
     [(REFUSALS, (True, False, False, 1)), (TEMPORARY, (False, True, False, 4)), (UNCERTAIN, (False, False, True, 3))],
 )
-def test_an_error_keeps_its_meaning_when_it_is_reworded_or_stands_for_several(errors, expected):
+def test_a_reworded_or_combined_error_keeps_its_exit_code_and_retry_flags(errors, expected):
     for error in errors:
         assert meaning(error) == expected
         assert meaning(Reworded(error, "in other words")) == expected
@@ -64,5 +64,5 @@ def test_a_nodes_refusal_reaches_the_host_in_two_parts_although_the_problem_has_
         ("it is damaged; replace it; or not", "", ("it is damaged", "replace it; or not")),  # from an older host
     ],
 )
-def test_a_nodes_power_has_its_problem_apart_from_the_advice(text, problem, parts):
+def test_node_power_separates_the_problem_from_the_advice(text, problem, parts):
     assert NodePower("id", "n1", "manager", "", 0, Power.REFUSED, text, problem=problem).problem_and_advice == parts

@@ -9,7 +9,7 @@ from swarmtui.objects.specs import ContainerSpec, FileReference
 
 
 @pytest.mark.parametrize(("text", "said"), [("target=x", "source"), ("src=a,mod=1", "mode"), ("src=a,uid=me", "uid")])
-def test_a_wrong_reference_is_refused(text: str, said: str) -> None:
+def test_an_invalid_secret_reference_is_refused(text: str, said: str) -> None:
     with pytest.raises(ValueError, match=said):
         parse_reference(text)
 

@@ -12,7 +12,7 @@ WEB = "[services.web]\ncommand = ['serve']\nports = ['8080:auto']\n"
 
 
 @pytest.mark.usefixtures("empty", "autojump_clock")
-async def test_a_timing_is_remembered_and_cannot_change(run_command, machine):
+async def test_the_timing_profile_is_remembered_and_cannot_change(run_command, machine):
     await run_command("up -d --timing classroom")
     assert machine.created[0].raft.election_timeout_s == 3
     assert "is up" in texts(await run_command("up -d"))[-1]

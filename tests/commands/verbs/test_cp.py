@@ -21,7 +21,7 @@ from tests.commands.fakes import FakeCluster
         ("d1", "new", "d1/new/a"),
     ],
 )
-async def test_every_replica_gets_one_copy(
+async def test_cp_copies_to_every_replica_exactly_once(
     run_command, cluster, machine, monkeypatch, tmp_path: Path, workdir: str, destination: str, expected: str
 ):
     top, ask = tmp_path / "top", cluster.ask

@@ -50,7 +50,7 @@ async def test_a_named_node_can_be_killed_when_no_manager_responds(run_command, 
     assert cluster.host.orders == ["kill n1", "kill n1"]
 
 
-async def test_a_node_is_not_killed_by_a_name_that_a_service_has_too(run_command, cluster):
+async def test_kill_refuses_a_name_that_a_node_and_a_service_share(run_command, cluster):
     await run_command("service create -d --name n1 -- sleep 1")
     with pytest.raises(CommandFailed, match="use node/n1 or service/n1"):
         await run_command("kill n1")
@@ -110,7 +110,7 @@ async def test_a_task_that_is_stopping_can_be_killed(run_command, cluster, web, 
     assert [call for node, call in cluster.asked if node == "n1"] == [SignalTask(stopping.id, "kill")]
 
 
-async def test_restart_stops_a_task_and_forces_a_service(run_command, cluster, web, autojump_clock):
+async def test_restart_stops_a_task_and_forces_an_update_of_a_service(run_command, cluster, web, autojump_clock):
     with pytest.raises(CommandFailed, match=r"timed out waiting for web\.1 to stop"):  # the fake's tasks ignore signals
         await run_command("restart web.1")
     assert cluster.asked[0][1].action == "stop"
@@ -135,7 +135,7 @@ async def test_start_never_signals_a_task_and_finished_tasks_cannot_be_paused(ru
         await run_command("pause web.9")
 
 
-async def test_a_stopped_service_stays_so_until_it_is_started(run_command, cluster, web):
+async def test_a_stopped_service_stays_stopped_until_it_is_started(run_command, cluster, web):
     await run_command("stop web")
     assert cluster.asked == []
     assert cluster.host.orders == []
@@ -248,7 +248,7 @@ async def test_a_fault_reports_held_connections_and_unaffected_traffic(run_comma
     assert "whose faults do not affect tasks" in (await run_command("cut n1 n2")).items[-1].text
 
 
-async def test_link_resets_and_refuses_for_the_outside(run_command, cluster, web):
+async def test_link_can_reset_and_refuse_connections_from_outside(run_command, cluster, web):
     cluster.host.ended = (FaultReport(1, "link", "link …", NOW, None, (), connections=3, ended=NOW),)
     shown = await run_command("link @outside web reset refuse")
     assert cluster.host.orders == ["link @outside service/web reset=True refuse=True"]

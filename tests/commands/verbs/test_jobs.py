@@ -28,7 +28,7 @@ async def test_a_service_whose_tasks_succeeded_is_listed_as_completed(run_comman
     assert web.cell("Replicas") == "1/1"
 
 
-async def test_a_jobs_settings_outlast_a_scale_and_are_shown_as_docker_does(run_command, cluster):
+async def test_scale_keeps_a_jobs_settings_and_they_are_shown_as_in_docker(run_command, cluster):
     await run_command("service create -d --name batch --mode replicated-job --replicas 5 --max-concurrent 2 -- work")
     await run_command("service scale -d batch=7")
     (row,) = (await run_command("service ls -f mode=replicated-job")).items[0].rows

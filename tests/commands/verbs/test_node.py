@@ -36,7 +36,7 @@ async def test_ls_shows_dockers_columns(run_command, cluster):
     }
 
 
-async def test_the_manager_that_answered_is_dockers_self(run_command, cluster):
+async def test_self_means_the_manager_that_responded(run_command, cluster):
     cluster.leader = "n2"
     (listing,) = (await run_command("node ls")).items
     assert [row.values["Self"] for row in listing.rows] == [False, True, False, False]
@@ -71,7 +71,7 @@ async def test_ls_filters_by_role_label_name_and_membership(run_command):
         assert len(listing.rows) == count, words
 
 
-async def test_inspect_has_the_engines_shape(run_command):
+async def test_node_inspect_prints_the_engine_apis_json(run_command):
     (inspection,) = (await run_command("node inspect leader n4")).items
     assert isinstance(inspection, Inspection)
     first, second = inspection.objects

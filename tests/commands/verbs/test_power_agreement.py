@@ -102,7 +102,7 @@ async def effects_of(action: Any, cluster: FakeCluster) -> tuple[object, ...]:
 
 
 @pytest.mark.parametrize("state", STATES)
-async def test_each_command_and_its_method_have_the_same_effect(
+async def test_each_power_command_has_the_same_effect_as_its_client_method(
     state, run_command, machine, tmp_path, monkeypatch, autojump_clock
 ) -> None:
     monkeypatch.setattr(power.time, "time", lambda: NOW)
@@ -121,7 +121,7 @@ async def test_each_command_and_its_method_have_the_same_effect(
             assert await effects_of(method, by_method) == await effects_of(command, by_command), (action, word)
 
 
-async def test_the_method_starts_the_dependencies_that_up_left_out(cluster) -> None:
+async def test_the_client_method_starts_the_dependencies_that_up_left_out(cluster) -> None:
     view = await prepare(cluster, "left out with its dependency").view()
     await power.apply_power_action(cluster, view, resolve("web", view), "start")
     assert not cluster.service("db").stopped

@@ -91,7 +91,7 @@ async def test_restarting_a_task_leaves_the_other_replicas_ended(run_command, cl
     assert running_names(cluster) == ["web.1"]
 
 
-async def test_a_cluster_of_the_last_release_still_restarts_a_task(run_command, cluster, autojump_clock, monkeypatch):
+async def test_restart_of_a_task_works_on_an_older_cluster(run_command, cluster, autojump_clock, monkeypatch):
     await end_two_replicas(run_command, cluster, TaskState.COMPLETE)
     transact = cluster.transact
 
@@ -280,7 +280,9 @@ async def test_a_migration_that_still_runs_is_not_called_converged(run_command, 
     assert "converged" not in shown
 
 
-async def test_restart_waits_for_the_update_that_a_dependent_tries_again(run_command, cluster, autojump_clock, nursery):
+async def test_restart_waits_for_the_update_of_a_dependent_and_reports_its_failure(
+    run_command, cluster, autojump_clock, nursery
+):
     await create_web_after_db(run_command, cluster, DependencyCondition.STARTED)
     web = cluster.service("web")
     spec = attrs.evolve(web.spec, depends_on=(Dependency("db", restart=True),))

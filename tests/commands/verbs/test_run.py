@@ -131,7 +131,7 @@ async def test_another_command_gets_the_volume_and_port_of_the_services_command(
 
 
 @pytest.mark.parametrize("order", [1, -1])
-async def test_port_is_the_one_that_leads_to_a_tasks_own_port(run_command, output_file, tmp_path, order):
+async def test_run_sets_port_to_the_published_port_with_an_auto_target(run_command, output_file, tmp_path, order):
     auto, fixed = free_port(), free_port()
     write_service(tmp_path, 'command = "true"', f"ports = {[f'{auto}:auto', f'{fixed}:{fixed}'][::order]}")
     await run_command("run web -- sh -c 'echo $PORT > said'")

@@ -67,7 +67,7 @@ async def test_create_shows_progress_until_the_service_converges(run_command, cl
     assert [slot.name for slot in progress[-1].slots] == ["1", "2"]
 
 
-async def test_create_quietly_shows_the_id_alone(run_command, cluster, autojump_clock):
+async def test_create_with_quiet_prints_only_the_id(run_command, cluster, autojump_clock):
     cluster.play = FakeCluster.run_services
     out = await run_command("service create -q --name web -- sleep 100")
     assert [type(item) for item in out.items] == [Line]
@@ -252,7 +252,7 @@ async def test_ps_filters_by_node_and_desired_state(run_command, cluster):
         await run_command("service ps --filter desired-state=runnin web")
 
 
-async def test_inspect_prints_the_engines_shape(run_command, cluster):
+async def test_service_inspect_prints_the_engine_apis_json(run_command, cluster):
     await run_command("service create -d --name web -- sleep 1")
     (inspection,) = (await run_command("service inspect web")).items
     assert isinstance(inspection, Inspection)
@@ -300,7 +300,7 @@ async def test_update_sets_the_command_with_args_or_after_dashes(run_command, cl
     assert cluster.service("web").spec.task_template.container_spec.args == ("sleep", "3")
 
 
-async def test_an_image_that_was_named_stays_when_the_command_changes(run_command, cluster):
+async def test_an_explicit_image_is_kept_when_the_command_changes(run_command, cluster):
     await run_command("service create -d --name web app:2 -- sleep 1")
     await run_command("service update -d --args 'sleep 2' web")
     assert cluster.service("web").spec.task_template.container_spec.image == "app:2"
@@ -339,7 +339,7 @@ async def test_ports_are_added_replaced_and_removed(run_command, cluster):
 
 
 @pytest.mark.parametrize("port", ["8080:8080", "8080:80", "53:53/udp", "published=8080,target=80", "127.0.0.1:81:80"])
-async def test_a_port_that_is_added_to_a_container_means_what_it_does_at_creation(run_command, cluster, port):
+async def test_publish_add_parses_a_containers_port_as_create_does(run_command, cluster, port):
     await run_command(f"service create -d --name first -p {port} nginx")
     expected = cluster.service("first").spec.endpoint_spec.ports
     await run_command("service rm first")
@@ -441,7 +441,7 @@ def test_a_failure_does_not_equal_a_note_with_the_same_text():
 
 
 @pytest.mark.slow
-async def test_a_change_that_changes_nothing_is_refused_without_a_quorum_too(run_command, cluster):
+async def test_a_no_op_update_is_also_refused_without_a_quorum(run_command, cluster):
     """Otherwise the command would wait forever, because stale state never counts as converged."""
     await run_command("service create -d --name web --replicas 2 -- sleep 1")
     cluster.stale = True

@@ -41,7 +41,7 @@ async def with_output(run_command, cluster) -> FakeCluster:
     return cluster
 
 
-async def test_logs_are_merged_by_time_with_the_task_in_front(run_command, with_output):
+async def test_logs_are_merged_by_time_and_prefixed_with_the_task(run_command, with_output):
     out = await run_command("logs web")
     assert [item.text for item in out.items][:3] == [
         "web.1@n1    | line 0 of 1",

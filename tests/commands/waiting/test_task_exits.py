@@ -43,7 +43,7 @@ def test_a_job_succeeds_only_when_all_its_slots_have_completed(codes, is_over: b
     assert awaited_exit_code(UpOptions(exit_code_from="tests"), tables.tasks, tables) == expected
 
 
-def test_the_first_replica_to_exit_decides_for_another_service() -> None:
+def test_the_first_replica_to_exit_gives_the_exit_code_unless_the_service_is_a_job() -> None:
     service = Service(id="s", spec=ServiceSpec("tests", mode=ReplicatedMode(3)))
     tables = TableSnapshot(1, False, services=(service,), tasks=tuple(ended(0, 7)))
     assert awaited_exit_code(UpOptions(exit_code_from="tests"), tables.tasks, tables) == 0
