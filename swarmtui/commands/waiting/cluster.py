@@ -345,9 +345,8 @@ class HealthWait:
 
     def _show_progress(self, nodes: ProgressLine, states: Sequence[_ServiceState], troubles: Sequence[Trouble]) -> None:
         lines = {state.service.name: self._progress_line(state) for state in states if not state.service.stopped}
-        lines |= {
-            trouble.service: trouble_line(trouble) for trouble in reversed(troubles)
-        }  # reversed, so the worst trouble wins
+        # The worst trouble comes first, so reverse them to let it overwrite the service's others.
+        lines |= {trouble.service: trouble_line(trouble) for trouble in reversed(troubles)}
         self._progress.update(nodes, lines.values())
 
     def _progress_line(self, state: _ServiceState) -> ProgressLine:
