@@ -37,10 +37,12 @@ POLL_INTERVAL_S = 1.0
 
 def listening_ports() -> dict[int, str]:
     """Map each listening port to the loopback address it is bound to, or "" for other addresses. Does not connect."""
-    found: dict[int, str] = {}
-    for one in linux_listeners():
-        found[one.port] = found.get(one.port) or (one.address if one.address in loopback.ADDRESSES else "")
-    return found
+    addresses: dict[int, str] = {}
+    for listener in linux_listeners():
+        addresses[listener.port] = addresses.get(listener.port) or (
+            listener.address if listener.address in loopback.ADDRESSES else ""
+        )
+    return addresses
 
 
 def _stack_of_service(service: Service) -> str:
@@ -49,9 +51,9 @@ def _stack_of_service(service: Service) -> str:
 
 def _process_services(view: ManagerView, stack: str) -> list[Service]:
     return [
-        one
-        for one in view.services.values()
-        if not one.spec.task_template.is_container and _stack_of_service(one) == stack
+        service
+        for service in view.services.values()
+        if not service.spec.task_template.is_container and _stack_of_service(service) == stack
     ]
 
 
@@ -61,12 +63,15 @@ def process_ports(view: ManagerView, stack: str = "") -> set[int]:
     A target port is left out while one of its tasks is stopping, because the replacement may bind it on all addresses.
     """
     started = (task for task in view.tasks.values() if task.status.state in (TaskState.STARTING, TaskState.RUNNING))
-    ending = {task.service_id for task in started if task.desired_state > TaskState.RUNNING}
-    found: set[int] = set()
+    stopping_service_ids = {task.service_id for task in started if task.desired_state > TaskState.RUNNING}
+    ports: set[int] = set()
     for service in _process_services(view, stack):
         for port in service.spec.endpoint_spec.ports:
-            found |= {port.published_port, port.target_port} - {0, port.target_port if service.id in ending else 0}
-    return found
+            ports |= {port.published_port, port.target_port} - {
+                0,
+                port.target_port if service.id in stopping_service_ids else 0,
+            }
+    return ports
 
 
 def _listening_tasks(view: ManagerView, port: int) -> list[Task]:
@@ -122,21 +127,25 @@ class BridgePorts:
             (bridge, port) for stack, own in bridges.items() for bridge in own for port in process_ports(view, stack)
         }
         listening = listening_ports() if ports else {}
-        wanted = {(bridge, port, listening[port]) for bridge, port in ports if listening.get(port)}
-        for key in self._open.keys() - wanted:
+        wanted_listeners = {(bridge, port, listening[port]) for bridge, port in ports if listening.get(port)}
+        for key in self._open.keys() - wanted_listeners:
             self._open.pop(key).cancel()
-        for key in wanted - self._open.keys():
+        for key in wanted_listeners - self._open.keys():
             with contextlib.suppress(OSError):  # the engine is down, or the program already listens on the bridge
                 (listener,) = await trio.open_tcp_listeners(key[1], host=str(key[0].ip))
                 self._open[key] = trio.CancelScope()
                 nursery.start_soon(self._serve, listener, self._open[key], nursery, key)
         for stack in stacks:
-            names = sorted(name for one in _process_services(view, stack) for name in service_aliases(stack, one.name))
+            names = sorted(
+                name for service in _process_services(view, stack) for name in service_aliases(stack, service.name)
+            )
             gateways = ",".join(str(bridge.ip) for bridge in bridges.get(stack, ()))
             self._write_names(stack, " ".join((gateways, *names)) if gateways else "")
-        templates = [(_stack_of_service(one), one.spec.task_template) for one in view.services.values()]
-        needed = {stack for stack, one in templates if one.is_container and one.container_spec.attachments}
-        is_awaited = needed - bridges.keys() or any(port not in listening for _, port in ports)
+        templates = [(_stack_of_service(service), service.spec.task_template) for service in view.services.values()]
+        stacks_needing_bridge = {
+            stack for stack, one in templates if one.is_container and one.container_spec.attachments
+        }
+        is_awaited = stacks_needing_bridge - bridges.keys() or any(port not in listening for _, port in ports)
         # Keep polling even when nothing is awaited: `swarmtui run` may create a bridge at any time.
         return FAST_POLL_INTERVAL_S if is_awaited else POLL_INTERVAL_S
 

@@ -155,13 +155,13 @@ class ConnectionCounter:
 
     async def follow(self) -> AsyncIterator[ConnectionCounts]:
         """Yield the reports that are kept, and then each new one."""
-        seen = 0
+        seen_count = 0
         while True:
             reported = self._reported
-            unseen = self._report_count - seen
-            seen = self._report_count
-            if unseen:
-                for report in list(self._reports)[-unseen:]:
+            unseen_count = self._report_count - seen_count
+            seen_count = self._report_count
+            if unseen_count:
+                for report in list(self._reports)[-unseen_count:]:
                     yield report
             await reported.wait()
 

@@ -28,9 +28,9 @@ StopTasks = Callable[[str, Iterable[str]], Awaitable[None]]
 
 def dependents_limit_s(view: ManagerView) -> float:
     """Return how long `stop_dependents` takes at most for the tasks that run now."""
-    living = _running_tasks(view, lambda node_id: True)
+    running_tasks = _running_tasks(view, lambda node_id: True)
     return sum(
-        max((_limit_s(task) for name in names for task in living.get(name, ())), default=0.0)
+        max((_limit_s(task) for name in names for task in running_tasks.get(name, ())), default=0.0)
         for names in _groups(view)[1:]
     )
 
@@ -53,16 +53,23 @@ async def stop_dependents(
     overdue: list[str] = []
     async with trio.open_nursery() as nursery:
         while unfinished:
-            change, living, now = changed(), _running_tasks(view(), is_node_running), trio.current_time()
-            needed = {other for name in unfinished for other in depends_on[name] if rank.get(other, 0) < rank[name]}
-            stopping = {name: living.get(name, []) for name in sorted(unfinished - needed)}
+            change, running_tasks, now = changed(), _running_tasks(view(), is_node_running), trio.current_time()
+            still_needed = {
+                dependency
+                for name in unfinished
+                for dependency in depends_on[name]
+                if rank.get(dependency, 0) < rank[name]
+            }
+            stopping = {name: running_tasks.get(name, []) for name in sorted(unfinished - still_needed)}
 
-            unasked = [task for tasks in stopping.values() for task in tasks if task.id not in deadlines]
-            deadlines |= {task.id: now + _limit_s(task) for task in unasked}
-            for node_id, task_ids in _task_ids_by_node(unasked).items():
+            tasks_to_stop = [task for tasks in stopping.values() for task in tasks if task.id not in deadlines]
+            deadlines |= {task.id: now + _limit_s(task) for task in tasks_to_stop}
+            for node_id, task_ids in _task_ids_by_node(tasks_to_stop).items():
                 nursery.start_soon(stop, node_id, task_ids)
 
-            ends_at = {name: max((deadlines[one.id] for one in tasks), default=now) for name, tasks in stopping.items()}
+            ends_at = {
+                name: max((deadlines[task.id] for task in tasks), default=now) for name, tasks in stopping.items()
+            }
             finished = [name for name in stopping if ends_at[name] <= now]
             for name in finished:
                 unfinished.remove(name)
@@ -87,18 +94,18 @@ def _limit_s(task: Task) -> float:
 
 
 def _running_tasks(view: ManagerView, is_node_running: Callable[[str], bool]) -> dict[str, list[Task]]:
-    found = defaultdict(list)
+    tasks_by_service = defaultdict(list)
     for task in view.tasks.values():
         if _is_running(task) and is_node_running(task.node_id):
-            found[task.service_name].append(task)
-    return found
+            tasks_by_service[task.service_name].append(task)
+    return tasks_by_service
 
 
 def _task_ids_by_node(tasks: Iterable[Task]) -> dict[str, list[str]]:
-    found = defaultdict(list)
+    task_ids = defaultdict(list)
     for task in tasks:
-        found[task.node_id].append(task.id)
-    return found
+        task_ids[task.node_id].append(task.id)
+    return task_ids
 
 
 def _is_running(task: Task) -> bool:

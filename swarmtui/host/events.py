@@ -51,22 +51,26 @@ class EventRing:
         Pass 0 for only new events, or -1 for all buffered events. A number above the latest one comes from an earlier
         host process, and is treated like -1.
         """
-        explicit = 0 <= after_seq <= self._last_seq
-        seen = (after_seq or self._last_seq) if explicit else 0
+        reports_gaps = 0 <= after_seq <= self._last_seq
+        seen_seq = (after_seq or self._last_seq) if reports_gaps else 0
         while True:
             appended = self._appended
-            first = self._events[0].seq if self._events else self._last_seq + 1
-            if explicit and first > seen + 1:
-                lost = first - seen - 1
+            first_seq = self._events[0].seq if self._events else self._last_seq + 1
+            if reports_gaps and first_seq > seen_seq + 1:
+                lost_count = first_seq - seen_seq - 1
                 yield Event(
-                    self._wall(), HOST_NAME, first - 1, "gap", f"missed {lost} host event{'' if lost == 1 else 's'}"
+                    self._wall(),
+                    HOST_NAME,
+                    first_seq - 1,
+                    "gap",
+                    f"missed {lost_count} host event{'' if lost_count == 1 else 's'}",
                 )
-            explicit = True
-            for event in self.after(seen):
-                seen = event.seq
+            reports_gaps = True
+            for event in self.after(seen_seq):
+                seen_seq = event.seq
                 yield event
-            seen = max(seen, first - 1)
-            if seen >= self._last_seq:
+            seen_seq = max(seen_seq, first_seq - 1)
+            if seen_seq >= self._last_seq:
                 if not follow:
                     return
                 await appended.wait()

@@ -98,16 +98,16 @@ class Fault:
 
     def without_nodes(self, healed: Iterable[str]) -> Fault | None:
         """Return what remains of this fault after healing these nodes, or None if nothing remains."""
-        gone = set(healed)
-        if not gone & set(self.nodes):
+        healed_nodes = set(healed)
+        if not healed_nodes & set(self.nodes):
             return self
-        wires = tuple(wire for wire in self.wires if not gone & {wire.source, wire.target})
+        wires = tuple(wire for wire in self.wires if not healed_nodes & {wire.source, wire.target})
         if not wires:
             return None
         involved = {name for wire in wires for name in (wire.source, wire.target)}
         nodes = tuple(name for name in self.nodes if name in involved)
-        groups = tuple(tuple(name for name in group if name not in gone) for group in self.groups)
-        note = f", healed: {' '.join(sorted(gone))}"
+        groups = tuple(tuple(name for name in group if name not in healed_nodes) for group in self.groups)
+        note = f", healed: {' '.join(sorted(healed_nodes))}"
         text, healed_text = self.text + note, self.healed_text + note
         return attrs.evolve(self, wires=wires, nodes=nodes, groups=groups, text=text, healed_text=healed_text)
 
@@ -116,16 +116,18 @@ class Fault:
         rule = self.between_services
         if rule is None:
             return self
-        gone = [end for end in healed if _is_affected_by_rule(rule, end)]
-        if not gone:
+        healed_ends = [end for end in healed if _is_affected_by_rule(rule, end)]
+        if not healed_ends:
             return self
-        sides = tuple(tuple(end for end in side if not any(one.includes(end) for one in gone)) for side in rule.sides)
-        rule = attrs.evolve(rule, sides=sides, healed=(*rule.healed, *gone))
+        sides = tuple(
+            tuple(end for end in side if not any(one.includes(end) for one in healed_ends)) for side in rule.sides
+        )
+        rule = attrs.evolve(rule, sides=sides, healed=(*rule.healed, *healed_ends))
         listed = {end.name for end in (*rule.healed, *(end for side in sides for end in side)) if not end.slot}
         has_last = bool(sides[-1]) or (rule.has_rest and not listed.issuperset(services))
         if sum(map(bool, sides[:-1])) + has_last < 2:
             return None
-        return attrs.evolve(self, between_services=rule, text=f"{self.text}, healed: {' '.join(map(str, gone))}")
+        return attrs.evolve(self, between_services=rule, text=f"{self.text}, healed: {' '.join(map(str, healed_ends))}")
 
     def with_new_node(self, name: str) -> Fault:
         """Return this fault extended to a new node, which joins the last side of a partition."""
@@ -155,26 +157,28 @@ class FaultTable:
         """Add a kill, pause or stop, replacing the node's previous one. A repeated fault only gets a new time limit."""
         self._check_node(node)
         _check_time_limit(for_s)
-        same = next((fault for fault in self.faults if fault.kind is kind and node in fault.nodes), None)
-        if same is not None:
+        existing = next((fault for fault in self.faults if fault.kind is kind and node in fault.nodes), None)
+        if existing is not None:
             if for_s is None:
                 return self
-            again = attrs.evolve(same, since=now, limit_s=for_s)
-            return attrs.evolve(self, faults=tuple(again if fault is same else fault for fault in self.faults))
+            renewed = attrs.evolve(existing, since=now, limit_s=for_s)
+            return attrs.evolve(self, faults=tuple(renewed if fault is existing else fault for fault in self.faults))
         table = self.without_power_fault(node)._add_fault(kind, f"{kind} {node}", now, for_s, (node,))
         return attrs.evolve(table, faults=(*table.faults[:-1], attrs.evolve(table.faults[-1], order=order)))
 
     def without_power_fault(self, node: str) -> FaultTable:
-        return attrs.evolve(self, faults=tuple(f for f in self.faults if not (f.kind.is_power and node in f.nodes)))
+        return attrs.evolve(
+            self, faults=tuple(fault for fault in self.faults if not (fault.kind.is_power and node in fault.nodes))
+        )
 
     def partition(self, groups: Sequence[Sequence[str]], now: float, for_s: float | None = None) -> FaultTable:
         """Add a partition. Nodes in no group join the last one, or form a second group if only one is given."""
-        whole = self._complete_groups(groups)
-        side = {name: number for number, group in enumerate(whole) for name in group}
-        pairs = [(one, other) for one in self.nodes for other in self.nodes if side[one] < side[other]]
+        complete_groups = self._complete_groups(groups)
+        side = {name: number for number, group in enumerate(complete_groups) for name in group}
+        pairs = [(first, second) for first in self.nodes for second in self.nodes if side[first] < side[second]]
         wires = [wire for pair in pairs for wire in _cut_both_ways(*pair)]
-        text = "partition " + " / ".join(" ".join(group) for group in whole)
-        return self._add_fault(FaultKind.PARTITION, text, now, for_s, self.nodes, wires, whole)
+        text = "partition " + " / ".join(" ".join(group) for group in complete_groups)
+        return self._add_fault(FaultKind.PARTITION, text, now, for_s, self.nodes, wires, complete_groups)
 
     def cut(
         self, source: str, target: str, now: float, *, one_way: bool = False, for_s: float | None = None
@@ -202,8 +206,8 @@ class FaultTable:
         self._check_pair(source, target)
         amounts = _check_link_settings(delay_ms, jitter_ms, loss)
 
-        def make_wire(one: str, other: str) -> Wire:
-            return Wire(one, other, delay_ms=delay_ms, jitter_ms=jitter_ms, loss=loss)
+        def make_wire(first: str, second: str) -> Wire:
+            return Wire(first, second, delay_ms=delay_ms, jitter_ms=jitter_ms, loss=loss)
 
         wires = [make_wire(source, target)] + ([] if one_way else [make_wire(target, source)])
         text = f"link {source} {target}" + (" --one-way " if one_way else " ") + amounts
@@ -253,37 +257,45 @@ class FaultTable:
             self._check_node(name)
         if not healed:
             return attrs.evolve(self, faults=())
-        left = (fault.without_nodes(healed) for fault in self.faults)
-        return attrs.evolve(self, faults=tuple(fault for fault in left if fault is not None))
+        remaining = (fault.without_nodes(healed) for fault in self.faults)
+        return attrs.evolve(self, faults=tuple(fault for fault in remaining if fault is not None))
 
     def heal_services(self, healed: Sequence[End], services: Collection[str]) -> FaultTable:
         """Remove the faults of some services and slots. `services` are the names of all existing services."""
-        left = (fault.without_services(healed, services) for fault in self.faults)
-        return attrs.evolve(self, faults=tuple(fault for fault in left if fault is not None))
+        remaining = (fault.without_services(healed, services) for fault in self.faults)
+        return attrs.evolve(self, faults=tuple(fault for fault in remaining if fault is not None))
 
     def expire(self, now: float) -> FaultTable:
-        return attrs.evolve(self, faults=tuple(f for f in self.faults if f.until is None or f.until > now))
+        return attrs.evolve(
+            self, faults=tuple(fault for fault in self.faults if fault.until is None or fault.until > now)
+        )
 
     def without_slow_motion(self) -> FaultTable:
-        return attrs.evolve(self, faults=tuple(f for f in self.faults if f.kind is not FaultKind.PACE))
+        return attrs.evolve(self, faults=tuple(fault for fault in self.faults if fault.kind is not FaultKind.PACE))
 
     def without_power_faults(self) -> FaultTable:
         """Remove kills, pauses, stops and slow motion, as `up` does. Link faults remain."""
-        return attrs.evolve(self, faults=tuple(f for f in self.without_slow_motion().faults if not f.kind.is_power))
+        return attrs.evolve(
+            self, faults=tuple(fault for fault in self.without_slow_motion().faults if not fault.kind.is_power)
+        )
 
     def clamp_start_times(self, now: float) -> FaultTable:
         """Cap all start times at `now`, so that setting the clock back does not prolong a fault."""
-        return attrs.evolve(self, faults=tuple(attrs.evolve(f, since=min(f.since, now)) for f in self.faults))
+        return attrs.evolve(
+            self, faults=tuple(attrs.evolve(fault, since=min(fault.since, now)) for fault in self.faults)
+        )
 
     def shift_times(self, seconds: float) -> FaultTable:
         """Shift all start times after the system clock was set, so that each fault keeps its remaining time."""
-        return attrs.evolve(self, faults=tuple(attrs.evolve(f, since=f.since + seconds) for f in self.faults))
+        return attrs.evolve(
+            self, faults=tuple(attrs.evolve(fault, since=fault.since + seconds) for fault in self.faults)
+        )
 
     def with_nodes(self, names: Iterable[str]) -> FaultTable:
         """Update the node list: heal the removed nodes, and extend partitions to the new ones."""
         nodes = tuple(names)
-        gone = [name for name in self.nodes if name not in nodes]
-        table = self.heal(gone) if gone else self
+        removed_nodes = [name for name in self.nodes if name not in nodes]
+        table = self.heal(removed_nodes) if removed_nodes else self
         for name in nodes:
             if name not in self.nodes:
                 table = attrs.evolve(table, faults=tuple(fault.with_new_node(name) for fault in table.faults))
@@ -304,32 +316,32 @@ class FaultTable:
         return min((fault.until for fault in self.faults if fault.until is not None), default=None)
 
     def ended_faults(self, new_table: FaultTable) -> list[Fault]:
-        kept = {fault.id for fault in new_table.faults}
-        return [fault for fault in self.faults if fault.id not in kept]
+        remaining_ids = {fault.id for fault in new_table.faults}
+        return [fault for fault in self.faults if fault.id not in remaining_ids]
 
     def begun_faults(self, new_table: FaultTable) -> list[Fault]:
         return new_table.ended_faults(self)
 
     def changed_faults(self, new_table: FaultTable) -> list[Fault]:
         """Return the faults of `new_table` that exist in both tables but differ."""
-        own = {fault.id: fault for fault in self.faults}
-        return [fault for fault in new_table.faults if fault.id in own and fault != own[fault.id]]
+        old_faults = {fault.id: fault for fault in self.faults}
+        return [fault for fault in new_table.faults if fault.id in old_faults and fault != old_faults[fault.id]]
 
     def reports(self) -> tuple[FaultReport, ...]:
         return tuple(
             FaultReport(
-                f.id,
-                f.kind.value,
-                f.text,
-                f.since,
-                f.until,
-                f.nodes,
-                f.pace,
-                f.order,
-                f.traffic,
-                stops_timers=f.stops_timers,
+                fault.id,
+                fault.kind.value,
+                fault.text,
+                fault.since,
+                fault.until,
+                fault.nodes,
+                fault.pace,
+                fault.order,
+                fault.traffic,
+                stops_timers=fault.stops_timers,
             )
-            for f in self.faults
+            for fault in self.faults
         )
 
     def link_faults_by_node(self, ids: Mapping[str, str]) -> dict[str, tuple[LinkFault, ...]]:
@@ -338,13 +350,13 @@ class FaultTable:
         Faults on one link are merged and get the latest deadline. The host sends an update whenever one expires.
         """
         enforced: dict[str, list[LinkFault]] = {ids[name]: [] for name in self.nodes}
-        sums: dict[tuple[str, str], LinkFault] = {}
+        merged: dict[tuple[str, str], LinkFault] = {}
         for fault in self.faults:
             for wire in fault.wires:
                 link = (wire.source, wire.target)
-                sums[link] = _merge_link_fault(sums.get(link), wire, ids[wire.target], fault.until)
-        for (source, _), total in sorted(sums.items()):
-            enforced[ids[source]].append(total)
+                merged[link] = _merge_link_fault(merged.get(link), wire, ids[wire.target], fault.until)
+        for (source, _), link_fault in sorted(merged.items()):
+            enforced[ids[source]].append(link_fault)
         return {id: tuple(faults) for id, faults in enforced.items()}
 
     # -------------------------------------------------------------------------------------- construction and validation
@@ -386,20 +398,20 @@ class FaultTable:
         named = [name for group in groups for name in group]
         for name in named:
             self._check_node(name)
-        twice = sorted({name for name in named if named.count(name) > 1})
-        if twice:
-            raise InvalidFault(f"{twice[0]} is named twice; a node can only be on one side")
+        duplicates = sorted({name for name in named if named.count(name) > 1})
+        if duplicates:
+            raise InvalidFault(f"{duplicates[0]} is named twice; a node can only be on one side")
         if not groups or any(not group for group in groups):
             raise InvalidFault("a partition needs nodes on each side")
-        whole = [set(group) for group in groups]
+        sides = [set(group) for group in groups]
         rest = set(self.nodes) - set(named)
-        if len(whole) == 1:
+        if len(sides) == 1:
             if not rest:
                 raise InvalidFault("every node is on one side; list only the nodes of one side")
-            whole.append(rest)
+            sides.append(rest)
         else:
-            whole[-1] |= rest
-        return [self._in_node_order(group) for group in whole]
+            sides[-1] |= rest
+        return [self._in_node_order(group) for group in sides]
 
 
 def _groups_to_rule_sides(groups: Sequence[Sequence[str]]) -> tuple[tuple[End, ...], ...]:
@@ -420,8 +432,8 @@ def _validate_traffic_rule(rule: TrafficRule) -> None:
     ends = [end for side in rule.sides for end in side]
     if rule.is_between_nodes:
         raise InvalidFault("one fault names either nodes, or services and tasks")
-    if twice := [end for end in ends if ends.count(end) > 1]:
-        raise InvalidFault(f"{twice[0]} is named twice; it can only be on one side")
+    if duplicates := [end for end in ends if ends.count(end) > 1]:
+        raise InvalidFault(f"{duplicates[0]} is named twice; it can only be on one side")
     if rule.has_rest and (len(rule.sides) < 2 or not all(rule.sides[:-1])):
         raise InvalidFault("a partition needs services or tasks on each side")
     if not rule.has_rest and [len(side) for side in rule.sides] != [1, 1]:
@@ -434,18 +446,18 @@ def _check_link_settings(delay_ms: float, jitter_ms: float, loss: float = 0.0) -
     """Validate a link's delay, jitter and loss, and format them as command arguments."""
     if not 0.0 <= loss <= 1.0:
         raise InvalidFault(f"invalid loss {loss:.0%}: must be between 0% and 100%")
-    for what, value in (("delay", delay_ms), ("jitter", jitter_ms)):
+    for setting, value in (("delay", delay_ms), ("jitter", jitter_ms)):
         if not 0.0 <= value <= DELAY_MS_MAX:
-            raise InvalidFault(f"invalid {what} {value:g} ms: must be between 0 and {DELAY_MS_MAX:g} ms")
+            raise InvalidFault(f"invalid {setting} {value:g} ms: must be between 0 and {DELAY_MS_MAX:g} ms")
     if not (delay_ms or jitter_ms or loss):
         raise InvalidFault("a link fault needs a delay, a jitter or a loss")
     words = [f"delay={delay_ms:g}ms"] * bool(delay_ms) + [f"jitter={jitter_ms:g}ms"] * bool(jitter_ms)
     return " ".join(words + [f"loss={loss * 100:g}%"] * bool(loss))
 
 
-def _cut_both_ways(one: str, other: str) -> list[Wire]:
+def _cut_both_ways(first: str, second: str) -> list[Wire]:
     """Return the two `Wire` settings, one per node, that block all traffic between the nodes."""
-    return [Wire(one, other, cut_out=True, cut_in=True), Wire(other, one, cut_out=True, cut_in=True)]
+    return [Wire(first, second, cut_out=True, cut_in=True), Wire(second, first, cut_out=True, cut_in=True)]
 
 
 def _merge_link_fault(existing: LinkFault | None, wire: Wire, target_id: str, until: float | None) -> LinkFault:

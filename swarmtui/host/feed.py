@@ -118,10 +118,10 @@ class Feed:
         async with trio.open_nursery() as nursery:
             while True:
                 self._managers_changed = trio.Event()
-                wanted = {(node.id, node.address): node for node in self._managers}
-                for key in [key for key in self._watches if key not in wanted]:
+                managers = {(node.id, node.address): node for node in self._managers}
+                for key in [key for key in self._watches if key not in managers]:
                     self._watches.pop(key).cancel()
-                for key, node in wanted.items():
+                for key, node in managers.items():
                     if key not in self._watches:
                         self._watches[key] = scope = trio.CancelScope()
                         nursery.start_soon(self._watch_manager, node, scope)
@@ -143,7 +143,7 @@ class Feed:
             del self._views[node.id]
 
     def _on_change(self, view: ManagerView, change: RecordsChanged) -> None:
-        before = self.best
+        previous_best = self.best
         view.apply(change)
-        if self.best is view or self.best is not before:
+        if self.best is view or self.best is not previous_best:
             self._changed()

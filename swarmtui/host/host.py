@@ -164,16 +164,16 @@ class Host:
             nursery.start_soon(retry_with_backoff, "forwarding published ports", self.ports.run, self.events)
             nursery.start_soon(retry_with_backoff, "applying network faults to tasks", self._network.run, self.events)
             async with trio.open_nursery() as working:
-                for what, work in self._background_jobs().items():
-                    working.start_soon(retry_with_backoff, what, work, self.events)
+                for description, work in self._background_jobs().items():
+                    working.start_soon(retry_with_backoff, description, work, self.events)
                 await self._run_upkeep()
                 working.cancel_scope.cancel()
-            renamed = self._directory.renamed_to()
+            new_path = self._directory.renamed_to()
             if not self._directory.is_in_place() and not self._shutdown.done.is_set():
-                await self._shut_down_without_directory(renamed)
+                await self._shut_down_without_directory(new_path)
             nursery.cancel_scope.cancel()
-        if renamed is not None or self._directory.is_in_place():
-            Layout(renamed or self.layout.directory).host_info.unlink(missing_ok=True)
+        if new_path is not None or self._directory.is_in_place():
+            Layout(new_path or self.layout.directory).host_info.unlink(missing_ok=True)
         self._directory.close()
 
     def _background_jobs(self) -> dict[str, Callable[[], Awaitable[object]]]:
@@ -240,8 +240,8 @@ class Host:
     # --------------------------------------------------------------------------------------------------------- starting
 
     async def _kill_leftovers(self) -> None:
-        ran = read_processes(self.layout).values()
-        await kill_leftovers(ran, self.manifest.id, self._emit)
+        old_nodes = read_processes(self.layout).values()
+        await kill_leftovers(old_nodes, self.manifest.id, self._emit)
         self._bridge.clear_files()
 
     async def _start_all(self) -> None:
@@ -269,14 +269,14 @@ class Host:
         """Prepare a node's directory, key and certificates for a start. Return why it cannot start, if it cannot."""
         if not self._directory.is_in_place():
             return ErrorWithAdvice(f"{self.layout.directory} was renamed or deleted")
-        why = repair_node(self.layout, node, self.manifest)
-        if not why and node.role is NodeRole.MANAGER:
-            why = why_removed(self.layout, self.manifest, node)
-        if not why and node.role is NodeRole.MANAGER:
+        error = repair_node(self.layout, node, self.manifest)
+        if not error and node.role is NodeRole.MANAGER:
+            error = why_removed(self.layout, self.manifest, node)
+        if not error and node.role is NodeRole.MANAGER:
             self._try_write(lambda: share_key(self.layout, self.manifest))
-        if not why:
+        if not error:
             self._renewals.renew(self.manifest, wall_time())
-        return why
+        return error
 
     # ---------------------------------------------------------------------------------------------------------- serving
 
@@ -356,10 +356,10 @@ class Host:
         if self._directory.is_in_place():  # after a rename, another cluster may have this path
             self._try_write(partial(self._presence_files.publish_shutdown_limit, limit_s))
 
-    async def _shut_down_without_directory(self, renamed: Path | None) -> None:
+    async def _shut_down_without_directory(self, new_path: Path | None) -> None:
         """Stop the tasks gracefully, because their data may be elsewhere, as in a container's volume."""
-        if renamed is not None:
-            self._emit(f"the directory was renamed to {renamed}; start the cluster there with swarmtui up")
+        if new_path is not None:
+            self._emit(f"the directory was renamed to {new_path}; start the cluster there with swarmtui up")
         self.shut_down()
         await self._shutdown.stop_all()
 

@@ -81,18 +81,18 @@ class HostJournal:
             yield now, change
 
     def _changed_records(self) -> RecordsChanged | None:
-        view, before = self._view(), self._versions
+        view, old_versions = self._view(), self._versions
         if len(view.tasks) > TASKS_MAX:
             self._versions = {}
             return RECORDS_NOT_KEPT
         records: list[AnyRecord] = [*view.nodes.values(), *view.services.values(), *view.tasks.values()]
         records += [view.cluster] if view.cluster is not None else []
         self._versions = {(record.TABLE, record.id): record.version for record in records}
-        if self._versions == before:
+        if self._versions == old_versions:
             return None
-        written = tuple(record for record in records if before.get((record.TABLE, record.id)) != record.version)
-        removed = tuple(key for key in before if key not in self._versions)
-        return redact(PeerRole.OBSERVER, RecordsChanged(view.index, not before, written, removed))
+        written = tuple(record for record in records if old_versions.get((record.TABLE, record.id)) != record.version)
+        removed = tuple(key for key in old_versions if key not in self._versions)
+        return redact(PeerRole.OBSERVER, RecordsChanged(view.index, not old_versions, written, removed))
 
 
 async def stream_journal(directory: Path, *, events_only: bool) -> AsyncIterator[JournalPiece]:

@@ -31,8 +31,8 @@ def write_processes(layout: Layout, running: Mapping[str, ProcessName]) -> None:
 def read_processes(layout: Layout) -> dict[str, ProcessName]:
     """Return the nodes that were last recorded as running, or {} if the file is unreadable."""
     try:
-        named = json.loads(layout.processes.read_bytes())
-        return {str(id): ProcessName.from_json(name, layout.directory) for id, name in named.items()}
+        names_by_id = json.loads(layout.processes.read_bytes())
+        return {str(id): ProcessName.from_json(name, layout.directory) for id, name in names_by_id.items()}
     except (OSError, ValueError, KeyError, TypeError, AttributeError):
         return {}
 
@@ -40,11 +40,11 @@ def read_processes(layout: Layout) -> dict[str, ProcessName]:
 async def kill_leftovers(old_nodes: Iterable[ProcessName], cluster_id: str, report: Callable[[str], object]) -> None:
     """Kill the node processes in `old_nodes`, their descendants and all of the cluster's tasks. Report each kill."""
     nodes = [process for name in old_nodes if (process := name.find()) is not None]
-    trees = [process for node in nodes for process in processes.descendants(node)]
-    for process in [*reversed(trees), *nodes]:
+    descendants = [process for node in nodes for process in processes.descendants(node)]
+    for process in [*reversed(descendants), *nodes]:
         processes.send_signal(process, signal.SIGCONT)
     await processes.wait_ended(nodes, EXIT_TIMEOUT_S)
-    for process in [*nodes, *trees]:
+    for process in [*nodes, *descendants]:
         if processes.send_signal(process, signal.SIGKILL):
             report(f"killing process {process.pid}, left over from the last run")
     for pid in await kill_marked(cluster_id):

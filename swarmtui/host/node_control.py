@@ -99,15 +99,15 @@ class NodeControl:
         if call.scan:
             await self._tasks.survey()
         ids = set(call.ids)
-        return host_calls.FaultReports(tuple(one for one in (*self._ended, *self.faults()) if one.id in ids))
+        return host_calls.FaultReports(tuple(report for report in (*self._ended, *self.faults()) if report.id in ids))
 
     def _now(self) -> float:
         """Return the wall time. If the clock was set, shift the faults' start times so that their durations hold."""
         now = self._wall()
-        moved = now - self._elapsed() - self._offset
-        if abs(moved) > CLOCK_JUMP_S:
-            self._offset += moved
-            self._table = self._table.shift_times(moved)
+        jump_s = now - self._elapsed() - self._offset
+        if abs(jump_s) > CLOCK_JUMP_S:
+            self._offset += jump_s
+            self._table = self._table.shift_times(jump_s)
             self._save(self._table)
             self.wake_waiters()  # sends the new deadlines to the nodes
         return now
@@ -261,13 +261,13 @@ class NodeControl:
         healed = healed.heal_services(call.services, self._tasks.services())
         named = " ".join([*names, *map(str, call.services)])
         changed = {fault.id for fault in self._table.changed_faults(healed)}
-        partly = [f"{named} of {fault.text}" for fault in self._table.faults if fault.id in changed]
+        partly_healed = [f"{named} of {fault.text}" for fault in self._table.faults if fault.id in changed]
         ended, refused = await self._end_faults(healed)
-        still = await self._power_on(down)
-        started = [f"start {name}" for name in down if name not in still]
-        done, refusals = [*ended, *partly, *started], [*refused, *still.values()]
+        start_errors = await self._power_on(down)
+        started = [f"start {name}" for name in down if name not in start_errors]
+        done, refusals = [*ended, *partly_healed, *started], [*refused, *start_errors.values()]
         if named and self._table.faults and not (done or refusals):
-            active = ", ".join(one.text for one in self._table.faults)
+            active = ", ".join(fault.text for fault in self._table.faults)
             return Done(f"nothing to heal for {named} (still active: {active})")
         return _format_result("healed", done, refusals)
 
@@ -314,16 +314,16 @@ class NodeControl:
         with trio.CancelScope() as self._scopes[node.name]:
             while True:
                 changed = self._changed
-                wanted = SetLinkFaults(self.link_faults_by_node()[node.id], self._pacing.stretch)
-                if supervisor.power is not host_calls.Power.RUNNING or self._confirmed[node.id] == wanted:
+                link_faults = SetLinkFaults(self.link_faults_by_node()[node.id], self._pacing.stretch)
+                if supervisor.power is not host_calls.Power.RUNNING or self._confirmed[node.id] == link_faults:
                     await changed.wait()
                     continue
                 try:
-                    await self._calls.set_link_faults(supervisor.node, wanted)
+                    await self._calls.set_link_faults(supervisor.node, link_faults)
                 except NodeCallFailed:
                     await trio.sleep(PUSH_RETRY_S)
                     continue
-                self._confirmed[node.id] = wanted
+                self._confirmed[node.id] = link_faults
                 self.wake_waiters()
 
     # ------------------------------------------------------------------------------------------------------- changes
@@ -373,8 +373,8 @@ class NodeControl:
         refused: dict[str, str] = {}
 
         async def start(name: str) -> None:
-            if why := await self.supervisors[name].try_start():
-                refused[name] = why
+            if error := await self.supervisors[name].try_start():
+                refused[name] = error
 
         async with trio.open_nursery() as nursery:
             for name in names:

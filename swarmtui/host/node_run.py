@@ -62,14 +62,14 @@ def interpret_exit(status: int | None, layout: NodeLayout) -> tuple[Power, Error
     """Return the power state and the reason for an unrequested exit, quoting the last line of the node's log."""
     if status is None:
         return Power.EXITED, ErrorWithAdvice("unknown exit status")
-    how = f"killed by {_signal_name(-status)}" if status < 0 else f"exit status {status}"
+    reason = f"killed by {_signal_name(-status)}" if status < 0 else f"exit status {status}"
     last_output = last_line(layout.log) if status > 0 else ""
     if status == UNUSABLE_STATUS:
-        return Power.REFUSED, ErrorWithAdvice.from_line(last_output or how)
+        return Power.REFUSED, ErrorWithAdvice.from_line(last_output or reason)
     if status > 0 and status != DISK_FAILED_STATUS and _is_disk_full(layout):  # so the node could not log its reason
         advice = f"free some space, then: swarmtui start {layout.directory.name}"
-        return Power.EXITED, ErrorWithAdvice(f"{how}: its disk is full", advice=advice)
-    return Power.EXITED, ErrorWithAdvice.from_line(f"{how}: {last_output}" if last_output else how)
+        return Power.EXITED, ErrorWithAdvice(f"{reason}: its disk is full", advice=advice)
+    return Power.EXITED, ErrorWithAdvice.from_line(f"{reason}: {last_output}" if last_output else reason)
 
 
 def _is_disk_full(layout: NodeLayout) -> bool:

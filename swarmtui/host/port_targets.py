@@ -82,13 +82,15 @@ def started_tasks(tasks: Iterable[Task], power: Callable[[str], Power | None]) -
 
 def killed_tasks(tasks: Iterable[Task], started: Collection[str], power: Callable[[str], Power | None]) -> list[Task]:
     """Return those of the formerly `started` tasks that the user has ended, alone or with their node."""
-    known = (task for task in tasks if task.id in started)
-    return [task for task in known if task.status.ended_by_user or power(task.node_id) is Power.KILLED]
+    formerly_started = (task for task in tasks if task.id in started)
+    return [task for task in formerly_started if task.status.ended_by_user or power(task.node_id) is Power.KILLED]
 
 
 def _local_port_of_task(task: Task, config: PortConfig) -> int:
     """Return the task's local port, or 0 if it has none. During an update, an old task keeps its old target port."""
-    own = next((port for port in task.ports if port.binding == config.binding), config)
+    task_config = next((port for port in task.ports if port.binding == config.binding), config)
     if task.spec.is_container:
-        return next((port.published_port for port in task.status.ports if port.target_port == own.target_port), 0)
-    return own.target_port or task.status.port
+        return next(
+            (port.published_port for port in task.status.ports if port.target_port == task_config.target_port), 0
+        )
+    return task_config.target_port or task.status.port

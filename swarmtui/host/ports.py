@@ -125,7 +125,7 @@ class PublishedPorts:
     # ---------------------------------------------------------------------------------------------------------- queries
 
     def report(self) -> tuple[PublishedPort, ...]:
-        listened = {port: self._port_report(one) for port, one in self._published.items()}
+        listened = {port: self._port_report(published) for port, published in self._published.items()}
         return tuple(port for _, port in sorted({**self._refused, **listened}.items()))
 
     def _port_report(self, published: _Published) -> PublishedPort:
@@ -148,8 +148,8 @@ class PublishedPorts:
         return is_usable(self._power(node_id))
 
     def _usable_tasks(self, published: _Published) -> list[Task]:
-        own = (task for task in self._view().tasks.values() if task.service_id == published.service.id)
-        return [task for task in own if self._usable(task.node_id) and (task.node_id, task.id) not in self._drained]
+        tasks = (task for task in self._view().tasks.values() if task.service_id == published.service.id)
+        return [task for task in tasks if self._usable(task.node_id) and (task.node_id, task.id) not in self._drained]
 
     def _usable_targets(self, published: _Published) -> list[PortTarget]:
         targets = select_targets(self._usable_tasks(published), published.config)
@@ -218,16 +218,16 @@ class PublishedPorts:
         async with trio.open_nursery() as nursery:
             while True:
                 changed = self._changed
-                wanted = self._wanted_ports()
-                for port in [port for port in self._published if port not in wanted]:
+                wanted_ports = self._wanted_ports()
+                for port in [port for port in self._published if port not in wanted_ports]:
                     self._published.pop(port).scope.cancel()
                     self.counter.set_closed(port, is_closed=True)
                 self.counter.keep_only({service.name for service in self._view().services.values()})
-                for port, (service, config) in wanted.items():
-                    known = self._published.get(port)
-                    if known is not None:
-                        known.service, known.config = service, config
-                        if known.killed:
+                for port, (service, config) in wanted_ports.items():
+                    published = self._published.get(port)
+                    if published is not None:
+                        published.service, published.config = service, config
+                        if published.killed:
                             self._proxy.wake()  # the new settings may open the port
                         continue
                     self._published[port] = _Published(port, service, config, trio.CancelScope())
@@ -235,7 +235,7 @@ class PublishedPorts:
                 await changed.wait()
 
     def _wanted_ports(self) -> dict[int, tuple[Service, PortConfig]]:
-        wanted: dict[int, tuple[Service, PortConfig]] = {}
+        wanted_ports: dict[int, tuple[Service, PortConfig]] = {}
         self._refused = {}
         # Stopped services free their ports.
         services = [service for service in self._view().services.values() if not service.stopped]
@@ -248,8 +248,8 @@ class PublishedPorts:
                         config.published_port, service.name, trouble=f"{config.protocol} is not forwarded"
                     )
                 elif is_forwarded(config):
-                    wanted.setdefault(config.published_port, (service, config))
-        return wanted
+                    wanted_ports.setdefault(config.published_port, (service, config))
+        return wanted_ports
 
     # ----------------------------------------------------------------------------------------------------- listening
 

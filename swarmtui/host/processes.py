@@ -102,13 +102,13 @@ async def freeze(node: psutil.Process, marked: Marked) -> list[psutil.Process]:
     stopped: list[psutil.Process] = [node]
     send_signal(node, signal.SIGSTOP)
     for _ in range(FREEZE_ROUNDS_MAX):
-        found = descendants(node)
-        fresh = [process for process in found if process not in stopped]
-        if not fresh:
+        tree = descendants(node)
+        new_processes = [process for process in tree if process not in stopped]
+        if not new_processes:
             break
-        for process in fresh:
+        for process in new_processes:
             send_signal(process, signal.SIGSTOP)
-        stopped += fresh
+        stopped += new_processes
     for process in await run_in_thread(marked):
         if process not in stopped:
             send_signal(process, signal.SIGSTOP)
@@ -130,9 +130,9 @@ def _is_stopped(process: psutil.Process) -> bool:
 
 async def thaw(node: psutil.Process, marked: Marked, keep: Collection[psutil.Process] = ()) -> None:
     """Send SIGCONT to the tasks, then the launcher, then the node. The processes in `keep` stay stopped."""
-    found = descendants(node)
-    strays = [process for process in await run_in_thread(marked) if process not in found]
-    for process in [*reversed(strays), *reversed(found), node]:
+    tree = descendants(node)
+    strays = [process for process in await run_in_thread(marked) if process not in tree]
+    for process in [*reversed(strays), *reversed(tree), node]:
         if process not in keep:
             send_signal(process, signal.SIGCONT)
 
@@ -143,10 +143,10 @@ async def crash(node: psutil.Process) -> None:
     The launcher gets a moment to exit by itself. It is the subreaper of all tasks, so it also finds processes that were
     forked during our scan.
     """
-    found = descendants(node)
-    launchers = [process for process in found if process in children(node)]
+    tree = descendants(node)
+    launchers = [process for process in tree if process in children(node)]
     send_signal(node, signal.SIGKILL)
-    for process in found:
+    for process in tree:
         if process not in launchers:
             send_signal(process, signal.SIGKILL)
     for launcher in launchers:

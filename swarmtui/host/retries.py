@@ -16,22 +16,22 @@ FIRST_RETRY_S = 0.25  # the first retry delay, which doubles after each failure
 RETRY_MAX_S = 30.0
 
 
-async def retry_with_backoff(what: str, work: Callable[[], Awaitable[object]], events: EventRing) -> None:
+async def retry_with_backoff(description: str, work: Callable[[], Awaitable[object]], events: EventRing) -> None:
     """Run `work` until it succeeds, with exponential backoff. `what` names the work in the failure events."""
     pause_s = FIRST_RETRY_S
     while True:
         began = trio.current_time()
-        failed: BaseException | None = None
+        error: BaseException | None = None
         try:
             await work()
         except* Exception as group:  # a cancellation in the same group still propagates
             _log_traceback(group)
-            failed = primary_error(group)
-        if failed is None:
+            error = primary_error(group)
+        if error is None:
             return
         if trio.current_time() - began > RETRY_MAX_S:
             pause_s = FIRST_RETRY_S
-        events.emit("host", f"{what} failed, retrying in {pause_s:g} s: {describe_error(failed)}")
+        events.emit("host", f"{description} failed, retrying in {pause_s:g} s: {describe_error(error)}")
         await trio.sleep(pause_s)
         pause_s = min(2 * pause_s, RETRY_MAX_S)
 

@@ -98,15 +98,15 @@ class RoleKeeper:
             self._failed[entry.id] = str(error)
             return
         self._failed.pop(entry.id, None)
-        written = manifest.node(entry.id)
-        assert written is not None
+        new_entry = manifest.node(entry.id)
+        assert new_entry is not None
         self._unnotified.add(entry.id)
-        host.on_entry_changed(manifest, written)
+        host.on_entry_changed(manifest, new_entry)
         text = f"{entry.name} has a {record.role}'s certificate"
         self._events.emit("host", text, about=entry.id, data={"role": str(record.role), "member": record.member_id})
 
 
 def has_new_role(entry: NodeEntry, record: Node) -> bool:
     """Whether the node's record has a different and newer role than its manifest entry."""
-    changed = (entry.role, entry.promotions) != (record.role, record.promotions)
-    return changed and record.version > entry.role_version
+    is_different = (entry.role, entry.promotions) != (record.role, record.promotions)
+    return is_different and record.version > entry.role_version

@@ -42,8 +42,8 @@ class ServedDirectory:
     def renamed_to(self) -> Path | None:
         """Return the directory's new path, or None if it was not renamed or the system cannot report the path."""
         try:
-            now = Path(descriptor_path(self._descriptor))
-            return now if now != self._path and self._is_at(now) else None
+            path = Path(descriptor_path(self._descriptor))
+            return path if path != self._path and self._is_at(path) else None
         except OSError:
             return None
 
@@ -82,12 +82,12 @@ class PresenceFiles:
     def restore_missing(self, manifest: Manifest) -> None:
         """Restore any missing file. The host calls this periodically, so a failed write is retried."""
         layout = self._layout
-        found = self._info is None or read_info(layout) == self._info
-        if found and layout.manifest.exists() and lock_inode(layout.directory) == self._lock:
+        is_info_intact = self._info is None or read_info(layout) == self._info
+        if is_info_intact and layout.manifest.exists() and lock_inode(layout.directory) == self._lock:
             self._files = 0
             return
-        before, self._files = self._files, _count_files(layout.directory)
-        if not before or self._files < before:
+        previous_count, self._files = self._files, _count_files(layout.directory)
+        if not previous_count or self._files < previous_count:
             return  # The whole directory is probably being deleted.
         try:
             self._relock()
@@ -95,9 +95,9 @@ class PresenceFiles:
                 write_manifest(layout, manifest)
                 self._report(f"{layout.manifest.name} was deleted and has been restored")
             if self._info is not None and read_info(layout) != self._info:
-                harm = "damaged" if layout.host_info.exists() else "deleted"
+                damage = "damaged" if layout.host_info.exists() else "deleted"
                 write_info(layout, self._info)
-                self._report(f"{layout.host_info.name} was {harm} and has been restored")
+                self._report(f"{layout.host_info.name} was {damage} and has been restored")
         except OSError:
             return
 

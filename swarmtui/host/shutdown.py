@@ -151,8 +151,8 @@ class Shutdown:
             if cluster is None or not cluster.shutting_down:
                 await changed.wait()
                 continue
-            again = attrs.evolve(cluster, shutting_down=False)
-            change = Transaction((Update(again, version=cluster.version),))
+            cleared = attrs.evolve(cluster, shutting_down=False)
+            change = Transaction((Update(cleared, version=cluster.version),))
             stops = transactions_to_stop(self._layout.directory, self._feed.best.services.values())
             await self._propose_in_order((*stops, change))
             await trio.sleep(CLEAR_RETRY_S)

@@ -287,14 +287,14 @@ class NodeSupervisor:
     async def _request_stop(self, run: NodeRun, grace_s: float) -> str:
         """Request a graceful stop and wait for the exit. Return "" on success, or else why the node must be killed."""
         with trio.move_on_after(grace_s):
-            give_up = trio.current_time() + STOP_REQUEST_TIMEOUT_S
+            give_up_at = trio.current_time() + STOP_REQUEST_TIMEOUT_S
             while not run.ended.is_set():
                 try:
                     await self._calls.stop_node(self.node, StopNode(), grace_s)
                     await run.ended.wait()
                 except NodeCallFailed as error:
                     # The node is not listening yet, or it exited before its response arrived.
-                    if trio.current_time() >= give_up:
+                    if trio.current_time() >= give_up_at:
                         return f"killed because it could not be stopped gracefully: {error}"
                     with trio.move_on_after(STOP_REQUEST_RETRY_S):
                         await run.ended.wait()
@@ -323,9 +323,9 @@ class NodeSupervisor:
 
     def _kill_leftovers(self) -> None:
         """Kill the processes left by a dead node and its launcher, sparing any that belong to a newer run."""
-        found = self._find_marked(self.node.id)
+        marked_processes = self._find_marked(self.node.id)
         run = self._run  # Read this after the search, so that a run started meanwhile is spared.
-        for process in found:
+        for process in marked_processes:
             name = ProcessName.of(process.pid)
             if name is not None and (run is None or name.start_sort_key < run.tree.name.start_sort_key):
                 processes.send_signal(process, signal.SIGKILL)
@@ -340,12 +340,12 @@ class NodeSupervisor:
     def _set_power(
         self, power: Power, why: ErrorWithAdvice | str, *, announce: bool = True, status: int | None = None
     ) -> None:
-        changed = power is not self._power
-        if changed:
+        has_changed = power is not self._power
+        if has_changed:
             self._since = wall_time()
         text = str(why)
         self._power, self._text, self._problem = power, text, why.problem if isinstance(why, ErrorWithAdvice) else why
-        if announce and (changed or status is not None):
+        if announce and (has_changed or status is not None):
             message = f"{self.node.name} is {power.value}" + (f": {text}" if text else "")
             pid = self._run.tree.name.pid if self._run is not None else 0
             data = {"node": self.node.name, "power": power.value, "pid": pid, "status": status}

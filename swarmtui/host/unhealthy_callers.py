@@ -40,6 +40,6 @@ class UnhealthyCallers:
     def waiting_since(self, targets: Sequence[PortTarget]) -> float:
         """Return since when both one of the targets and another task have not been healthy, or infinity."""
         target_ids = {target.task.id for target in targets}
-        own = min((since for id, since in self._since.items() if id in target_ids), default=math.inf)
-        other = min((since for id, since in self._since.items() if id not in target_ids), default=math.inf)
-        return max(own, other)
+        target_since = min((since for id, since in self._since.items() if id in target_ids), default=math.inf)
+        caller_since = min((since for id, since in self._since.items() if id not in target_ids), default=math.inf)
+        return max(target_since, caller_since)

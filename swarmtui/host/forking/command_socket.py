@@ -103,7 +103,9 @@ class CommandSocket:
             reset_signals()
             set_title(f"{sys.executable} -m {WARM_PROGRAM}")
             os.dup2(parent, 0)
-            close_files(*(kept.fileno() for kept in (self._listener, first_client) if kept is not None))
+            close_files(
+                *(open_socket.fileno() for open_socket in (self._listener, first_client) if open_socket is not None)
+            )
             if installed_code_hash() == self._imported:  # otherwise the package was replaced on disk
                 warm = importlib.import_module(WARM_PROGRAM)
                 warm.preload_for_forks(self._directory)

@@ -71,16 +71,16 @@ def start_fork_server(prepared: Prepared) -> socket.socket | None:
 
     Call this before creating anything that nodes must not inherit: threads, connections or signal handlers.
     """
-    ours, theirs = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
-    with theirs:
+    host_end, server_end = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
+    with server_end:
         try:
             pid = os.fork()
         except OSError:  # the nodes will start as fresh interpreters instead
-            ours.close()
+            host_end.close()
             return None
         if pid == 0:
-            _become_fork_server(theirs, prepared)
-    return ours
+            _become_fork_server(server_end, prepared)
+    return host_end
 
 
 def _become_fork_server(control: socket.socket, prepared: Prepared) -> NoReturn:
@@ -123,16 +123,16 @@ class _ForkServer:
         remove_abandoned()
 
     def _run_once(self) -> bool:
-        commands, is_large = self._commands, len(self._nodes) > 1
+        commands, has_several_nodes = self._commands, len(self._nodes) > 1
         unserved_listeners = commands.unserved_listeners if commands is not None else []
-        timeout_ms = QUIET_MS if unserved_listeners and is_large else POLL_INTERVAL_MS
+        timeout_ms = QUIET_MS if unserved_listeners and has_several_nodes else POLL_INTERVAL_MS
         ready = _wait_readable([self._control.fileno(), self._signals, *unserved_listeners], timeout_ms)
         if self._signals in ready:
             os.read(self._signals, 4096)
         if commands is not None:
             if ready.intersection(unserved_listeners):
-                commands.accept(persistent=is_large)
-            elif not ready and is_large:
+                commands.accept(persistent=has_several_nodes)
+            elif not ready and has_several_nodes:
                 commands.start(persistent=True)
             commands.reap_and_restore_socket()
         return self._control.fileno() not in ready or self._handle_request()
@@ -178,8 +178,8 @@ class _ForkServer:
 
     def _reap_children(self) -> None:
         for pid in tuple(self._seen):
-            ended, status = os.waitpid(pid, os.WNOHANG)
-            if ended:
+            ended_pid, status = os.waitpid(pid, os.WNOHANG)
+            if ended_pid:
                 self._seen.discard(pid)
                 self._send({"ended": pid, "status": os.waitstatus_to_exitcode(status)})
 
@@ -213,7 +213,7 @@ class _ForkServer:
 
 
 def _wait_readable(descriptors: list[int], limit_ms: int) -> set[int]:
-    waiting = select.poll()  # select(2) cannot handle descriptors above 1,023, which we may have
+    poller = select.poll()  # select(2) cannot handle descriptors above 1,023, which we may have
     for descriptor in descriptors:
-        waiting.register(descriptor, select.POLLIN)
-    return {descriptor for descriptor, _ in waiting.poll(limit_ms)}
+        poller.register(descriptor, select.POLLIN)
+    return {descriptor for descriptor, _ in poller.poll(limit_ms)}

@@ -33,11 +33,11 @@ def reset_signals() -> None:
         signal.signal(number, signal.SIG_DFL)
 
 
-def close_files(*kept: int) -> None:
+def close_files(*kept_descriptors: int) -> None:
     """Close all descriptors except `kept` and the standard streams."""
     # Looping up to the descriptor limit would be too slow, because it may be a billion.
     for descriptor in map(int, os.listdir("/proc/self/fd")):
-        if descriptor > 2 and descriptor not in kept:
+        if descriptor > 2 and descriptor not in kept_descriptors:
             with contextlib.suppress(OSError):  # the descriptor that listdir used is already closed
                 os.close(descriptor)
 

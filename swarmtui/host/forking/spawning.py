@@ -103,8 +103,8 @@ def interpreter_spawner(command: Callable[[Path], Sequence[str]], early_nodes: E
     """Return a Spawn that runs each node with the command line that `command` builds, unless it was started early."""
 
     async def spawn(directory: Path, log: int) -> NodeProcess:
-        started = early_nodes.take(directory, log) or start_interpreter(command(directory), log)
-        return FreshProcess(started.process, trio.lowlevel.FdStream(started.pipe))
+        interpreter = early_nodes.take(directory, log) or start_interpreter(command(directory), log)
+        return FreshProcess(interpreter.process, trio.lowlevel.FdStream(interpreter.pipe))
 
     return spawn
 
@@ -210,8 +210,8 @@ class ForkServer:
     async def _send(self, message: dict[str, Any], descriptors: Sequence[int] = ()) -> None:
         if self._gone:
             raise ForkServerGone("the fork server has exited")
-        passed = [(socket.SOL_SOCKET, socket.SCM_RIGHTS, array.array("i", descriptors))] if descriptors else []
-        await self._control.sendmsg([json.dumps(message).encode()], passed)
+        ancillary_data = [(socket.SOL_SOCKET, socket.SCM_RIGHTS, array.array("i", descriptors))] if descriptors else []
+        await self._control.sendmsg([json.dumps(message).encode()], ancillary_data)
 
     def _receive(self, message: dict[str, int]) -> None:
         if "number" in message:

@@ -47,27 +47,29 @@ class SocketScan(Struct, frozen=True):
 
 def scan_task_sockets(index: TaskIndex, containers: Sequence[Container], *, with_outside: bool) -> SocketScan:
     """Scan the sockets of every task's processes, and of other programs if asked. Blocks, and may raise OSError."""
-    found = {pid: index.find_task(pid) for pid in pids()}
-    tasks = {pid: task for pid, task in found.items() if isinstance(task, Task)}
+    tasks_by_pid = {pid: index.find_task(pid) for pid in pids()}
+    tasks = {pid: task for pid, task in tasks_by_pid.items() if isinstance(task, Task)}
     sockets = sockets_by_process(tasks)
-    owners = {ends: tasks[pid] for pid, own in sockets.items() for ends in own or ()}
-    outsiders = [pid for pid, task in found.items() if with_outside and task is NoTask.OUTSIDER]
+    owners = {ends: tasks[pid] for pid, process_sockets in sockets.items() for ends in process_sockets or ()}
+    outsiders = [pid for pid, task in tasks_by_pid.items() if with_outside and task is NoTask.OUTSIDER]
     outside = sockets_by_process(pid for pid in outsiders if not _forwards_or_checks(pid, index)) if outsiders else {}
-    everyone = {ends: _OUTSIDER for own in outside.values() for ends in own or ()} | owners
+    all_owners = {ends: _OUTSIDER for own in outside.values() for ends in own or ()} | owners
     places = {**index.places, OUTSIDE: OUTSIDE_PLACE}
     direct, from_outside = set(), {}
-    for ends, caller, target, port in _direct_connections(everyone, containers):
+    for ends, caller, target, port in _direct_connections(all_owners, containers):
         if target is not _OUTSIDER:
             source, place = places[caller.id], places[target.id]
-            one = DirectConnection(source, place, Bypass(str(source), str(place), port, _published_port(target, port)))
+            connection = DirectConnection(
+                source, place, Bypass(str(source), str(place), port, _published_port(target, port))
+            )
             if caller is _OUTSIDER:
-                from_outside[ends] = one
+                from_outside[ends] = connection
             else:
-                direct.add(one)
+                direct.add(connection)
     return SocketScan(
-        tuple(sorted(direct, key=lambda one: attrs.astuple(one.bypass))),
+        tuple(sorted(direct, key=lambda connection: attrs.astuple(connection.bypass))),
         frozenset(index.places[task.id] for ends, task in owners.items() if ends.remote is None),
-        frozenset(index.places[tasks[pid].id] for pid, own in sockets.items() if own is None),
+        frozenset(index.places[tasks[pid].id] for pid, process_sockets in sockets.items() if process_sockets is None),
         from_outside,
     )
 
@@ -87,12 +89,17 @@ def _direct_connections(
     for ends, task in owners.items():
         if ends.remote is None:
             listening[task.id].add(ends.local[1])
-    by_address = {address: one.task for one in containers if one.task for address in one.addresses.values()}
+    by_address = {
+        address: container.task
+        for container in containers
+        if container.task
+        for address in container.addresses.values()
+    }
     by_engine_port = {
-        port.published_port: (one.task, port.target_port)
-        for one in containers
-        if one.task
-        for port in (*one.task.status.ports, *filter(is_bound_directly, one.task.ports))
+        port.published_port: (container.task, port.target_port)
+        for container in containers
+        if container.task
+        for port in (*container.task.status.ports, *filter(is_bound_directly, container.task.ports))
     }
     for ends, task in owners.items():
         local, remote = ends
@@ -108,7 +115,7 @@ def _direct_connections(
 
 
 def _published_port(target: Task, port: int) -> int:
-    leading_there = (
-        one for one in target.ports if is_forwarded(one) and (one.target_port or target.status.port) == port
+    configs = (
+        config for config in target.ports if is_forwarded(config) and (config.target_port or target.status.port) == port
     )
-    return next((one.published_port for one in leading_there), 0)
+    return next((config.published_port for config in configs), 0)

@@ -75,7 +75,11 @@ class Callers:
             containers = await self._containers(index)
         except ContainersUnknown:
             return dict.fromkeys(streams)
-        tasks = {address: one.task or NoTask.UNKNOWN for one in containers for address in one.addresses.values()}
+        tasks = {
+            address: container.task or NoTask.UNKNOWN
+            for container in containers
+            for address in container.addresses.values()
+        }
         return {
             stream: _to_caller(tasks.get(ends.local[0], NoTask.OUTSIDER), index) for ends, stream in sockets.items()
         }
@@ -89,10 +93,10 @@ def _to_caller(owner: Task | NoTask, index: TaskIndex) -> Caller:
 
 def _streams_by_caller_address(streams: Collection[trio.SocketStream]) -> dict[Ends, trio.SocketStream]:
     """Return the streams, keyed by the local and remote address of the caller's socket."""
-    found = {}
+    streams_by_address = {}
     for stream in streams:
         try:
-            found[Ends(stream.socket.getpeername()[:2], stream.socket.getsockname()[:2])] = stream
+            streams_by_address[Ends(stream.socket.getpeername()[:2], stream.socket.getsockname()[:2])] = stream
         except OSError:  # the connection was reset or closed
             continue
-    return found
+    return streams_by_address

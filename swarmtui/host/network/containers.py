@@ -55,7 +55,7 @@ async def running_containers(
     `with_others` adds the containers of `swarmtui run` and those that do not belong to the cluster.
     """
     labels = {} if with_others else {CLUSTER: cluster_id}
-    found: list[Container] = []
+    containers: list[Container] = []
     for address in node_engines(directory):
         try:
             with trio.fail_after(LIST_TIMEOUT_S):
@@ -63,30 +63,36 @@ async def running_containers(
                     listed = await engine.list_containers(labels, status=["running", "paused"])
         except (EngineAway, EngineRefused, trio.TooSlowError) as error:
             raise ContainersUnknown(f"cannot list the containers at {address}: {str(error) or 'timed out'}") from None
-        for one in listed:
-            own = one.get("Labels") or {}
-            if own.get(NODE) and own.get(CLUSTER) == cluster_id:
-                found.append(_parse_container(one, address, _find_task(one, tasks)))
+        for entry in listed:
+            entry_labels = entry.get("Labels") or {}
+            if entry_labels.get(NODE) and entry_labels.get(CLUSTER) == cluster_id:
+                containers.append(_parse_container(entry, address, _find_task(entry, tasks)))
             elif with_others:
-                found.append(_parse_container(one, address, None))
-    return found
+                containers.append(_parse_container(entry, address, None))
+    return containers
 
 
 def _find_task(container: Mapping[str, Any], tasks: Collection[Task]) -> Task | None:
     """Find a container's task by label, or else by slot: a reused container still has its first task's label."""
     labels = container["Labels"]
-    own = [task for task in tasks if container["Id"] == task.status.container_id or labels.get(TASK) == task.id]
+    matching_tasks = [
+        task for task in tasks if container["Id"] == task.status.container_id or labels.get(TASK) == task.id
+    ]
     in_slot = (task for task in tasks if labels.get(SLOT) == slot_key(task))
-    return min(own or in_slot, key=lambda task: task.desired_state, default=None)
+    return min(matching_tasks or in_slot, key=lambda task: task.desired_state, default=None)
 
 
 def _parse_container(listed: Mapping[str, Any], engine: str, task: Task | None) -> Container:
     by_name = (listed.get("NetworkSettings") or {}).get("Networks") or {}
-    endpoints = {one.get("NetworkID") or name: one for name, one in by_name.items()}
-    ipv4 = {network: one["IPAddress"] for network, one in endpoints.items() if one.get("IPAddress")}
-    ipv6 = {network: one["GlobalIPv6Address"] for network, one in endpoints.items() if one.get("GlobalIPv6Address")}
+    endpoints = {endpoint.get("NetworkID") or name: endpoint for name, endpoint in by_name.items()}
+    ipv4 = {network: endpoint["IPAddress"] for network, endpoint in endpoints.items() if endpoint.get("IPAddress")}
+    ipv6 = {
+        network: endpoint["GlobalIPv6Address"]
+        for network, endpoint in endpoints.items()
+        if endpoint.get("GlobalIPv6Address")
+    }
     addresses = tuple(Address(network, ip) for network, ip in (*ipv4.items(), *ipv6.items()))
     # Podman has no endpoint IDs, but a new MAC address at each start.
-    interfaces = sorted(f"{one.get('EndpointID')}/{one.get('MacAddress')}" for one in endpoints.values())
+    interfaces = sorted(f"{endpoint.get('EndpointID')}/{endpoint.get('MacAddress')}" for endpoint in endpoints.values())
     run = " ".join((listed["Id"], *interfaces))
     return Container(listed["Id"], engine, task, ipv4, addresses, run, is_paused=listed.get("State") == "paused")

@@ -45,15 +45,15 @@ class Coverage(Struct, frozen=True):
         pairs = self._separated_service_pairs(rule, places)
         if not pairs:
             return f"every task is on one side; list only the services of one side, or {_outside_remedy(rule)}"
-        if not_applied := _container_link_warning(rule, pairs):
-            return not_applied
+        if warning := _container_link_warning(rule, pairs):
+            return warning
         if self.affects_containers(rule) or any(self._goes_through_proxy(caller, target) for caller, target in pairs):
             return ""
         if missed := next(self._shared_network_warnings(rule, places), "") or self._unbridged_warning(pairs):
             return missed
-        if called := [target for caller, target in pairs if caller is _OUTSIDE_SERVICE]:
-            problem = f"swarmtui forwards no port of {_join_names(one.name for one in called)}"
-            return f"{problem}, so this fault would have no effect; {_forwarding_advice(called[0])}"
+        if targets := [target for caller, target in pairs if caller is _OUTSIDE_SERVICE]:
+            problem = f"swarmtui forwards no port of {_join_names(service.name for service in targets)}"
+            return f"{problem}, so this fault would have no effect; {_forwarding_advice(targets[0])}"
         names = _join_names(service.name for pair in pairs for service in pair)
         if all(_is_container(service) for service, _ in pairs):
             return f"{names} share no network across this fault, so it would have no effect"
@@ -63,7 +63,7 @@ class Coverage(Struct, frozen=True):
     def affects_containers(self, rule: TrafficRule, places: Iterable[TaskPlace] | None = None) -> bool:
         """Whether the rule cuts or delays containers that share a network, among the tasks in `places` if given."""
         pairs = self._separated_service_pairs(rule, self._possible_task_places(rule) if places is None else places)
-        share_network = any(_service_networks(one) & _service_networks(other) for one, other in pairs)
+        share_network = any(_service_networks(caller) & _service_networks(target) for caller, target in pairs)
         return share_network and (rule.is_cut or rule.has_delay)
 
     def gap_warnings(
@@ -125,7 +125,9 @@ class Coverage(Struct, frozen=True):
             return {rule.side_index(place) for place in places if place.service == name}
 
         pairs = self._separated_service_pairs(rule, places)
-        for name in sorted({one.name for one, other in pairs if _is_container(one) and _is_container(other)}):
+        for name in sorted(
+            {caller.name for caller, target in pairs if _is_container(caller) and _is_container(target)}
+        ):
             spec = self.services[name].spec.task_template.container_spec
             missed = "so this fault misses its traffic with other containers"
             if owner := network_owner(spec.network_mode):
@@ -151,7 +153,7 @@ def _outside_remedy(rule: TrafficRule) -> str:
 
 
 def _container_link_warning(rule: TrafficRule, pairs: Iterable[tuple[Service, Service]]) -> str:
-    names = _join_names(one.name for one, other in pairs if _is_container(one) and _is_container(other))
+    names = _join_names(caller.name for caller, target in pairs if _is_container(caller) and _is_container(target))
     if not (names and (rule.resets or rule.refuses)):
         return ""
     effect = "refused" if rule.refuses else "reset"
@@ -166,7 +168,10 @@ def _service_networks(service: Service) -> set[str]:
     if spec.network_mode:
         is_network = spec.network_mode not in ("host", "none") and ":" not in spec.network_mode
         return {spec.network_mode} if is_network else set()
-    return {one.network.name or f"{stack_of(spec.labels)}/{one.network.key}" for one in spec.attachments}
+    return {
+        attachment.network.name or f"{stack_of(spec.labels)}/{attachment.network.key}"
+        for attachment in spec.attachments
+    }
 
 
 def _is_container(service: Service) -> bool:

@@ -140,10 +140,10 @@ class PortGuard:
         if pid is None or pid == HIDDEN:
             return Unseen.GONE if pid is None else Unseen.HIDDEN
         self._recent = list(dict.fromkeys([pid, *self._recent]))[:RECENT_MAX]
-        line = _pid_and_ancestors(pid)
-        found = CallerProcess(set(map(read_mark, line)), set(map(read_label, line)), container_of_process(pid))
+        pids = _pid_and_ancestors(pid)
+        caller = CallerProcess(set(map(read_mark, pids)), set(map(read_label, pids)), container_of_process(pid))
         process = read_process(pid)  # after the reads above, which find nothing if the process has exited
-        return Unseen.GONE if process is None or process.zombie else found
+        return Unseen.GONE if process is None or process.zombie else caller
 
     def _report_refusal(self, port: int, cluster: TemporaryCluster) -> None:
         record_use(cluster.directory, port, is_task=True)
@@ -166,20 +166,20 @@ async def _has_ended_without_data(client: trio.SocketStream) -> bool:
 
 
 def _pid_and_ancestors(pid: int) -> list[int]:
-    line = [pid]
-    while len(line) < ANCESTORS_MAX and (process := read_process(line[-1])) is not None and process.parent > 1:
-        line.append(process.parent)
-    return line
+    pids = [pid]
+    while len(pids) < ANCESTORS_MAX and (process := read_process(pids[-1])) is not None and process.parent > 1:
+        pids.append(process.parent)
+    return pids
 
 
 async def _list_containers(cluster: TemporaryCluster) -> list[Json] | None:
     """Return the cluster's running containers, or None if an engine does not list them or the cluster has ended."""
-    found: list[Json] = []
+    containers: list[Json] = []
     with trio.move_on_after(LIST_TIMEOUT_S), suppress(EngineAway, EngineRefused):
         for address in node_engines(cluster.directory):
             async with aclosing(Engine(address)) as engine:
-                found += await _running_containers(engine, cluster.id)
-        return found if running_host(cluster.directory) else None
+                containers += await _running_containers(engine, cluster.id)
+        return containers if running_host(cluster.directory) else None
     return None
 
 
@@ -188,10 +188,10 @@ async def _running_containers(engine: Engine, cluster_id: str) -> list[Json]:
 
     A container can connect before the engine lists it as running. Inspecting it waits until its start is complete.
     """
-    found = []
+    containers = []
     for listed in await engine.list_containers({CLUSTER: cluster_id}):
         if listed["State"] in ("running", "paused"):
-            found.append(listed)
+            containers.append(listed)
             continue
         try:
             inspected = await engine.inspect(listed["Id"])
@@ -199,5 +199,5 @@ async def _running_containers(engine: Engine, cluster_id: str) -> list[Json]:
             if error.status != HTTPStatus.NOT_FOUND:
                 raise
         else:
-            found += [inspected] if inspected["State"]["Running"] else []
-    return found
+            containers += [inspected] if inspected["State"]["Running"] else []
+    return containers

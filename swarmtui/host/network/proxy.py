@@ -77,15 +77,19 @@ class FaultProxy:
 
     async def identify_open_connections(self) -> None:
         """Look up the unknown callers of all connections whose target is affected by a fault."""
-        unknown = [one for one in self._connections if one.caller is None and self._is_affected(one)]
+        unknown = [
+            connection
+            for connection in self._connections
+            if connection.caller is None and self._is_affected(connection)
+        ]
         if unknown:
             await self._identify_callers(unknown)
             self.wake()
 
     def count_blocked_connections(self, rule: TrafficRule) -> int:
         """Return the number of connections that this rule's cut is blocking."""
-        held = (one for one in self._connections if one.relay.is_cut and rule.is_cut)
-        return sum(_may_be_across(one, rule, self._get_place(one.targets[0])) for one in held)
+        held = (connection for connection in self._connections if connection.relay.is_cut and rule.is_cut)
+        return sum(_may_be_across(connection, rule, self._get_place(connection.targets[0])) for connection in held)
 
     def count_effects(self, fault_id: int) -> Counter[FaultEffect]:
         """Return the number of connections on which an active fault has had each effect so far."""
@@ -193,17 +197,21 @@ class FaultProxy:
             if self._unidentified.isdisjoint(connections):
                 return
             batch = list(self._unidentified)
-            found: dict[trio.SocketStream, Caller] = {}
-            if streams := [one.relay.client for one in batch if not one.is_from_container]:
-                found |= await self._callers.identify_processes(streams)
-            if streams := [one.relay.client for one in batch if one.is_from_container]:
-                found |= await self._callers.identify_containers(streams)
-            ways = {one.is_from_container for one in batch if not (one.caller or found.get(one.relay.client))}
+            callers: dict[trio.SocketStream, Caller] = {}
+            if streams := [connection.relay.client for connection in batch if not connection.is_from_container]:
+                callers |= await self._callers.identify_processes(streams)
+            if streams := [connection.relay.client for connection in batch if connection.is_from_container]:
+                callers |= await self._callers.identify_containers(streams)
+            ways = {
+                connection.is_from_container
+                for connection in batch
+                if not (connection.caller or callers.get(connection.relay.client))
+            }
             candidates = {way: self._callers.find_candidates(is_from_container=way) for way in ways}
             for connection in batch:
                 connection.candidates = candidates.get(connection.is_from_container, connection.candidates)
-                connection.is_looked_up, connection.was_closed = True, connection.relay.client not in found
-                connection.caller = found.get(connection.relay.client) or connection.caller
+                connection.is_looked_up, connection.was_closed = True, connection.relay.client not in callers
+                connection.caller = callers.get(connection.relay.client) or connection.caller
                 self._apply_rules(connection)
             self._unidentified.difference_update(batch)
 
@@ -211,9 +219,9 @@ class FaultProxy:
 
     def _apply_rules(self, connection: ProxiedConnection) -> None:
         self._count_held_data(connection)  # before the cut may end
-        each = (self._conditions(connection, task) for task in connection.targets)
+        conditions = (self._conditions(connection, task) for task in connection.targets)
         was_held = connection.relay.is_cut and not connection.relay.has_backend
-        connection.relay.set_conditions(min(each, key=_obstacles, default=UNAFFECTED))
+        connection.relay.set_conditions(min(conditions, key=_obstacles, default=UNAFFECTED))
         if was_held and not connection.relay.is_cut:
             self.arrivals.mark_unrouted(connection.relay.client)
         for target in map(self._get_place, connection.targets):
@@ -236,11 +244,11 @@ class FaultProxy:
     def _conditions(self, connection: ProxiedConnection, task: Task) -> Conditions:
         target = self._get_place(task)
         rules = self._rules_across(connection, target).values()
-        found = conditions_between(rules, connection.caller, target)
+        conditions = conditions_between(rules, connection.caller, target)
         refusals = [rule for rule in rules if rule.refuses_calls_to(target)]
         if refusals and not connection.relay.has_backend and not _is_certainly_across(connection, refusals, target):
-            return replace(found, is_cut=True)
-        return found
+            return replace(conditions, is_cut=True)
+        return conditions
 
     # ------------------------------------------------------------------------------------------------------ counting
 
@@ -278,7 +286,7 @@ def _may_be_across(connection: ProxiedConnection, rule: TrafficRule, target: Tas
 def _is_certainly_across(connection: ProxiedConnection, rules: Collection[TrafficRule], target: TaskPlace) -> bool:
     """Whether one of the rules lies between the target and each possible caller other than the target itself."""
     callers = [connection.caller] if connection.caller else connection.candidates.running
-    return all(one == target or any(rule.separates(one, target) for rule in rules) for one in callers)
+    return all(caller == target or any(rule.separates(caller, target) for rule in rules) for caller in callers)
 
 
 def _obstacles(conditions: Conditions) -> tuple[bool, bool]:

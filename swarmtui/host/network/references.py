@@ -10,7 +10,7 @@ from swarmtui.objects.stacks import prefix_of, stack_of
 
 def refers_to(caller: Service, target: Service) -> bool:
     """Whether the caller depends on the target, or has its name or a port of it in its command or variables."""
-    if any(one.service == target.name for one in caller.spec.depends_on):
+    if any(dependency.service == target.name for dependency in caller.spec.depends_on):
         return True
     spec = caller.spec.task_template.container_spec
     name = target.name.removeprefix(prefix_of(stack_of(target.spec.task_template.container_spec.labels)))

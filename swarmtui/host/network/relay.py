@@ -92,15 +92,15 @@ class ByteRelay:
         """Whether a cut holds back data, or the opening of the connection."""
         if not (self.is_cut and self.has_backend):
             return self.is_cut
-        is_queued = any(chunk.data for one in self._directions for chunk in one.queue)
-        return is_queued or any(may_have_ignored_data(one.source.socket) for one in self._directions)
+        is_queued = any(chunk.data for direction in self._directions for chunk in direction.queue)
+        return is_queued or any(may_have_ignored_data(direction.source.socket) for direction in self._directions)
 
     def holds_anything(self) -> bool:
         """Like `holds_data`, but an end-of-file or a reset counts too."""
         if not (self.is_cut and self.has_backend):
             return self.is_cut
         return self._is_waiting or any(
-            may_have_ignored_data(one.source.socket, or_eof=True) for one in self._directions
+            may_have_ignored_data(direction.source.socket, or_eof=True) for direction in self._directions
         )
 
     def reset_on_close(self) -> None:

@@ -53,12 +53,12 @@ class TaskIndex:
         for generation in range(ANCESTORS_MAX):
             if pid in self.node_pids:  # a node's child is the launcher, whose descendants are tasks
                 return NoTask.UNKNOWN if generation > 1 else NoTask.OUTSIDER
-            found = self._task_of_process(pid)
+            task = self._task_of_process(pid)
             process = read_process(pid)  # after the lookup above, which is unreliable if the process has exited
             if process is not None and process.session in self._by_session:
                 return self._by_session[process.session]
-            if found is not None:
-                return found
+            if task is not None:
+                return task
             if process is None or process.zombie:
                 return NoTask.OUTSIDER if generation else NoTask.UNKNOWN
             if (pid := process.parent) <= 1:

@@ -56,7 +56,7 @@ class _Applied:
 
     @property
     def warnings(self) -> list[str]:
-        return [*(one.bypass.text for one in self.direct), *self.gaps, *filter(None, [self.doubt])]
+        return [*(connection.bypass.text for connection in self.direct), *self.gaps, *filter(None, [self.doubt])]
 
 
 class TaskNetwork:
@@ -145,7 +145,7 @@ class TaskNetwork:
         fault = self._faults.get(report.id)
         if fault is None:
             return report
-        bypasses = tuple(dict.fromkeys(one.bypass for one in fault.direct))
+        bypasses = tuple(dict.fromkeys(connection.bypass for connection in fault.direct))
         missed = self._containers.gaps(fault.rule) if fault.affects_containers else []
         count, effects = self._count_affected(report.id), self.proxy.count_effects(report.id)
         return attrs.evolve(
@@ -204,16 +204,20 @@ class TaskNetwork:
             id for id, fault in self._faults.items() if len(set(map(fault.rule.side_index, places)) - {None}) > 1
         }
         with_outside = any(fault.rule.names_outside for fault in self._faults.values())
-        found = await self._scan_sockets(index, with_outside) if separating or with_outside else SocketScan()
-        seen = (*found.direct, *self._lasting(found.from_outside))
-        coverage, listening = self._build_coverage(index), {place.service for place in found.listening}
+        scan = await self._scan_sockets(index, with_outside) if separating or with_outside else SocketScan()
+        scanned = (*scan.direct, *self._lasting(scan.from_outside))
+        coverage, listening = self._build_coverage(index), {place.service for place in scan.listening}
         for id, fault in self._faults.items():
             rule = fault.rule
-            direct = [one for one in (*fault.direct, *seen) if rule.separates(one.caller, one.target)]
+            direct = [
+                connection
+                for connection in (*fault.direct, *scanned)
+                if rule.separates(connection.caller, connection.target)
+            ]
             gaps = list(coverage.gap_warnings(rule, [*places, OUTSIDE_PLACE], listening))
             gaps += [LOSS_NOT_APPLIED] if fault.has_loss and id in separating else []
             problem = "has a process that this user cannot inspect, so this fault may miss its connections"
-            gaps += sorted(f"{place} {problem}" for place in found.hidden if rule.side_index(place) is not None)
+            gaps += sorted(f"{place} {problem}" for place in scan.hidden if rule.side_index(place) is not None)
             self._faults[id] = attrs.evolve(
                 fault,
                 direct=tuple(dict.fromkeys(direct))[:BYPASSES_MAX],

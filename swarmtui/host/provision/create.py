@@ -95,8 +95,8 @@ def create_cluster(
     base = base.resolve()
     try:
         with _lock_directory(base):
-            layout, old = Layout(base / DIRECTORY_NAME), base / OLD_DIRECTORY_NAME
-            _recover_interrupted_replace(old, layout.directory)
+            layout, old_directory = Layout(base / DIRECTORY_NAME), base / OLD_DIRECTORY_NAME
+            _recover_interrupted_replace(old_directory, layout.directory)
             with suppress(OSError):
                 layout.directory.rmdir()  # an empty directory holds no cluster
             if layout.directory.exists() and not (is_remainder(layout.directory) or may_replace(layout.directory)):
@@ -104,28 +104,28 @@ def create_cluster(
             manifest = _build_manifest(cluster_file, layout, [os.path.relpath(file, base) for file in files])
             if former is not None:
                 manifest = former.continued_by(manifest)
-            new = Layout(base / NEW_DIRECTORY_NAME)
-            if new.directory.exists():
-                shutil.rmtree(new.directory)
+            new_layout = Layout(base / NEW_DIRECTORY_NAME)
+            if new_layout.directory.exists():
+                shutil.rmtree(new_layout.directory)
             try:
-                _write_and_sync(new, manifest, plant, former, step)
-                _refuse_without_permissions(new.directory)
+                _write_and_sync(new_layout, manifest, plant, former, step)
+                _refuse_without_permissions(new_layout.directory)
             except (OSError, DiskFailure, CreationFailed, KeyboardInterrupt):
-                shutil.rmtree(new.directory, ignore_errors=True)  # frees the space if the disk is full
+                shutil.rmtree(new_layout.directory, ignore_errors=True)  # frees the space if the disk is full
                 raise
             if layout.directory.exists():
                 step("put the old one away")
-                layout.directory.rename(old)
+                layout.directory.rename(old_directory)
             step("rename")
-            new.directory.rename(layout.directory)
+            new_layout.directory.rename(layout.directory)
             step("sync the name")
             REAL.sync_directory(base)
-            _delete_replaced(old, layout.directory)
+            _delete_replaced(old_directory, layout.directory)
             return manifest
     except PermissionError as error:
-        where = error.filename or base
-        where = base if Path(where).name == NEW_DIRECTORY_NAME else where
-        raise CreationFailed(f"{where} is not writable; choose another directory") from None
+        path = error.filename or base
+        path = base if Path(path).name == NEW_DIRECTORY_NAME else path
+        raise CreationFailed(f"{path} is not writable; choose another directory") from None
     except DiskFailure as error:
         raise CreationFailed(f"cannot create the cluster in {base}: {os.strerror(error.errno or 0)}") from None
     except OSError as error:
@@ -142,21 +142,21 @@ def _refuse_without_permissions(directory: Path) -> None:
         )
 
 
-def _recover_interrupted_replace(old: Path, directory: Path) -> None:
+def _recover_interrupted_replace(old_directory: Path, directory: Path) -> None:
     """Recover from a crash during a replacement: restore the old cluster if the new one is missing, else delete it."""
-    if old.is_dir() and not directory.exists():
-        old.rename(directory)
-    _delete_replaced(old, directory)
+    if old_directory.is_dir() and not directory.exists():
+        old_directory.rename(directory)
+    _delete_replaced(old_directory, directory)
 
 
-def _delete_replaced(old: Path, directory: Path) -> None:
+def _delete_replaced(old_directory: Path, directory: Path) -> None:
     """Move a replaced cluster's volumes, which are the user's data, into the new cluster and delete the rest."""
-    for key in kept_volumes(old):
-        record_volume_name(directory, key, recorded_volume_name(old, key))
-    if os.path.lexists(old / VOLUMES_DIRECTORY):
-        (old / VOLUMES_DIRECTORY).rename(directory / VOLUMES_DIRECTORY)
+    for key in kept_volumes(old_directory):
+        record_volume_name(directory, key, recorded_volume_name(old_directory, key))
+    if os.path.lexists(old_directory / VOLUMES_DIRECTORY):
+        (old_directory / VOLUMES_DIRECTORY).rename(directory / VOLUMES_DIRECTORY)
         REAL.sync_directory(directory)
-    shutil.rmtree(old, ignore_errors=True)
+    shutil.rmtree(old_directory, ignore_errors=True)
 
 
 def _write_and_sync(
@@ -223,25 +223,25 @@ def initial_raft_configuration(manifest: Manifest) -> Configuration:
 
 def repair_node(layout: Layout, node: NodeEntry, manifest: Manifest) -> ErrorWithAdvice | None:
     """Check a node's directory, recreating a worker's if it is missing. Return why the node cannot start, if so."""
-    own = layout.node(node.name)
-    if why := _wrong_node_error(own, node, manifest):
-        return why
-    if own.node_json.exists() and (node.role is NodeRole.WORKER or own.raft_path(node).is_dir()):
+    node_layout = layout.node(node.name)
+    if error := _wrong_node_error(node_layout, node, manifest):
+        return error
+    if node_layout.node_json.exists() and (node.role is NodeRole.WORKER or node_layout.raft_path(node).is_dir()):
         return None
     if node.role is NodeRole.MANAGER:
-        lost = "log" if own.node_json.exists() else "node.json"
-        what = f"has lost its {lost}" if own.directory.exists() else "is gone"
+        lost = "log" if node_layout.node_json.exists() else "node.json"
+        what = f"has lost its {lost}" if node_layout.directory.exists() else "is gone"
         rule = "a manager's directory is never recreated, because a lost vote could elect two leaders"
         advice = f"{rule}; replace the node: {commands_to_replace_manager(node)}"
-        return ErrorWithAdvice(f"its directory {own.directory} {what}", advice=advice)
-    new = NodeLayout(own.directory.with_name(f".{node.name}.new"))
-    if new.directory.exists():
-        shutil.rmtree(new.directory)
-    write_node(new, node, manifest, read_authority(layout))
-    sync_directories(new.directory)
-    if own.directory.exists():
-        shutil.rmtree(own.directory)
-    new.directory.rename(own.directory)
+        return ErrorWithAdvice(f"its directory {node_layout.directory} {what}", advice=advice)
+    new_layout = NodeLayout(node_layout.directory.with_name(f".{node.name}.new"))
+    if new_layout.directory.exists():
+        shutil.rmtree(new_layout.directory)
+    write_node(new_layout, node, manifest, read_authority(layout))
+    sync_directories(new_layout.directory)
+    if node_layout.directory.exists():
+        shutil.rmtree(node_layout.directory)
+    new_layout.directory.rename(node_layout.directory)
     REAL.sync_directory(layout.nodes)
     return None
 
@@ -257,17 +257,17 @@ def _wrong_node_error(node_layout: NodeLayout, node: NodeEntry, manifest: Manife
         return None
     if (birth.manifest.id, birth.node_id) == (manifest.id, node.id):
         return None
-    found = birth.manifest.node(birth.node_id)
-    whose = found.name if found is not None else birth.node_id
+    owner_entry = birth.manifest.node(birth.node_id)
+    owner = owner_entry.name if owner_entry is not None else birth.node_id
     if birth.manifest.id != manifest.id:
-        whose += f" of another cluster, {birth.manifest.name}"
-    elif whose == node.name:
-        whose = f"an earlier {whose}"
-    else_do = f"or run {commands_to_replace_manager(node)}"
+        owner += f" of another cluster, {birth.manifest.name}"
+    elif owner == node.name:
+        owner = f"an earlier {owner}"
+    alternative = f"or run {commands_to_replace_manager(node)}"
     if node.role is NodeRole.WORKER:
-        else_do = "or move this one away and run swarmtui up to create a new one"
+        alternative = "or move this one away and run swarmtui up to create a new one"
     return ErrorWithAdvice(
-        f"its directory {node_layout.directory} belongs to {whose}", advice=f"restore the original, {else_do}"
+        f"its directory {node_layout.directory} belongs to {owner}", advice=f"restore the original, {alternative}"
     )
 
 
@@ -321,18 +321,18 @@ def _build_manifest(definition: ClusterFile, layout: Layout, files: Sequence[str
 
 def _choose_addresses(definition: ClusterFile) -> dict[str, str]:
     """Map each node's name to its address from the cluster file, or else to a free port on loopback."""
-    chosen = {node.name: node.address for node in definition.nodes if node.address is not None}
-    taken = {int(address.rpartition(":")[2]) for address in chosen.values()}
-    if len(set(chosen.values())) != len(chosen):
+    addresses = {node.name: node.address for node in definition.nodes if node.address is not None}
+    taken = {int(address.rpartition(":")[2]) for address in addresses.values()}
+    if len(set(addresses.values())) != len(addresses):
         raise CreationFailed("two nodes have the same address; use different addresses or omit `address`")
     taken |= {port.published_port for service in definition.services.values() for port in service.endpoint_spec.ports}
     first, last = definition.task_ports
     for node in definition.nodes:
-        if node.name not in chosen:
+        if node.name not in addresses:
             port = free_node_port(lambda port: port in taken or first <= port <= last)
             taken.add(port)
-            chosen[node.name] = f"127.0.0.1:{port}"
-    return chosen
+            addresses[node.name] = f"127.0.0.1:{port}"
+    return addresses
 
 
 def free_node_port(excluded: Callable[[int], bool]) -> int:

@@ -61,32 +61,32 @@ def make_node(layout: Layout, manifest: Manifest, entry: NodeEntry) -> tuple[Man
     if manifest.node(entry.name) is not None or manifest.node(entry.id) is not None:
         raise NodeChangeRefused(f"node {entry.name} already exists; choose another name")
     entry = attrs.evolve(entry, address=_choose_address(manifest, entry.address))
-    wanted = manifest.with_node(entry)
-    own = layout.node(entry.name)
-    new = NodeLayout(own.directory.with_name(f".{entry.name}.new"))
+    new_manifest = manifest.with_node(entry)
+    node_layout = layout.node(entry.name)
+    new_layout = NodeLayout(node_layout.directory.with_name(f".{entry.name}.new"))
     with _convert_errors(f"cannot create {entry.name}"):
-        for leftover in (new.directory, own.directory):
+        for leftover in (new_layout.directory, node_layout.directory):
             if leftover.exists():
                 shutil.rmtree(leftover)
-        write_node(new, entry, wanted, read_authority(layout), joins=True)
-        sync_directories(new.directory)
-        new.directory.rename(own.directory)
+        write_node(new_layout, entry, new_manifest, read_authority(layout), joins=True)
+        sync_directories(new_layout.directory)
+        new_layout.directory.rename(node_layout.directory)
         REAL.sync_directory(layout.nodes)
-        write_manifest(layout, wanted)
-    return wanted, entry
+        write_manifest(layout, new_manifest)
+    return new_manifest, entry
 
 
 def forget_node(layout: Layout, manifest: Manifest, entry: NodeEntry) -> Manifest:
     """Delete a stopped node's files, and return the manifest without it. Raises NodeChangeRefused."""
-    wanted = manifest.without_node(entry.id)
+    new_manifest = manifest.without_node(entry.id)
     with _convert_errors(f"cannot remove {entry.name}"):
-        write_manifest(layout, wanted)
+        write_manifest(layout, new_manifest)
     directory = layout.node(entry.name).directory
     shutil.rmtree(directory, ignore_errors=True)
     remove_output(layout.directory, entry.name)
-    for beside in layout.nodes.glob(f".{entry.name}.*"):
-        beside.unlink(missing_ok=True)  # the marker files that storage keeps beside the directory
-    return wanted
+    for marker in layout.nodes.glob(f".{entry.name}.*"):
+        marker.unlink(missing_ok=True)  # the marker files that storage keeps beside the directory
+    return new_manifest
 
 
 def move_node(layout: Layout, manifest: Manifest, entry: NodeEntry, address: str) -> tuple[Manifest, NodeEntry]:
@@ -104,34 +104,39 @@ def change_role(
 
     `version` is the version of the node record that set the role.
     """
-    changed = attrs.evolve(entry, role=role, promotions=promotions, role_version=version)
-    own = layout.node(entry.name)
+    new_entry = attrs.evolve(entry, role=role, promotions=promotions, role_version=version)
+    node_layout = layout.node(entry.name)
     with _convert_errors(f"{entry.name} cannot become a {role}"):
         if (entry.role, entry.promotions) != (role, promotions):
-            if role is NodeRole.MANAGER and not _has_role_on_disk(own, changed):
-                _make_empty_log(own, changed)
-            if own.directory.is_dir():  # a lost directory is recreated or refused when the node starts
+            if role is NodeRole.MANAGER and not _has_role_on_disk(node_layout, new_entry):
+                _make_empty_log(node_layout, new_entry)
+            if node_layout.directory.is_dir():  # a lost directory is recreated or refused when the node starts
                 replace_file(
-                    own.certificate, read_authority(layout).issue(certificate_role(changed), entry.id, entry.name).pem
+                    node_layout.certificate,
+                    read_authority(layout).issue(certificate_role(new_entry), entry.id, entry.name).pem,
                 )
-            share_key(layout, manifest.with_node(changed))
+            share_key(layout, manifest.with_node(new_entry))
             if role is NodeRole.WORKER:
-                (own.directory / KEY_FILE).unlink(missing_ok=True)
-        return _save_entry(layout, manifest, changed)
+                (node_layout.directory / KEY_FILE).unlink(missing_ok=True)
+        return _save_entry(layout, manifest, new_entry)
 
 
 def reconcile_manifest(layout: Layout, manifest: Manifest) -> Manifest:
     """Update the manifest from the nodes' own files and the directory's current path, and save it. Raises OSError."""
     make_private(layout.directory)
-    adopted = manifest.with_home(str(layout.directory))
+    new_manifest = manifest.with_home(str(layout.directory))
     for entry in manifest.nodes:
-        own = read_node_entry(layout.node(entry.name))
-        if own is not None and own != entry and (own.id, own.name) == (entry.id, entry.name):
-            adopted = adopted.with_node(own)
-    if not layout.manifest.exists() or layout.manifest.read_bytes() != encode_manifest(adopted):
-        write_manifest(layout, adopted)
+        stored_entry = read_node_entry(layout.node(entry.name))
+        if (
+            stored_entry is not None
+            and stored_entry != entry
+            and (stored_entry.id, stored_entry.name) == (entry.id, entry.name)
+        ):
+            new_manifest = new_manifest.with_node(stored_entry)
+    if not layout.manifest.exists() or layout.manifest.read_bytes() != encode_manifest(new_manifest):
+        write_manifest(layout, new_manifest)
     record_home(layout.directory, manifest.id)
-    return adopted
+    return new_manifest
 
 
 def read_node_entry(layout: NodeLayout) -> NodeEntry | None:
@@ -153,18 +158,18 @@ def write_manifest(layout: Layout, manifest: Manifest) -> None:
 
 
 def _save_entry(layout: Layout, manifest: Manifest, entry: NodeEntry) -> Manifest:
-    wanted = manifest.with_node(entry)
-    own = layout.node(entry.name)
-    if own.node_json.exists():  # a lost directory must not be recreated as a side effect
-        replace_file(own.node_json, encode_json(NodeBirth(node_id=entry.id, manifest=wanted)).encode())
-    write_manifest(layout, wanted)
-    return wanted
+    new_manifest = manifest.with_node(entry)
+    node_layout = layout.node(entry.name)
+    if node_layout.node_json.exists():  # a lost directory must not be recreated as a side effect
+        replace_file(node_layout.node_json, encode_json(NodeBirth(node_id=entry.id, manifest=new_manifest)).encode())
+    write_manifest(layout, new_manifest)
+    return new_manifest
 
 
 def _has_role_on_disk(node_layout: NodeLayout, entry: NodeEntry) -> bool:
     """Whether this role was already written to `node.json` before a crash. If so, the Raft log may hold a vote."""
-    known = read_node_entry(node_layout)
-    return known is not None and (known.role, known.promotions) == (entry.role, entry.promotions)
+    stored_entry = read_node_entry(node_layout)
+    return stored_entry is not None and (stored_entry.role, stored_entry.promotions) == (entry.role, entry.promotions)
 
 
 def _make_empty_log(node_layout: NodeLayout, entry: NodeEntry) -> None:
@@ -177,19 +182,19 @@ def _make_empty_log(node_layout: NodeLayout, entry: NodeEntry) -> None:
     REAL.sync_directory(node_layout.directory)
 
 
-def _choose_address(others: Manifest, wanted: str) -> str:
+def _choose_address(others: Manifest, requested_address: str) -> str:
     """Validate the `wanted` address, or choose a free one if it is empty."""
-    if wanted:
+    if requested_address:
         try:
-            wanted = check_address(wanted)
+            requested_address = check_address(requested_address)
         except ValueError as error:
             raise NodeChangeRefused(str(error)) from None
     taken = {node.address for node in others.nodes}
-    if wanted in taken:
-        holder = next(node.name for node in others.nodes if node.address == wanted)
-        raise NodeChangeRefused(f"{wanted} is the address of {holder}; choose another")
-    if wanted:
-        return wanted
+    if requested_address in taken:
+        holder = next(node.name for node in others.nodes if node.address == requested_address)
+        raise NodeChangeRefused(f"{requested_address} is the address of {holder}; choose another")
+    if requested_address:
+        return requested_address
     ports = {int(address.rpartition(":")[2]) for address in taken}
     return f"127.0.0.1:{_free_port(lambda port: port in ports or others.task_ports[0] <= port <= others.task_ports[1])}"
 

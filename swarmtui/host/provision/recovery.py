@@ -55,38 +55,42 @@ def lost_managers(directory: Path, off: Collection[str], refused: Collection[str
     their directories are only checked for existence, without locking.
     """
     layout, manifest = Layout(directory), read_manifest(directory)
-    found: list[ManagerSurvey] = []
+    surveys: list[ManagerSurvey] = []
     for node in manifest.managers:
         if node.name in refused:
-            one = _inspect_manager(layout, manifest, node)
-            if one.condition not in (DirectoryCondition.INTACT, DirectoryCondition.RUNNING):
-                found.append(one)
+            survey = _inspect_manager(layout, manifest, node)
+            if survey.condition not in (DirectoryCondition.INTACT, DirectoryCondition.RUNNING):
+                surveys.append(survey)
         elif node.name in off and (what := _describe_missing(layout, node)):
-            found.append(ManagerSurvey(name=node.name, id=node.member_id, condition=DirectoryCondition.LOST, text=what))
-    return tuple(found)
+            surveys.append(
+                ManagerSurvey(name=node.name, id=node.member_id, condition=DirectoryCondition.LOST, text=what)
+            )
+    return tuple(surveys)
 
 
 def _describe_missing(layout: Layout, node: NodeEntry) -> str:
-    own = layout.node(node.name)
-    if own.node_json.exists() and own.raft_path(node).is_dir():
+    node_layout = layout.node(node.name)
+    if node_layout.node_json.exists() and node_layout.raft_path(node).is_dir():
         return ""
-    return f"its {'log' if own.directory.is_dir() else 'directory'} is gone"
+    return f"its {'log' if node_layout.directory.is_dir() else 'directory'} is gone"
 
 
 def _inspect_manager(layout: Layout, manifest: Manifest, node: NodeEntry) -> ManagerSurvey:
     def make_survey(condition: DirectoryCondition, text: str = "") -> ManagerSurvey:
         return ManagerSurvey(name=node.name, id=node.member_id, condition=condition, text=text)
 
-    out = why_removed(layout, manifest, node)
-    if out:
-        return make_survey(DirectoryCondition.OUT, str(out))
-    own = layout.node(node.name)
+    removal = why_removed(layout, manifest, node)
+    if removal:
+        return make_survey(DirectoryCondition.OUT, str(removal))
+    node_layout = layout.node(node.name)
     try:
-        with open_node_directory(own.directory):
-            storage = RaftStorage.open(own.raft_path(node), node.member_id)
+        with open_node_directory(node_layout.directory):
+            storage = RaftStorage.open(node_layout.raft_path(node), node.member_id)
             storage.close()
-            holding = summarize_log(storage.restored)
-            return _to_survey(node, holding, _outdated_data_error(own.directory, own.raft_path(node), node, holding))
+            summary = summarize_log(storage.restored)
+            return _to_survey(
+                node, summary, _outdated_data_error(node_layout.directory, node_layout.raft_path(node), node, summary)
+            )
     except DirectoryInUse:
         return make_survey(DirectoryCondition.RUNNING)
     except DirectoryMissing:
@@ -99,9 +103,9 @@ def _inspect_manager(layout: Layout, manifest: Manifest, node: NodeEntry) -> Man
 
 def _outdated_data_error(directory: Path, raft: Path, node: NodeEntry, summary: LogSummary) -> str:
     """Return why the node would refuse to start because its data is an older copy, or "" if it is not."""
-    now = Seen(member=node.member_id, term=summary.term, commit=summary.commit)
+    seen = Seen(member=node.member_id, term=summary.term, commit=summary.commit)
     try:
-        check_not_restored(directory, raft, now, summary.last_index)
+        check_not_restored(directory, raft, seen, summary.last_index)
     except OlderDirectory as error:
         return error.problem
     return ""
@@ -129,13 +133,13 @@ def force_new_cluster(directory: Path, name: str) -> Epoch:
     node = manifest.node(name)
     if node is None or node.role is not NodeRole.MANAGER:
         raise RecoveryRefused(f"{name} is not a manager of {manifest.name}")
-    if out := why_removed(layout, manifest, node):
-        raise RecoveryRefused(f"cannot recover the cluster from {node.name}: {out}")
-    own = layout.node(node.name)
+    if removal := why_removed(layout, manifest, node):
+        raise RecoveryRefused(f"cannot recover the cluster from {node.name}: {removal}")
+    node_layout = layout.node(node.name)
     member = Member(node.member_id, node.name, node.address)
     try:
-        with open_node_directory(own.directory):
-            storage = RaftStorage.open(own.raft_path(node), node.member_id)
+        with open_node_directory(node_layout.directory):
+            storage = RaftStorage.open(node_layout.raft_path(node), node.member_id)
             try:
                 plan_new_epoch(summarize_log(storage.restored), member)  # raises NoSurvivor before the costly replay
                 frozen = replay_log(storage)
@@ -146,13 +150,15 @@ def force_new_cluster(directory: Path, name: str) -> Epoch:
                 mark = begin_epoch(storage, member, state, wall_time())
             finally:
                 storage.close()
-            accept_as_current(own.directory)  # After a recovery, this data counts as current even if it is an old copy.
+            accept_as_current(
+                node_layout.directory
+            )  # After a recovery, this data counts as current even if it is an old copy.
     except NoSurvivor as error:
         raise RecoveryRefused(str(error)) from None
     except (StorageError, MalformedSnapshot) as error:
         raise RecoveryRefused(f"cannot recover the cluster from {node.name}: {error}") from None
     except OSError as error:
-        raise RecoveryRefused(f"{error.filename or own.directory}: {error.strerror or error}") from None
+        raise RecoveryRefused(f"{error.filename or node_layout.directory}: {error.strerror or error}") from None
     return Epoch(node.name, mark.index, mark.term, mark.configuration.removed)
 
 

@@ -66,8 +66,8 @@ class Backup:
     def with_held_services(self, names: Collection[str]) -> Backup:
         """Return a copy in which the named services do not start until `up` has applied the project's file."""
         services = {
-            id: with_hold(one) if one.name in names else without_hold(one)
-            for id, one in self.state.tables[Service.TABLE].items()
+            id: with_hold(service) if service.name in names else without_hold(service)
+            for id, service in self.state.tables[Service.TABLE].items()
         }
         return attrs.evolve(self, state=attrs.evolve(self.state, tables={**self.state.tables, Service.TABLE: services}))
 
@@ -102,9 +102,9 @@ def read_copy(directory: Path) -> Backup:
         manifest = read_manifest(directory)
     except (UnreadableCluster, PermissionError) as error:
         raise CreationFailed(str(error)) from None
-    known = [one for one in survey_managers(directory) if one.last_index]
-    for one in sorted(known, key=lambda one: one.rank, reverse=True):
-        node = manifest.node(one.name)
+    surveys = [survey for survey in survey_managers(directory) if survey.last_index]
+    for survey in sorted(surveys, key=lambda survey: survey.rank, reverse=True):
+        node = manifest.node(survey.name)
         assert node is not None  # `survey_managers` returns only nodes of this manifest
         try:
             storage = RaftStorage.open(layout.node(node.name).raft_path(node), node.member_id)
@@ -190,11 +190,15 @@ def _node_record(entry: NodeEntry, old_manifest: Manifest, state: Frozen) -> Nod
 
     If the cluster file has changed these settings since, the file wins.
     """
-    record, old = node_record(entry), old_manifest.node(entry.name)
-    known = state.tables.get(Node.TABLE, {}).get(old.id) if old is not None else None
-    if old is None or known is None or (old.availability, old.labels) != (entry.availability, entry.labels):
+    record, old_entry = node_record(entry), old_manifest.node(entry.name)
+    old_record = state.tables.get(Node.TABLE, {}).get(old_entry.id) if old_entry is not None else None
+    if (
+        old_entry is None
+        or old_record is None
+        or (old_entry.availability, old_entry.labels) != (entry.availability, entry.labels)
+    ):
         return record
-    spec = attrs.evolve(record.spec, availability=known.spec.availability, labels=known.spec.labels)
+    spec = attrs.evolve(record.spec, availability=old_record.spec.availability, labels=old_record.spec.labels)
     return attrs.evolve(record, spec=spec)
 
 

@@ -42,7 +42,7 @@ class CutConnections:
 
     def count(self, rule: TrafficRule, since: float) -> Count | None:
         """Count the connections across the rule that were open at some time after `since`. None means unknown."""
-        if any(not one.pid and one.sender.is_cut_off([rule]) for one in self._watched.values()):
+        if any(not watched.pid and watched.sender.is_cut_off([rule]) for watched in self._watched.values()):
             return None
         return self._seen.count(rule, since)
 
@@ -58,8 +58,8 @@ class CutConnections:
         self._changed.set()
 
     async def record_all(self) -> None:
-        for one in self._watched.values():
-            await self._record(one)
+        for watched in self._watched.values():
+            await self._record(watched)
 
     def forget(self) -> None:
         self._watched = {}
@@ -68,10 +68,10 @@ class CutConnections:
     async def run(self) -> None:
         while True:
             self._changed = trio.Event()
-            visible = [one for one in self._watched.values() if one.pid]
-            for one in visible:
-                if proc_net.count_attempts(one.pid) != one.attempts:
-                    await self._record(one)
+            visible = [watched for watched in self._watched.values() if watched.pid]
+            for watched in visible:
+                if proc_net.count_attempts(watched.pid) != watched.attempts:
+                    await self._record(watched)
             with trio.move_on_after(POLL_INTERVAL_S if visible else math.inf):
                 await self._changed.wait()
 

@@ -42,10 +42,10 @@ class Cuts:
         """Raises EngineAway or EngineRefused."""
         if not self.needs_helper(sender, rules):
             return
-        container, wanted = sender.container, sender.blocked(rules)
+        container, addresses = sender.container, sender.blocked(rules)
         self._blocked[container.run] = None
         async with aclosing(Engine(container.engine)) as engine:
-            await set_blocked_peers(engine, container.id, wanted, self._cluster_id)
-        self._blocked[container.run] = wanted
-        if not wanted:
+            await set_blocked_peers(engine, container.id, addresses, self._cluster_id)
+        self._blocked[container.run] = addresses
+        if not addresses:
             del self._blocked[container.run]

@@ -57,16 +57,16 @@ class Delays:
 
     async def update(self, sender: Sender, rules: Sequence[TrafficRule]) -> None:
         """Raises EngineAway or EngineRefused."""
-        run, wanted = sender.container.run, sender.delayed(rules)
+        run, delays = sender.container.run, sender.delayed(rules)
         if self.needs_helper(sender, rules):
             assert self._nursery is not None
             self._running[run] = await self._nursery.start(self._run_helper, sender)
         if (running := self._running.get(run)) is None:
             return
-        running.sender, running.delays, is_needed = sender, wanted, False
+        running.sender, running.delays, is_needed = sender, delays, False
         try:
-            await running.helper.set_delays(wanted)  # even if unchanged: it then reports its connections again
-            is_needed = bool(wanted)
+            await running.helper.set_delays(delays)  # even if unchanged: it then reports its connections again
+            is_needed = bool(delays)
         finally:
             if not is_needed:
                 self._running.pop(run).scope.cancel()

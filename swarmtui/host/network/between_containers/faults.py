@@ -158,38 +158,46 @@ class ContainerFaults:
         senders = self._find_senders(containers)
         running = {container.run for container in containers}
         self._awaiting_resume &= {container.run for container in containers if container.is_paused}
-        ready = [one for one in senders if one.container.run not in self._awaiting_resume]
+        ready = [sender for sender in senders if sender.container.run not in self._awaiting_resume]
         self._note_late_starts(senders, rules)
         updates: list[tuple[Cuts | Delays, Sender]] = []
-        new, no_image = [], ""
+        new_updates, image_problem = [], ""
         for effect in (self._cuts, self._delays):
             effect.keep_only(running)
-            due = [one for one in ready if effect.needs_helper(one, rules)]
-            new += [(effect, one) for one in due if self._seen is not None and one.container.run not in self._seen]
-            problem = await self._ensure_image({one.container.engine for one in due}, effect.IMAGE)
-            updates += [(effect, one) for one in ready if not (problem and one in due)]
-            no_image = no_image or problem
+            needing_helper = [sender for sender in ready if effect.needs_helper(sender, rules)]
+            new_updates += [
+                (effect, sender)
+                for sender in needing_helper
+                if self._seen is not None and sender.container.run not in self._seen
+            ]
+            problem = await self._ensure_image({sender.container.engine for sender in needing_helper}, effect.IMAGE)
+            updates += [(effect, sender) for sender in ready if not (problem and sender in needing_helper)]
+            image_problem = image_problem or problem
         self._seen = running
         await self._update_all(updates, rules)
-        await self._cuts.connections.watch(one for one in senders if one.is_cut_off(rules))
-        if no_image:
-            raise _UpdateFailed(no_image)
-        for effect, sender in new:
+        await self._cuts.connections.watch(sender for sender in senders if sender.is_cut_off(rules))
+        if image_problem:
+            raise _UpdateFailed(image_problem)
+        for effect, sender in new_updates:
             self._report(f"the {effect.NAME} now applies to {sender.place}; packets may have passed while it started")
 
     def _note_late_starts(self, senders: Sequence[Sender], rules: Sequence[TrafficRule]) -> None:
         """Record the new containers that could exchange packets across a rule, before anything is updated."""
         self._late = {rule: self._late.get(rule) for rule in rules}
-        new = [one for one in senders if self._seen is not None and one.container.run not in self._seen]
+        new_senders = [
+            sender for sender in senders if self._seen is not None and sender.container.run not in self._seen
+        ]
         for rule in self._polled_rules.intersection(rules):
-            for sender in new:
-                across = [one for one in senders if sender.is_across(rule, one)]
-                if not all(rule.is_cut and self._cuts.blocks(one, sender) for one in across):
+            for sender in new_senders:
+                peers_across = [peer for peer in senders if sender.is_across(rule, peer)]
+                if not all(rule.is_cut and self._cuts.blocks(peer, sender) for peer in peers_across):
                     self._late[rule] = sender.place
         self._polled_rules = set(rules)
 
     def _find_senders(self, containers: Sequence[Container]) -> list[Sender]:
-        places = {one.run: self._get_place(one.task) for one in containers if one.task is not None}
+        places = {
+            container.run: self._get_place(container.task) for container in containers if container.task is not None
+        }
         for container in containers:
             for address in container.all_addresses:
                 self._owners.pop(address, None)
@@ -200,7 +208,7 @@ class ContainerFaults:
             networks = {address.network for address in container.all_addresses}
             return {address.ip: owner for address, owner in self._owners.items() if address.network in networks}
 
-        return [Sender(one, places.get(one.run), peers(one)) for one in containers]
+        return [Sender(container, places.get(container.run), peers(container)) for container in containers]
 
     async def _update_all(self, updates: Iterable[tuple[Cuts | Delays, Sender]], rules: Sequence[TrafficRule]) -> None:
         failures: dict[str, str] = {}
@@ -218,7 +226,9 @@ class ContainerFaults:
             for effect, sender in updates:
                 nursery.start_soon(update, effect, sender)
         # Ignore containers that have stopped meanwhile.
-        failed = [one for one in await self._list_containers() if one.run in failures] if failures else []
+        failed = (
+            [container for container in await self._list_containers() if container.run in failures] if failures else []
+        )
         self._awaiting_resume |= {container.run for container in failed if container.is_paused}
         for container in failed:
             if not container.is_paused:

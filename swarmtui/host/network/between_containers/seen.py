@@ -37,8 +37,8 @@ class SeenConnections:
 
     def count(self, rule: TrafficRule, since: float) -> Count:
         """Count the connections across the rule that were seen after `since`."""
-        found = [seen for seen in self._seen.values() if seen.at > since and rule.separates(seen.one, seen.other)]
-        return Count(len(found), sum(seen.active_at <= since for seen in found))
+        connections = [seen for seen in self._seen.values() if seen.at > since and rule.separates(seen.one, seen.other)]
+        return Count(len(connections), sum(seen.active_at <= since for seen in connections))
 
     def clear(self) -> None:
         self._seen.clear()
