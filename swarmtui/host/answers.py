@@ -114,11 +114,14 @@ class CallHandlers:
         try:
             answer = await operation()
         except (NodeChangeRefused, InvalidFault, PowerRefused) as error:
-            return Done(refused=str(error), summary=error.problem if isinstance(error, PowerRefused) else str(error))
+            summary = error.problem if isinstance(error, PowerRefused) else str(error)
+            return Done(refused=str(error), summary=summary)
         return answer if isinstance(answer, Done) else Done(text=answer)
 
     async def _renew_slow_motion(self, call: host_calls.HoldPace) -> Done:
-        return Done(refused="" if self._host.power.renew_slow_motion(call.holder) else "slow motion has already ended")
+        if self._host.power.renew_slow_motion(call.holder):
+            return Done()
+        return Done(refused="slow motion has already ended")
 
     async def _drain(self, node_id: str, task_id: str) -> Done:
         if self._host.is_shutting_down:  # `down` does not wait for clients

@@ -13,7 +13,8 @@ from __future__ import annotations
 
 import contextlib
 import ipaddress
-from collections.abc import Callable
+import itertools
+from collections.abc import Callable, Sequence
 from pathlib import Path
 
 import trio
@@ -39,14 +40,18 @@ def listening_ports() -> dict[int, str]:
     """Map each listening port to the loopback address it is bound to, or "" for other addresses. Does not connect."""
     addresses: dict[int, str] = {}
     for listener in linux_listeners():
-        addresses[listener.port] = addresses.get(listener.port) or (
-            listener.address if listener.address in loopback.ADDRESSES else ""
-        )
+        loopback_address = listener.address if listener.address in loopback.ADDRESSES else ""
+        addresses[listener.port] = addresses.get(listener.port) or loopback_address
     return addresses
 
 
 def _stack_of_service(service: Service) -> str:
     return stack_of(service.spec.task_template.container_spec.labels)
+
+
+def _needs_bridge(service: Service) -> bool:
+    template = service.spec.task_template
+    return template.is_container and bool(template.container_spec.attachments)
 
 
 def _process_services(view: ManagerView, stack: str) -> list[Service]:
@@ -67,10 +72,10 @@ def process_ports(view: ManagerView, stack: str = "") -> set[int]:
     ports: set[int] = set()
     for service in _process_services(view, stack):
         for port in service.spec.endpoint_spec.ports:
-            ports |= {port.published_port, port.target_port} - {
-                0,
-                port.target_port if service.id in stopping_service_ids else 0,
-            }
+            numbers = {port.published_port, port.target_port} - {0}
+            if service.id in stopping_service_ids:
+                numbers.discard(port.target_port)
+            ports |= numbers
     return ports
 
 
@@ -96,8 +101,12 @@ class BridgePorts:
         ports: PublishedPorts,
         proxy: FaultProxy,
     ) -> None:
-        self._ports, self._proxy = ports, proxy
-        self._directory, self._view, self._changed, self._save = directory, view, changed, save
+        self._ports = ports
+        self._proxy = proxy
+        self._directory = directory
+        self._view = view
+        self._changed = changed
+        self._save = save
         self._free_slots = min(CONNECTIONS_MAX, descriptors.connection_budget() // 8)
         self._open: dict[tuple[ipaddress.IPv4Interface, int, str], trio.CancelScope] = {}
         self._names: dict[str, str] = {}  # the last written content of each stack's names file
@@ -122,28 +131,29 @@ class BridgePorts:
         """Open and close listeners to match the services, and return the seconds until the next poll."""
         view = self._view()
         stacks = {"", *map(_stack_of_service, view.services.values())}
-        bridges = {stack: found for stack in stacks if (found := read_bridges(self._directory, stack))}
-        ports = {
-            (bridge, port) for stack, own in bridges.items() for bridge in own for port in process_ports(view, stack)
-        }
+        bridges: dict[str, Sequence[ipaddress.IPv4Interface]] = {}
+        ports: set[tuple[ipaddress.IPv4Interface, int]] = set()
+        for stack in stacks:
+            if stack_bridges := read_bridges(self._directory, stack):
+                bridges[stack] = stack_bridges
+                ports.update(itertools.product(stack_bridges, process_ports(view, stack)))
         listening = listening_ports() if ports else {}
         wanted_listeners = {(bridge, port, listening[port]) for bridge, port in ports if listening.get(port)}
         for key in self._open.keys() - wanted_listeners:
             self._open.pop(key).cancel()
         for key in wanted_listeners - self._open.keys():
+            bridge, port, _ = key
             with contextlib.suppress(OSError):  # the engine is down, or the program already listens on the bridge
-                (listener,) = await trio.open_tcp_listeners(key[1], host=str(key[0].ip))
+                (listener,) = await trio.open_tcp_listeners(port, host=str(bridge.ip))
                 self._open[key] = trio.CancelScope()
                 nursery.start_soon(self._serve, listener, self._open[key], nursery, key)
         for stack in stacks:
-            names = sorted(
-                name for service in _process_services(view, stack) for name in service_aliases(stack, service.name)
-            )
+            services = _process_services(view, stack)
+            names = sorted(name for service in services for name in service_aliases(stack, service.name))
             gateways = ",".join(str(bridge.ip) for bridge in bridges.get(stack, ()))
             self._write_names(stack, " ".join((gateways, *names)) if gateways else "")
-        templates = [(_stack_of_service(service), service.spec.task_template) for service in view.services.values()]
         stacks_needing_bridge = {
-            stack for stack, one in templates if one.is_container and one.container_spec.attachments
+            _stack_of_service(service) for service in view.services.values() if _needs_bridge(service)
         }
         is_awaited = stacks_needing_bridge - bridges.keys() or any(port not in listening for _, port in ports)
         # Keep polling even when nothing is awaited: `swarmtui run` may create a bridge at any time.
@@ -193,6 +203,7 @@ class BridgePorts:
             self._free_slots += 1
 
     async def _forward_to_program(self, connection: ProxiedConnection, address: str, port: int) -> None:
+        """Forward to the program that listens at this loopback address, once no cut lies in between."""
         while True:
             await self._proxy.filter_reachable(connection, _listening_tasks(self._view(), port)[:1])
             if not connection.relay.is_cut:

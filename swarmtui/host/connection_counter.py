@@ -21,7 +21,7 @@ WAIT_MIN_S = 0.25  # a shorter wait may come from a busy machine alone
 REPORTS_KEPT = 60  # for a console that opens later
 REPORT_AT_S = 0.8  # into each second of the clock, so that a console has the report when it draws that second
 INTERVAL_MIN_S = 0.05  # a timer may fire early, which must not give one second two reports
-CLOSED_REPORTED_S = 600.0  # after a port's last connection; from then on nobody is taken to miss it
+CLOSED_REPORTED_S = 600.0  # a closed port is reported for this long after its last connection; then it counts as unused
 
 
 @attrs.define
@@ -115,7 +115,7 @@ class ConnectionCounter:
             tally.longest_wait_s = max(tally.longest_wait_s, wait_s)
 
     def set_closed(self, number: int, *, is_closed: bool) -> None:
-        """Note whether the kernel refuses the port's connections. Nobody can count those."""
+        """Record whether the port is closed. Only the time is counted, as the host never sees a refused connection."""
         port = self._ports.get(number)
         if port is None:
             return

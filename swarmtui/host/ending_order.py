@@ -29,10 +29,11 @@ StopTasks = Callable[[str, Iterable[str]], Awaitable[None]]
 def dependents_limit_s(view: ManagerView) -> float:
     """Return how long `stop_dependents` takes at most for the tasks that run now."""
     running_tasks = _running_tasks(view, lambda node_id: True)
-    return sum(
-        max((_limit_s(task) for name in names for task in running_tasks.get(name, ())), default=0.0)
-        for names in _groups(view)[1:]
-    )
+    total_s = 0.0
+    for names in _groups(view)[1:]:
+        tasks = [task for name in names for task in running_tasks.get(name, ())]
+        total_s += max(map(_limit_s, tasks), default=0.0)
+    return total_s
 
 
 async def stop_dependents(
@@ -53,13 +54,14 @@ async def stop_dependents(
     overdue: list[str] = []
     async with trio.open_nursery() as nursery:
         while unfinished:
-            change, running_tasks, now = changed(), _running_tasks(view(), is_node_running), trio.current_time()
-            still_needed = {
-                dependency
-                for name in unfinished
-                for dependency in depends_on[name]
-                if rank.get(dependency, 0) < rank[name]
-            }
+            change = changed()
+            running_tasks = _running_tasks(view(), is_node_running)
+            now = trio.current_time()
+            still_needed: set[str] = set()
+            for name in unfinished:
+                still_needed.update(
+                    dependency for dependency in depends_on[name] if rank.get(dependency, 0) < rank[name]
+                )
             stopping = {name: running_tasks.get(name, []) for name in sorted(unfinished - still_needed)}
 
             tasks_to_stop = [task for tasks in stopping.values() for task in tasks if task.id not in deadlines]

@@ -52,19 +52,16 @@ class EventRing:
         host process, and is treated like -1.
         """
         reports_gaps = 0 <= after_seq <= self._last_seq
-        seen_seq = (after_seq or self._last_seq) if reports_gaps else 0
+        seen_seq = 0
+        if reports_gaps:
+            seen_seq = after_seq or self._last_seq
         while True:
             appended = self._appended
             first_seq = self._events[0].seq if self._events else self._last_seq + 1
             if reports_gaps and first_seq > seen_seq + 1:
                 lost_count = first_seq - seen_seq - 1
-                yield Event(
-                    self._wall(),
-                    HOST_NAME,
-                    first_seq - 1,
-                    "gap",
-                    f"missed {lost_count} host event{'' if lost_count == 1 else 's'}",
-                )
+                text = "missed 1 host event" if lost_count == 1 else f"missed {lost_count} host events"
+                yield Event(self._wall(), HOST_NAME, first_seq - 1, "gap", text)
             reports_gaps = True
             for event in self.after(seen_seq):
                 seen_seq = event.seq

@@ -16,7 +16,9 @@ def fault_events(before: FaultTable, after: FaultTable, why: str = "") -> Iterat
     for fault in before.ended_faults(after):
         is_replaced = fault.kind is FaultKind.PACE and after.pace > 1
         text = f"{fault.text} ended, because another pace was set" if is_replaced else f"healed {fault.text}"
-        yield text + (f": {why}" if why else ""), _event_data("end", fault)
+        if why:
+            text += f": {why}"
+        yield text, _event_data("end", fault)
 
 
 def _event_data(action: str, fault: Fault) -> dict[str, object]:

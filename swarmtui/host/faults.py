@@ -108,7 +108,8 @@ class Fault:
         nodes = tuple(name for name in self.nodes if name in involved)
         groups = tuple(tuple(name for name in group if name not in healed_nodes) for group in self.groups)
         note = f", healed: {' '.join(sorted(healed_nodes))}"
-        text, healed_text = self.text + note, self.healed_text + note
+        text = self.text + note
+        healed_text = self.healed_text + note
         return attrs.evolve(self, wires=wires, nodes=nodes, groups=groups, text=text, healed_text=healed_text)
 
     def without_services(self, healed: Sequence[End], services: Collection[str]) -> Fault | None:
@@ -119,13 +120,13 @@ class Fault:
         healed_ends = [end for end in healed if _is_affected_by_rule(rule, end)]
         if not healed_ends:
             return self
-        sides = tuple(
-            tuple(end for end in side if not any(one.includes(end) for one in healed_ends)) for side in rule.sides
-        )
+        sides = tuple(tuple(end for end in side if not _is_included(end, healed_ends)) for side in rule.sides)
         rule = attrs.evolve(rule, sides=sides, healed=(*rule.healed, *healed_ends))
-        listed = {end.name for end in (*rule.healed, *(end for side in sides for end in side)) if not end.slot}
-        has_last = bool(sides[-1]) or (rule.has_rest and not listed.issuperset(services))
-        if sum(map(bool, sides[:-1])) + has_last < 2:
+        listed_ends = [*rule.healed, *(end for side in sides for end in side)]
+        listed_services = {end.name for end in listed_ends if not end.slot}
+        is_last_side_occupied = bool(sides[-1]) or (rule.has_rest and not listed_services.issuperset(services))
+        occupied_sides = sum(map(bool, [*sides[:-1], is_last_side_occupied]))
+        if occupied_sides < 2:
             return None
         return attrs.evolve(self, between_services=rule, text=f"{self.text}, healed: {' '.join(map(str, healed_ends))}")
 
@@ -133,10 +134,10 @@ class Fault:
         """Return this fault extended to a new node, which joins the last side of a partition."""
         if not self.groups or not self.groups[-1]:
             return self
-        *others, rest = self.groups
-        far = [other for group in others for other in group]
-        groups = (*others, (*rest, name))
-        wires = (*self.wires, *(wire for other in far for wire in _cut_both_ways(name, other)))
+        *other_sides, last_side = self.groups
+        cut_off_nodes = [node for side in other_sides for node in side]
+        groups = (*other_sides, (*last_side, name))
+        wires = (*self.wires, *(wire for node in cut_off_nodes for wire in _cut_both_ways(name, node)))
         text = f"{self.text.removesuffix(self.healed_text)} {name}{self.healed_text}"
         return attrs.evolve(self, nodes=(*self.nodes, name), wires=wires, groups=groups, text=text)
 
@@ -167,9 +168,8 @@ class FaultTable:
         return attrs.evolve(table, faults=(*table.faults[:-1], attrs.evolve(table.faults[-1], order=order)))
 
     def without_power_fault(self, node: str) -> FaultTable:
-        return attrs.evolve(
-            self, faults=tuple(fault for fault in self.faults if not (fault.kind.is_power and node in fault.nodes))
-        )
+        remaining = (fault for fault in self.faults if not (fault.kind.is_power and node in fault.nodes))
+        return attrs.evolve(self, faults=tuple(remaining))
 
     def partition(self, groups: Sequence[Sequence[str]], now: float, for_s: float | None = None) -> FaultTable:
         """Add a partition. Nodes in no group join the last one, or form a second group if only one is given."""
@@ -187,7 +187,7 @@ class FaultTable:
         self._check_pair(source, target)
         outward = Wire(source, target, cut_out=True, cut_in=not one_way)
         wires = [outward, Wire(target, source, cut_out=not one_way, cut_in=True)]
-        text = f"cut {source} {target}" + (" --one-way" if one_way else "")
+        text = f"cut {source} {target} --one-way" if one_way else f"cut {source} {target}"
         return self._add_fault(FaultKind.CUT, text, now, for_s, self._in_node_order({source, target}), wires)
 
     def add_delay_and_loss(
@@ -209,23 +209,34 @@ class FaultTable:
         def make_wire(first: str, second: str) -> Wire:
             return Wire(first, second, delay_ms=delay_ms, jitter_ms=jitter_ms, loss=loss)
 
-        wires = [make_wire(source, target)] + ([] if one_way else [make_wire(target, source)])
-        text = f"link {source} {target}" + (" --one-way " if one_way else " ") + amounts
+        if one_way:
+            wires = [make_wire(source, target)]
+            text = f"link {source} {target} --one-way {amounts}"
+        else:
+            wires = [make_wire(source, target), make_wire(target, source)]
+            text = f"link {source} {target} {amounts}"
         return self._add_fault(FaultKind.LINK, text, now, for_s, self._in_node_order({source, target}), wires)
 
     def add_traffic_fault(self, rule: TrafficRule, now: float, for_s: float | None = None) -> FaultTable:
         """Add a partition, network cut or link fault between services or slots."""
         _validate_traffic_rule(rule)
         sides = [" ".join(map(self._format_end, side)) or "other tasks" for side in rule.sides]
-        one_way = ["--one-way"] * rule.one_way
+        one_way = ["--one-way"] if rule.one_way else []
         if rule.has_rest:
-            kind, words = FaultKind.PARTITION, [" / ".join(sides)]
+            kind = FaultKind.PARTITION
+            words = [" / ".join(sides)]
         elif rule.is_cut:
-            kind, words = FaultKind.CUT, [*sides, *one_way]
+            kind = FaultKind.CUT
+            words = [*sides, *one_way]
         else:
-            amounts = [_check_link_settings(rule.delay.delay_ms, rule.delay.jitter_ms)] if rule.delay else []
-            failures = ["reset"] * rule.resets + ["refuse"] * rule.refuses
-            kind, words = FaultKind.LINK, [*sides, *one_way, *amounts, *failures]
+            kind = FaultKind.LINK
+            words = [*sides, *one_way]
+            if rule.delay:
+                words.append(_check_link_settings(rule.delay.delay_ms, rule.delay.jitter_ms))
+            if rule.resets:
+                words.append("reset")
+            if rule.refuses:
+                words.append("refuse")
         table = self._add_fault(kind, " ".join([kind, *words]), now, for_s, ())
         return attrs.evolve(table, faults=(*table.faults[:-1], attrs.evolve(table.faults[-1], between_services=rule)))
 
@@ -266,30 +277,27 @@ class FaultTable:
         return attrs.evolve(self, faults=tuple(fault for fault in remaining if fault is not None))
 
     def expire(self, now: float) -> FaultTable:
-        return attrs.evolve(
-            self, faults=tuple(fault for fault in self.faults if fault.until is None or fault.until > now)
-        )
+        remaining = (fault for fault in self.faults if fault.until is None or fault.until > now)
+        return attrs.evolve(self, faults=tuple(remaining))
 
     def without_slow_motion(self) -> FaultTable:
-        return attrs.evolve(self, faults=tuple(fault for fault in self.faults if fault.kind is not FaultKind.PACE))
+        remaining = (fault for fault in self.faults if fault.kind is not FaultKind.PACE)
+        return attrs.evolve(self, faults=tuple(remaining))
 
     def without_power_faults(self) -> FaultTable:
         """Remove kills, pauses, stops and slow motion, as `up` does. Link faults remain."""
-        return attrs.evolve(
-            self, faults=tuple(fault for fault in self.without_slow_motion().faults if not fault.kind.is_power)
-        )
+        remaining = (fault for fault in self.without_slow_motion().faults if not fault.kind.is_power)
+        return attrs.evolve(self, faults=tuple(remaining))
 
     def clamp_start_times(self, now: float) -> FaultTable:
         """Cap all start times at `now`, so that setting the clock back does not prolong a fault."""
-        return attrs.evolve(
-            self, faults=tuple(attrs.evolve(fault, since=min(fault.since, now)) for fault in self.faults)
-        )
+        clamped = (attrs.evolve(fault, since=min(fault.since, now)) for fault in self.faults)
+        return attrs.evolve(self, faults=tuple(clamped))
 
     def shift_times(self, seconds: float) -> FaultTable:
         """Shift all start times after the system clock was set, so that each fault keeps its remaining time."""
-        return attrs.evolve(
-            self, faults=tuple(attrs.evolve(fault, since=fault.since + seconds) for fault in self.faults)
-        )
+        shifted = (attrs.evolve(fault, since=fault.since + seconds) for fault in self.faults)
+        return attrs.evolve(self, faults=tuple(shifted))
 
     def with_nodes(self, names: Iterable[str]) -> FaultTable:
         """Update the node list: heal the removed nodes, and extend partitions to the new ones."""
@@ -395,6 +403,7 @@ class FaultTable:
         return tuple(name for name in self.nodes if name in names)
 
     def _complete_groups(self, groups: Sequence[Sequence[str]]) -> list[tuple[str, ...]]:
+        """Validate a partition's groups, and add the nodes that none of them names. Raises InvalidFault."""
         named = [name for group in groups for name in group]
         for name in named:
             self._check_node(name)
@@ -420,12 +429,18 @@ def _groups_to_rule_sides(groups: Sequence[Sequence[str]]) -> tuple[tuple[End, .
 
 def _is_affected_by_rule(rule: TrafficRule, end: End) -> bool:
     """Whether the rule applies to any task of `end`, which is a service or one of its slots."""
-    named = [one for side in rule.sides for one in side]
-    if any(end.includes(one) for one in named):
+    named_ends = [named_end for side in rule.sides for named_end in side]
+    if any(end.includes(named_end) for named_end in named_ends):
         return True
-    is_healed = any(one.includes(end) for one in rule.healed)
+    if _is_included(end, rule.healed):
+        return False
     is_in_rest = rule.has_rest and end != OUTSIDE_END
-    return not is_healed and (is_in_rest or any(one.includes(end) for one in named))
+    return is_in_rest or _is_included(end, named_ends)
+
+
+def _is_included(end: End, ends: Iterable[End]) -> bool:
+    """Whether `end` is one of `ends`, or a slot of one of them."""
+    return any(other.includes(end) for other in ends)
 
 
 def _validate_traffic_rule(rule: TrafficRule) -> None:
@@ -451,8 +466,14 @@ def _check_link_settings(delay_ms: float, jitter_ms: float, loss: float = 0.0) -
             raise InvalidFault(f"invalid {setting} {value:g} ms: must be between 0 and {DELAY_MS_MAX:g} ms")
     if not (delay_ms or jitter_ms or loss):
         raise InvalidFault("a link fault needs a delay, a jitter or a loss")
-    words = [f"delay={delay_ms:g}ms"] * bool(delay_ms) + [f"jitter={jitter_ms:g}ms"] * bool(jitter_ms)
-    return " ".join(words + [f"loss={loss * 100:g}%"] * bool(loss))
+    words = []
+    if delay_ms:
+        words.append(f"delay={delay_ms:g}ms")
+    if jitter_ms:
+        words.append(f"jitter={jitter_ms:g}ms")
+    if loss:
+        words.append(f"loss={loss * 100:g}%")
+    return " ".join(words)
 
 
 def _cut_both_ways(first: str, second: str) -> list[Wire]:

@@ -30,7 +30,7 @@ class WatchCalls(Protocol):
     async def watch(
         self, node: NodeEntry, tables: tuple[str, ...], on_change: Callable[[RecordsChanged], None]
     ) -> None:
-        """Call `on_change` with all records first, then with each change. Raises NotReached on disconnection."""
+        """Call `on_change` with all records first, then with each change. Raises NodeCallFailed on disconnection."""
 
 
 @attrs.define
@@ -50,13 +50,16 @@ class ManagerView:
             self._parts.clear()
         self._parts.append(change)
         if not change.more:
-            parts, self._parts = self._parts, []
+            parts = self._parts
+            self._parts = []
             for part in parts:
                 self._apply_change_part(part)
 
     def _apply_change_part(self, change: RecordsChanged) -> None:
         if change.reset:
-            self.services, self.tasks, self.nodes = {}, {}, {}
+            self.services = {}
+            self.tasks = {}
+            self.nodes = {}
         self.index = change.index
         for record in change.records:
             self._put_record(record)
@@ -123,12 +126,14 @@ class Feed:
                     self._watches.pop(key).cancel()
                 for key, node in managers.items():
                     if key not in self._watches:
-                        self._watches[key] = scope = trio.CancelScope()
+                        scope = trio.CancelScope()
+                        self._watches[key] = scope
                         nursery.start_soon(self._watch_manager, node, scope)
                 await self._managers_changed.wait()
 
     async def _watch_manager(self, node: NodeEntry, scope: trio.CancelScope) -> None:
-        view = self._views[node.id] = self._views.get(node.id) or ManagerView()
+        view = self._views.get(node.id) or ManagerView()
+        self._views[node.id] = view
         pause_s = FIRST_RETRY_S
         with scope:
             while True:

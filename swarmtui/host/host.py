@@ -328,7 +328,8 @@ class Host:
         return is_usable(self.power.power_state(node_id))
 
     def _node_pids(self) -> set[int]:
-        return {name.pid for supervisor in self.power.supervisors.values() if (name := supervisor.process_name)}
+        names = (supervisor.process_name for supervisor in self.power.supervisors.values())
+        return {name.pid for name in names if name}
 
     def _on_records_changed(self) -> None:
         self._journal.on_change()
@@ -345,10 +346,9 @@ class Host:
         self._journal.on_change()
         self.ports.on_change()
         self.node_registry.roles.on_change()
-        running = {each.node.id: each.process_name for each in self.power.supervisors.values()}
-        self._try_write(
-            lambda: write_processes(self.layout, {id: name for id, name in running.items() if name is not None})
-        )
+        names = {other.node.id: other.process_name for other in self.power.supervisors.values()}
+        running_nodes = {id: name for id, name in names.items() if name is not None}
+        self._try_write(lambda: write_processes(self.layout, running_nodes))
 
     # --------------------------------------------------------------------------------------------------------- stopping
 

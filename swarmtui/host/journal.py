@@ -67,26 +67,32 @@ class HostJournal:
         self._journal.write(time.time(), self._new_items(), self._full_state)
 
     def _full_state(self) -> Iterator[Timed]:
-        self._written, self._versions = (), {}
+        """Return all facts and records again, and not only the changed ones, for the start of a new journal file."""
+        self._written = ()
+        self._versions = {}
         return self._new_items()
 
     def _new_items(self) -> Iterator[Timed]:
         for event in self._events.after(self._seq):
             self._seq = event.seq
             yield event.time, event
-        now, facts = time.time(), self._facts()
+        now = time.time()
+        facts = self._facts()
         yield from ((now, fact) for fact in facts if fact not in self._written)
         self._written = facts
         if (change := self._changed_records()) is not None:
             yield now, change
 
     def _changed_records(self) -> RecordsChanged | None:
-        view, old_versions = self._view(), self._versions
+        """Return the records that changed since the last call, redacted as for an observer, or None if none did."""
+        view = self._view()
+        old_versions = self._versions
         if len(view.tasks) > TASKS_MAX:
             self._versions = {}
             return RECORDS_NOT_KEPT
         records: list[AnyRecord] = [*view.nodes.values(), *view.services.values(), *view.tasks.values()]
-        records += [view.cluster] if view.cluster is not None else []
+        if view.cluster is not None:
+            records.append(view.cluster)
         self._versions = {(record.TABLE, record.id): record.version for record in records}
         if self._versions == old_versions:
             return None

@@ -9,11 +9,13 @@ from pathlib import Path
 
 FROM_INPUT = "-"  # the host's argument in place of a directory
 PATH_BYTES_MAX = 64 * 1024
-INPUT, OUTPUT, ERRORS = 0, 1, 2
+INPUT = 0
+OUTPUT = 1
+ERRORS = 2
 
 
 def send_directory(channel: socket.socket, directory: Path, log: int) -> None:
-    """Raises OSError if the host has exited."""
+    """Send the directory and the descriptor of its log to the host. Raises OSError if the host has exited."""
     socket.send_fds(channel, [os.fsencode(directory)], [log])
 
 
@@ -30,7 +32,8 @@ def receive_directory() -> Path | None:
 
 def leave_command() -> bool:
     """Close the connection to the command, and return whether the command was still waiting for this host."""
-    has_given_up = bool(select.select([INPUT], [], [], 0)[0])  # it sends nothing after the directory
+    readable, _, _ = select.select([INPUT], [], [], 0)
+    has_given_up = bool(readable)  # the command sends nothing after the directory, so this is an end-of-file
     null = os.open(os.devnull, os.O_RDONLY)
     os.dup2(null, INPUT)
     os.close(null)

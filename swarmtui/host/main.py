@@ -55,10 +55,12 @@ def main(
         _show_in_title(directory)
     if status := _lock(directory):
         return status
-    return _serve(directory, command, prepare(program, warm) if program and IS_LINUX else None)
+    prepared = prepare(program, warm) if program and IS_LINUX else None
+    return _serve(directory, command, prepared)
 
 
 def _run_early(command: Command, program: str, warm: tuple[str, ...]) -> int:
+    """Import everything first, then wait to be told the directory, and serve it. Return the exit status."""
     try:
         prepared = prepare(program, warm)
     finally:  # also after an error, so that its traceback is written to the log

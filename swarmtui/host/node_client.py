@@ -43,7 +43,7 @@ class NodeClient:
         _raise_if_refused(await self.request(node, call, timeout_s))
 
     async def stop_tasks(self, node: NodeEntry, task_ids: Iterable[str]) -> None:
-        """Ask a node to stop these tasks without waiting for them. Exited tasks are skipped. Raises NotReached."""
+        """Ask a node to stop these tasks, without waiting for them. Exited tasks are skipped. Raises NodeCallFailed."""
 
         async def send_signals(caller: Caller) -> None:
             for task_id in task_ids:
@@ -55,7 +55,7 @@ class NodeClient:
         _raise_if_refused(await self.request(node, call, CALL_TIMEOUT_S))
 
     async def read_role(self, node: NodeEntry) -> None:
-        """Have the node reload its certificate and role, and wait until it has. Raises NotReached."""
+        """Have the node reload its certificate and role, and wait until it has. Raises NodeCallFailed."""
         _raise_if_refused(await self.request(node, node_calls.ReadRole(), ROLE_TIMEOUT_S))
 
     async def watch(
@@ -116,7 +116,7 @@ class NodeClient:
         return answer
 
     async def request(self, node: NodeEntry, call: Call, timeout_s: float) -> Answer:
-        """Send one call and return its response. Raises NotReached."""
+        """Send one call and return its response. Raises NodeCallFailed."""
 
         async def send_call(caller: Caller) -> Answer:
             return await caller.call(call, timeout_s)

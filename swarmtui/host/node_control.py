@@ -43,7 +43,7 @@ CLOCK_JUMP_S = 0.5  # a wall clock jump larger than this means that the clock wa
 
 class LinkCalls(Protocol):
     async def set_link_faults(self, node: NodeEntry, call: SetLinkFaults) -> None:
-        """Send the link faults and wait until the node enforces them. Raises NotReached."""
+        """Send the link faults and wait until the node enforces them. Raises NodeCallFailed."""
 
 
 class NodeControl:
@@ -117,7 +117,8 @@ class NodeControl:
 
     def startup_faults(self, node_id: str) -> SetLinkFaults:
         """Return the link faults and the slow-motion setting for a starting node, and record them as sent."""
-        state = self._confirmed[node_id] = self._wanted_link_faults()[node_id]
+        state = self._wanted_link_faults()[node_id]
+        self._confirmed[node_id] = state
         return state
 
     def _wanted_link_faults(self) -> dict[str, SetLinkFaults]:
@@ -132,10 +133,12 @@ class NodeControl:
 
     def add(self, node: NodeEntry) -> NodeSupervisor:
         """Add a local node and return its supervisor, which the caller must run."""
-        self._ids[node.name], self._names[node.id] = node.id, node.name
+        self._ids[node.name] = node.id
+        self._names[node.id] = node.name
         self._confirmed[node.id] = SetLinkFaults(())
         self._set_table(self._table.with_nodes(self._ids))
-        supervisor = self.supervisors[node.name] = self._make_supervisor(node, self.startup_faults)
+        supervisor = self._make_supervisor(node, self.startup_faults)
+        self.supervisors[node.name] = supervisor
         if self._nursery is not None:
             self._nursery.start_soon(self._push_link_faults, supervisor)
         return supervisor
@@ -229,7 +232,9 @@ class NodeControl:
     async def set_pace(self, call: host_calls.SetPace) -> str:
         """Start, change or end slow motion. Raises InvalidFault."""
         pace = step_pace(self._table.pace if call.factor is None else call.factor, call.steps)
-        for_s = PACE_LIMIT_S if call.for_s is None and not (call.holder or call.stop) else call.for_s
+        for_s = call.for_s
+        if for_s is None and not (call.holder or call.stop):
+            for_s = PACE_LIMIT_S
         now = self._now()
         self._set_table(self._table.with_pace(pace, now, for_s, stop=call.stop))
         self._pacing.set_holder(call.holder if pace > 1 else "")
@@ -248,16 +253,19 @@ class NodeControl:
         self._set_table(self._table.without_slow_motion(), why)
 
     async def heal(self, call: host_calls.Heal) -> Done:
-        """End all faults, or those of the named nodes, services and slots. Also start nodes that exited by
-        themselves.
-        """
+        """End all faults, or those of the named nodes, services and slots. Also start nodes that exited unasked."""
         await self._tasks.survey()
         if call.drops_held:
             self._tasks.proxy.reset_held_connections()
         is_all = not (call.nodes or call.services)
         names = list(self.supervisors) if is_all else [self._find_supervisor(name).node.name for name in call.nodes]
         down = [name for name in names if self.supervisors[name].power in DOWN_WITHOUT_FAULT]
-        healed = self._table.heal() if is_all else self._table.heal(names) if names else self._table
+        if is_all:
+            healed = self._table.heal()
+        elif names:
+            healed = self._table.heal(names)
+        else:
+            healed = self._table
         healed = healed.heal_services(call.services, self._tasks.services())
         named = " ".join([*names, *map(str, call.services)])
         changed = {fault.id for fault in self._table.changed_faults(healed)}
@@ -265,7 +273,8 @@ class NodeControl:
         ended, refused = await self._end_faults(healed)
         start_errors = await self._power_on(down)
         started = [f"start {name}" for name in down if name not in start_errors]
-        done, refusals = [*ended, *partly_healed, *started], [*refused, *start_errors.values()]
+        done = [*ended, *partly_healed, *started]
+        refusals = [*refused, *start_errors.values()]
         if named and self._table.faults and not (done or refusals):
             active = ", ".join(fault.text for fault in self._table.faults)
             return Done(f"nothing to heal for {named} (still active: {active})")
@@ -290,8 +299,10 @@ class NodeControl:
                 nursery.start_soon(self._push_link_faults, supervisor)
             while True:
                 changed = self._changed
-                now, deadline = self._now(), self._table.next_expiry
-                with trio.move_on_after(float("inf") if deadline is None else max(0.0, deadline - now)):
+                now = self._now()
+                deadline = self._table.next_expiry
+                remaining_s = float("inf") if deadline is None else max(0.0, deadline - now)
+                with trio.move_on_after(remaining_s):
                     await changed.wait()
                     continue
                 await self._tasks.proxy.arrivals.wait_routed()
@@ -330,7 +341,8 @@ class NodeControl:
 
     def _set_table(self, table: FaultTable, why: str = "") -> list[Fault]:
         """Install and save a new table, and emit an event for each change. Return the faults that ended."""
-        before, self._table = self._table, table
+        before = self._table
+        self._table = table
         if table == before:
             return []
         self._remember_ended(before, table)

@@ -40,7 +40,9 @@ class NodeRegistry:
         start_supervisor: Callable[[NodeSupervisor], Awaitable[None]],
     ) -> None:
         """Store the host's parts that are built after the registry. `start_supervisor` runs a new supervisor."""
-        self._power, self._feed, self._start_supervisor = power, feed, start_supervisor
+        self._power = power
+        self._feed = feed
+        self._start_supervisor = start_supervisor
         self.roles = RoleKeeper(self, calls, self._events, lambda: self._lock)
 
     # ---------------------------------------------------------------------------------------------------------- queries
@@ -99,9 +101,9 @@ class NodeRegistry:
             if entry is None:
                 raise NodeChangeRefused(f"no such node on this machine: {call.node}")
             if self._power.supervisors[entry.name].has_process:
-                stop = f"swarmtui stop {entry.name}"
                 raise NodeChangeRefused(
-                    f"cannot change the address of {entry.name} while it is running; stop it first: {stop}"
+                    f"cannot change the address of {entry.name} while it is running; "
+                    f"stop it first: swarmtui stop {entry.name}"
                 )
             manifest, moved = move_node(self.layout, self.manifest, entry, call.address)
             self.on_entry_changed(manifest, moved)

@@ -20,24 +20,29 @@ class Pacing:
 
     def __init__(self, push: Callable[[], Awaitable[None]], on_expired: Callable[[], None]) -> None:
         self.stretch = Stretch()
-        self._push, self._on_expired = push, on_expired
-        self._pace, self._stop = 1.0, False
+        self._push = push
+        self._on_expired = on_expired
+        self._pace = 1.0
+        self._stop = False
         self._holder = ""
         self._held_until = math.inf
-        self._changed, self._reached = trio.Event(), trio.Event()
+        self._changed = trio.Event()
+        self._reached = trio.Event()
 
     def set_target(self, pace: float, *, stop: bool = False) -> None:
         if pace == 1:
             self.set_holder("")
         if (pace, stop) != (self._pace, self._stop):
-            self._pace, self._stop = pace, stop
+            self._pace = pace
+            self._stop = stop
             self._changed.set()
             if self._reached.is_set():
                 self._reached = trio.Event()
 
     def set_holder(self, holder: str) -> None:
         """Make slow motion last only while the command `holder` calls `renew`. With "", it lasts indefinitely."""
-        self._holder, self._held_until = holder, math.inf
+        self._holder = holder
+        self._held_until = math.inf
         if self.renew(holder):
             self._changed.set()
 

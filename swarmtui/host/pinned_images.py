@@ -1,7 +1,7 @@
 """Gives each pinned image a tag (`engine.pin_tags`), and removes the tag once no spec needs it.
 
 Removing an image's last tag deletes the image, and the host's view can be old, as when the managers replay their logs.
-So a tag is added on the strength of that view, but removed only after a linearizable read. Tags outlive `down`.
+So a tag is added as soon as that view needs it, but removed only after a linearizable read. Tags outlive `down`.
 """
 
 from __future__ import annotations
@@ -37,25 +37,36 @@ class PinnedImages:
         next_change: Callable[[], trio.Event],
         read_services: Callable[[], Awaitable[Iterable[Service] | None]],
     ) -> None:
-        self._directory, self._repository = directory, repository
-        self._services, self._next_change, self._read_services = services, next_change, read_services
+        self._directory = directory
+        self._repository = repository
+        self._services = services
+        self._next_change = next_change
+        self._read_services = read_services
 
     async def run(self) -> None:
         """Update the tags until cancelled. Raises OSError, and can then be restarted."""
-        applied: tuple[Mapping[str, str], list[str]] = ({}, [])
+        applied_tags: Mapping[str, str] = {}
+        applied_engines: list[str] = []
         retry_at = math.inf
         while True:
-            changed, needed = self._next_change(), needed_tags(self._services())
-            engines = node_engines(self._directory) if needed else applied[1]
-            if (needed, engines) != applied or trio.current_time() >= retry_at:
-                applied = (needed, engines)
-                is_done = all([await self._update_tags(address, needed) for address in engines])
+            changed = self._next_change()
+            needed = needed_tags(self._services())
+            engines = node_engines(self._directory) if needed else applied_engines
+            if needed != applied_tags or engines != applied_engines or trio.current_time() >= retry_at:
+                applied_tags = needed
+                applied_engines = engines
+                is_done = True
+                for address in engines:
+                    is_done &= await self._update_tags(address, needed)
                 retry_at = math.inf if is_done else trio.current_time() + RETRY_S
             with trio.move_on_at(retry_at):
                 await changed.wait()
 
     async def _update_tags(self, address: str, needed: Mapping[str, str]) -> bool:
-        """Return False if something is left for a later try. The tasks report an unreachable engine."""
+        """Add and remove tags on one engine. Return False if that must be retried.
+
+        An unreachable engine is not reported here, because the tasks report it.
+        """
         try:
             async with aclosing(Engine(address)) as engine:
                 present = set(await engine.tags(self._repository))
@@ -63,13 +74,19 @@ class PinnedImages:
                     record_image_engine(self._directory, address)
                     await engine.add_tag(needed[tag], self._repository, tag)
                 surplus = present - needed.keys()
-                return not surplus or await self._remove_tags(engine, surplus)
+                if not surplus:
+                    return True
+                return await self._remove_tags(engine, surplus)
         except (EngineAway, EngineRefused):
             return False
 
     async def _remove_tags(self, engine: Engine, tags: set[str]) -> bool:
+        """Remove those of the tags that no service needs now. Return False if that must be retried."""
         services = await self._read_services()
         if services is None:
             return False
         unneeded = sorted(tags - needed_tags(services).keys())
-        return all([await engine.remove_tag(self._repository, tag) for tag in unneeded])
+        is_done = True
+        for tag in unneeded:
+            is_done &= await engine.remove_tag(self._repository, tag)
+        return is_done

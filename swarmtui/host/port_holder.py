@@ -18,7 +18,8 @@ from swarmtui.util.threads import run_in_thread
 
 async def is_held_by_leaving_task(port: int, view: ManagerView) -> bool:
     leaving = [task for task in view.tasks.values() if _is_leaving(task, view)]
-    if any(config.published_port == port and is_bound_directly(config) for task in leaving for config in task.ports):
+    configs = (config for task in leaving for config in task.ports)
+    if any(config.published_port == port and is_bound_directly(config) for config in configs):
         return True
     pids = [task.status.pid for task in leaving if not task.spec.is_container]
     return bool(pids) and await run_in_thread(_has_listener, port, pids)

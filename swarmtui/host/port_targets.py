@@ -38,16 +38,20 @@ def select_targets(tasks: Iterable[Task], config: PortConfig) -> list[PortTarget
 
     Compose does the same, because a health check may be broken, or may pass only after setup through this port.
     """
-    healthy, others = list[PortTarget](), list[PortTarget]()
+    healthy: list[PortTarget] = []
+    running_containers: list[PortTarget] = []
     for task in sorted(tasks, key=lambda task: (task.slot, task.id)):
-        if task.desired_state > TaskState.RUNNING or not (port := _local_port_of_task(task, config)):
+        if task.desired_state > TaskState.RUNNING:
+            continue
+        port = _local_port_of_task(task, config)
+        if not port:
             continue
         target = PortTarget(task, port)
         if task.status.state is TaskState.RUNNING and not is_unhealthy(task):
             healthy.append(target)
         elif is_compose_container(task.spec) and runs_without_health(task):
-            others.append(target)
-    return healthy or others
+            running_containers.append(target)
+    return healthy or running_containers
 
 
 def select_unhealthy_targets(tasks: Iterable[Task], config: PortConfig) -> list[PortTarget]:
@@ -55,13 +59,15 @@ def select_unhealthy_targets(tasks: Iterable[Task], config: PortConfig) -> list[
     targets = []
     for task in sorted(tasks, key=lambda task: (task.slot, task.id)):
         is_stack_container = task.spec.is_container and bool(stack_of(task.spec.container_spec.labels))
-        if runs_without_health(task) and not is_stack_container and (port := _local_port_of_task(task, config)):
+        if is_stack_container or not runs_without_health(task):
+            continue
+        if port := _local_port_of_task(task, config):
             targets.append(PortTarget(task, port))
     return targets
 
 
 def runs_without_health(task: Task) -> bool:
-    """Whether the task runs and should, but its health check has not passed yet or fails."""
+    """Whether the task runs and is not being stopped, but its health check has not passed yet or fails."""
     return task.desired_state <= TaskState.RUNNING and (_is_starting(task) or fails_health_check(task))
 
 
@@ -75,7 +81,7 @@ def is_usable(power: Power | None) -> bool:
 
 
 def started_tasks(tasks: Iterable[Task], power: Callable[[str], Power | None]) -> set[str]:
-    """Return the IDs of the tasks that have a program."""
+    """Return the IDs of the tasks whose program has been started, and has not ended or been killed with its node."""
     started = (task for task in tasks if TaskState.STARTING <= task.status.state <= TaskState.RUNNING)
     return {task.id for task in started if power(task.node_id) is not Power.KILLED}
 

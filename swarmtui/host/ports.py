@@ -105,7 +105,8 @@ class PublishedPorts:
         proxy: FaultProxy,
         guard: PortGuard,
     ) -> None:
-        self._proxy, self.guard = proxy, guard
+        self._proxy = proxy
+        self.guard = guard
         self._view = view
         self._power = power
         self._events = events
@@ -226,7 +227,8 @@ class PublishedPorts:
                 for port, (service, config) in wanted_ports.items():
                     published = self._published.get(port)
                     if published is not None:
-                        published.service, published.config = service, config
+                        published.service = service
+                        published.config = config
                         if published.killed:
                             self._proxy.wake()  # the new settings may open the port
                         continue
@@ -311,7 +313,8 @@ class PublishedPorts:
             await self._connection_closed.wait()
 
     async def _listen(self, published: _Published) -> trio.SocketListener:
-        name, port = published.service.name, published.port
+        name = published.service.name
+        port = published.port
         while True:
             try:
                 check_before_bind(ADDRESS, port)
@@ -324,13 +327,16 @@ class PublishedPorts:
                 if not published.problem:
                     text = f"{name}: cannot listen on port {port}: {problem}"
                     self._events.emit("host", text, about=published.service.id, data={"port": port})
-                published.problem, published.bind_errno = problem, error.errno or 0
+                published.problem = problem
+                published.bind_errno = error.errno or 0
                 await trio.sleep(LISTEN_RETRY_S)
                 continue
             if published.problem or not published.killed:
                 text = f"{name}: port {port} is published"
                 self._events.emit("host", text, about=published.service.id, data={"port": port})
-            published.listening, published.problem, published.bind_errno = True, "", 0
+            published.listening = True
+            published.problem = ""
+            published.bind_errno = 0
             self.counter.set_closed(port, is_closed=False)
             return listener
 
@@ -372,7 +378,8 @@ class PublishedPorts:
             deadline += CONNECTION_DRAIN_S
         is_overdue = False
         while not is_overdue:
-            changed, began = self._proxy.changed, trio.current_time()
+            changed = self._proxy.changed
+            began = trio.current_time()
             is_overdue = began >= deadline
             candidates = await self._choose_targets(connection, published, is_overdue=is_overdue)
             if published.killed and not connection.targets:
@@ -434,7 +441,8 @@ class PublishedPorts:
         self, target: PortTarget, connection: ProxiedConnection, published: _Published, visit: Visit
     ) -> bool:
         """Relay until both sides finish or the task's node goes down. Return False if the task does not accept."""
-        key, is_accepted = _task_key(target), False
+        key = _task_key(target)
+        is_accepted = False
         if key in self._drained or not self._usable(target.task.node_id):
             return False
         with trio.CancelScope() as scope:
@@ -443,7 +451,8 @@ class PublishedPorts:
                 if (backend := await _connect_to_local_port(target.port)) is not None:
                     async with backend:
                         if is_accepted := await self._is_listening(target, backend):
-                            published.unresponsive_task, published.killed = "", None
+                            published.unresponsive_task = ""
+                            published.killed = None
                             self.counter.reach(visit, target.task.id)
                             await self._proxy.forward(connection, target.task, backend)
             finally:

@@ -29,7 +29,8 @@ def serve_directory(
     """Run the host until it shuts down, and return the exit status. `control` is the socket to the fork server."""
     layout = Layout(directory)
     log = HostLog(layout.host_log)
-    spawn, fork_server = interpreter_spawner(command, early_nodes), None
+    spawn = interpreter_spawner(command, early_nodes)
+    fork_server = None
     if control is not None:
         fork_server = ForkServer(control)
         spawn = forking_spawner(fork_server, spawn)

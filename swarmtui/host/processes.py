@@ -39,7 +39,7 @@ class NodeTree(Protocol):
     async def freeze(self, marked: Marked) -> None: ...
 
     async def thaw(self, marked: Marked) -> None:
-        """Resume the processes, even if another program paused them. A task that was paused alone stays so."""
+        """Resume the processes, even if another program paused them. A task that was itself paused stays paused."""
 
 
 class SignalledTree:
@@ -131,7 +131,8 @@ def _is_stopped(process: psutil.Process) -> bool:
 async def thaw(node: psutil.Process, marked: Marked, keep: Collection[psutil.Process] = ()) -> None:
     """Send SIGCONT to the tasks, then the launcher, then the node. The processes in `keep` stay stopped."""
     tree = descendants(node)
-    strays = [process for process in await run_in_thread(marked) if process not in tree]
+    marked_processes = await run_in_thread(marked)
+    strays = [process for process in marked_processes if process not in tree]
     for process in [*reversed(strays), *reversed(tree), node]:
         if process not in keep:
             send_signal(process, signal.SIGCONT)

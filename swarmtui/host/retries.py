@@ -17,7 +17,7 @@ RETRY_MAX_S = 30.0
 
 
 async def retry_with_backoff(description: str, work: Callable[[], Awaitable[object]], events: EventRing) -> None:
-    """Run `work` until it succeeds, with exponential backoff. `what` names the work in the failure events."""
+    """Run `work` until it succeeds, with exponential backoff. `description` names it in the failure events."""
     pause_s = FIRST_RETRY_S
     while True:
         began = trio.current_time()

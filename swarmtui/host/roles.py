@@ -29,7 +29,7 @@ RETRY_DISK_S = 5.0  # the delay before a failed write is retried
 
 class RoleCalls(Protocol):
     async def read_role(self, node: NodeEntry) -> None:
-        """Have the node reload its certificate and role, and wait until it has. Raises NotReached."""
+        """Have the node reload its certificate and role, and wait until it has. Raises NodeCallFailed."""
 
 
 class HostForRoles(Protocol):
@@ -71,13 +71,19 @@ class RoleKeeper:
             self._unnotified = {
                 id for id in self._unnotified if self._host.power_state(id) in (Power.RUNNING, Power.PAUSED)
             }
-            pause_s = RETRY_S if self._unnotified else RETRY_DISK_S if self._failed else float("inf")
+            if self._unnotified:
+                pause_s = RETRY_S
+            elif self._failed:
+                pause_s = RETRY_DISK_S
+            else:
+                pause_s = float("inf")
             with trio.move_on_after(pause_s):
                 await self._changed.wait()
 
     async def _sync_role(self, node_id: str) -> None:
         async with self._get_lock():
-            entry, record = self._host.manifest.node(node_id), self._host.node_record(node_id)
+            entry = self._host.manifest.node(node_id)
+            record = self._host.node_record(node_id)
             if entry is not None and record is not None and has_new_role(entry, record):
                 self._write_role(entry, record)
         entry = self._host.manifest.node(node_id)

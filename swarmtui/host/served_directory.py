@@ -86,7 +86,8 @@ class PresenceFiles:
         if is_info_intact and layout.manifest.exists() and lock_inode(layout.directory) == self._lock:
             self._files = 0
             return
-        previous_count, self._files = self._files, _count_files(layout.directory)
+        previous_count = self._files
+        self._files = _count_files(layout.directory)
         if not previous_count or self._files < previous_count:
             return  # The whole directory is probably being deleted.
         try:

@@ -96,7 +96,8 @@ class Shutdown:
         self._events.emit("host", f"shutting down (timeout {total_s:g} s)", data={"what": "shutdown"})
         supervisors = self._power.supervisors.values()
         self._power.end_slow_motion("shut down")
-        if is_recorded := await self._commit_shutdown_flag():
+        is_recorded = await self._commit_shutdown_flag()
+        if is_recorded:
             await self._clear_stopped_flags()
         async with trio.open_nursery() as removals:
             # Removing containers is slow, so do it while the other services are still stopping.
@@ -106,9 +107,10 @@ class Shutdown:
                 )
 
             if is_recorded:
-                for name in await stop_dependents(
+                overdue_services = await stop_dependents(
                     lambda: self._feed.best, self._next_change, self._usable, self._stop_tasks, remove
-                ):
+                )
+                for name in overdue_services:
                     self._emit(f"{name} was not seen to exit after its grace period; it will stop with its nodes")
             with trio.move_on_after(limit_s):
                 await run_concurrently(partial(supervisor.stop, limit_s) for supervisor in supervisors)
@@ -161,7 +163,7 @@ class Shutdown:
         """Stop or hold each service for `up`, and then let the nodes register (`markers.left_out`)."""
         directory = self._layout.directory
         while are_holds_pending(directory) and not self.requested.is_set():
-            # The feed does not do here: until there is a leader, it may show only a part of the log.
+            # The feed cannot be used here: until there is a leader, it may show only a part of the log.
             services = await self._node_client.read_services(self._powered_managers())
             if services is not None and await self._propose_in_order(transactions_to_hold(directory, services)):
                 record_holds_pending(directory, False)
@@ -169,6 +171,7 @@ class Shutdown:
             await trio.sleep(HOLD_RETRY_S)
 
     async def _propose_in_order(self, steps: Iterable[Transaction]) -> bool:
+        """Propose the transactions one after another. Stop and return False at the first that is not committed."""
         for step in steps:
             if not await self._node_client.propose(self._powered_managers(), step, COMMIT_TIMEOUT_S):
                 return False

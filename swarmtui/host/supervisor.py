@@ -61,7 +61,7 @@ class NodeCallFailed(Exception):
 
 class NodeCalls(Protocol):
     async def stop_node(self, node: NodeEntry, call: StopNode, timeout_s: float) -> None:
-        """Ask the node to stop, and wait until it has accepted. Raises NotReached."""
+        """Ask the node to stop, and wait until it has accepted. Raises NodeCallFailed."""
 
 
 FindMarked = Callable[[str], Sequence[psutil.Process]]
@@ -190,7 +190,7 @@ class NodeSupervisor:
             await run.tree.freeze(self._marked_processes)
 
     async def resume(self) -> None:
-        """Send SIGCONT to the node and its tasks, even if another program paused it. A task paused alone stays so."""
+        """Send SIGCONT to the node and its tasks, even if another program paused it. Paused tasks stay paused."""
         async with self._lock:
             await self._resume(self._require_running())
 
@@ -265,8 +265,8 @@ class NodeSupervisor:
             self._restarts = 0
         name = self.node.name
         if self._restarts == len(RESTART_DELAYS_S):
-            problem = f"{name} stays down: its disk failed {self._restarts + 1} times"
-            self._events.emit("host", f"{problem}; fix it, then: swarmtui start {name}", about=self.node.id)
+            text = f"{name} stays down: its disk failed {self._restarts + 1} times; fix it, then: swarmtui start {name}"
+            self._events.emit("host", text, about=self.node.id)
             return
         pause_s = RESTART_DELAYS_S[self._restarts]
         self._restarts += 1
@@ -280,9 +280,11 @@ class NodeSupervisor:
                     return  # `_start` has emitted an event
 
     def _interpret_exit(self, status: int | None) -> tuple[Power, ErrorWithAdvice | str]:
-        if self._wanted is not Power.EXITED:
-            return self._wanted, self._text if self._wanted is self._power else ""
-        return interpret_exit(status, self._layout)
+        """Return the power state after the exit, and the reason for it."""
+        if self._wanted is Power.EXITED:  # nobody asked for this exit
+            return interpret_exit(status, self._layout)
+        why = self._text if self._wanted is self._power else ""
+        return self._wanted, why
 
     async def _request_stop(self, run: NodeRun, grace_s: float) -> str:
         """Request a graceful stop and wait for the exit. Return "" on success, or else why the node must be killed."""
@@ -344,9 +346,13 @@ class NodeSupervisor:
         if has_changed:
             self._since = wall_time()
         text = str(why)
-        self._power, self._text, self._problem = power, text, why.problem if isinstance(why, ErrorWithAdvice) else why
+        self._power = power
+        self._text = text
+        self._problem = why.problem if isinstance(why, ErrorWithAdvice) else why
         if announce and (has_changed or status is not None):
-            message = f"{self.node.name} is {power.value}" + (f": {text}" if text else "")
+            message = f"{self.node.name} is {power.value}"
+            if text:
+                message += f": {text}"
             pid = self._run.tree.name.pid if self._run is not None else 0
             data = {"node": self.node.name, "power": power.value, "pid": pid, "status": status}
             self._events.emit("host", message, about=self.node.id, data=data)

@@ -76,14 +76,16 @@ class TaskTimers:
                     del self._timers[task_id]
 
     async def _try_undo(self, task_id: str, timer: _Timer) -> bool:
-        """Return whether nothing is left to do."""
+        """Undo the task's kill or pause. Return False if that must be retried."""
         task = self._view().tasks.get(task_id)
         if task is None:
             return True
         if timer.action == "kill":
             return await self._try_start(task)
         is_paused_again = task.status.paused_at > timer.set_at
-        return is_paused_again or task.status.state.is_terminal or await self._try_resume(task)
+        if is_paused_again or task.status.state.is_terminal:
+            return True
+        return await self._try_resume(task)
 
     async def _try_resume(self, task: Task) -> bool:
         node = self._manifest().node(task.node_id)

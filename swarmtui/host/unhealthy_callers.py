@@ -1,10 +1,10 @@
 """Lets the members of a clustered program reach each other before they are healthy. Does no I/O.
 
-A connection to a port without a healthy task waits for one, and only then goes to a task that is not healthy, which
-might answer with an error. That is too late for a member that gives up sooner, and needs the connection to become
-healthy itself. Once such a caller has given up on a task, its connections to that task no longer wait.
+A connection to a port without a healthy task waits for one. Only after that wait does it go to a task that is not
+healthy, which might answer with an error. That is too late for a member that gives up sooner, and needs the connection
+to become healthy itself. Once such a caller has given up on a task, its connections to that task no longer wait.
 
-A port that was closed after a kill holds no connections, so it must open for members that are stuck.
+A port that was closed after a kill refuses all connections, so it must reopen if members may be waiting for each other.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ class UnhealthyCallers:
         return [target for target in targets if (caller, target.task.id) in self._given_up]
 
     def waiting_since(self, targets: Sequence[PortTarget]) -> float:
-        """Return since when both one of the targets and another task have not been healthy, or infinity."""
+        """Return the time since which a target and some other task have both been unhealthy, or infinity."""
         target_ids = {target.task.id for target in targets}
         target_since = min((since for id, since in self._since.items() if id in target_ids), default=math.inf)
         caller_since = min((since for id, since in self._since.items() if id not in target_ids), default=math.inf)

@@ -47,11 +47,14 @@ class CommandSocket:
     def reap_and_restore_socket(self) -> None:
         """Reap exited warm processes, and recreate the socket if it was deleted, as can happen at logout."""
         self._stopping = {pid for pid in self._stopping if not os.waitpid(pid, os.WNOHANG)[0]}
-        if self._warm is not None and (ended := os.waitpid(self._warm[0], os.WNOHANG))[0]:
-            os.close(self._warm[1])
-            self._warm = None
-            if os.waitstatus_to_exitcode(ended[1]) > 0:  # The warm process failed, and a new one would fail too.
-                self.close()
+        if self._warm is not None:
+            warm_pid, stop_pipe = self._warm
+            ended_pid, status = os.waitpid(warm_pid, os.WNOHANG)
+            if ended_pid:
+                os.close(stop_pipe)
+                self._warm = None
+                if os.waitstatus_to_exitcode(status) > 0:  # The warm process failed, and a new one would fail too.
+                    self.close()
         if not self._is_closed and (self._listener is None or not os.path.exists(self._path)):
             self._stop_listening()
             with contextlib.suppress(OSError):
@@ -93,9 +96,11 @@ class CommandSocket:
             remove(self._path)
             self._listener.close()
         if self._warm is not None:
-            self._stopping.add(self._warm[0])
-            os.close(self._warm[1])
-        self._listener = self._warm = None
+            warm_pid, stop_pipe = self._warm
+            self._stopping.add(warm_pid)
+            os.close(stop_pipe)
+        self._listener = None
+        self._warm = None
 
     def _become_warm_process(self, parent: int, first_client: socket.socket | None, idle_s: float | None) -> NoReturn:
         status = 1

@@ -31,7 +31,7 @@ class Interpreter(NamedTuple):
 
 
 def start_interpreter(command: Sequence[str], log: int) -> Interpreter:
-    """Raises OSError."""
+    """Start a node's process with a new power pipe as its input and `log` as its output. Raises OSError."""
     read_end, write_end = os.pipe()
     try:
         process = subprocess.Popen(
@@ -68,13 +68,16 @@ class EarlyNodes:
 
     def take(self, directory: Path, log: int) -> Interpreter | None:
         """Return this node's interpreter, unless it has exited or the directory was replaced meanwhile."""
-        early = self._waiting.pop(directory, None)
-        if early is None or (early.process.poll() is None and os.path.samestat(early.log, os.fstat(log))):
-            return early
-        early.kill()
+        interpreter = self._waiting.pop(directory, None)
+        if interpreter is None:
+            return None
+        if interpreter.process.poll() is None and os.path.samestat(interpreter.log, os.fstat(log)):
+            return interpreter
+        interpreter.kill()
         return None
 
     def discard(self) -> None:
         """Kill the interpreters of the nodes that were not started."""
         while self._waiting:
-            self._waiting.popitem()[1].kill()
+            _, interpreter = self._waiting.popitem()
+            interpreter.kill()

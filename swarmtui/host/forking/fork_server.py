@@ -123,7 +123,9 @@ class _ForkServer:
         remove_abandoned()
 
     def _run_once(self) -> bool:
-        commands, has_several_nodes = self._commands, len(self._nodes) > 1
+        """Wait for a request, a signal or a command, and handle it. Return False once the host has exited."""
+        commands = self._commands
+        has_several_nodes = len(self._nodes) > 1
         unserved_listeners = commands.unserved_listeners if commands is not None else []
         timeout_ms = QUIET_MS if unserved_listeners and has_several_nodes else POLL_INTERVAL_MS
         ready = _wait_readable([self._control.fileno(), self._signals, *unserved_listeners], timeout_ms)
@@ -147,6 +149,7 @@ class _ForkServer:
                     os.read(self._signals, 4096)
 
     def _handle_request(self) -> bool:
+        """Handle one message from the host. Return False if the host has exited."""
         try:
             data, descriptors, _, _ = socket.recv_fds(self._control, MESSAGE_BYTES_MAX, 2)
         except ConnectionResetError:  # the host exited with a message unread

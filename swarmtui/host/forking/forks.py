@@ -20,7 +20,8 @@ ENDING_SIGNALS = (signal.SIGTERM, signal.SIGINT, signal.SIGHUP)
 def release_memory() -> None:
     """Release caches and free memory before forking."""
     # Clear the type cache now: evicting an entry in a fork would change a refcount and copy a shared page.
-    (getattr(sys, "_clear_internal_caches", None) or sys._clear_type_cache)()
+    clear_caches = getattr(sys, "_clear_internal_caches", None) or sys._clear_type_cache
+    clear_caches()
     with contextlib.suppress(AttributeError):  # only glibc has malloc_trim
         ctypes.CDLL(None).malloc_trim(0)
 
@@ -34,7 +35,7 @@ def reset_signals() -> None:
 
 
 def close_files(*kept_descriptors: int) -> None:
-    """Close all descriptors except `kept` and the standard streams."""
+    """Close all descriptors except `kept_descriptors` and the standard streams."""
     # Looping up to the descriptor limit would be too slow, because it may be a billion.
     for descriptor in map(int, os.listdir("/proc/self/fd")):
         if descriptor > 2 and descriptor not in kept_descriptors:

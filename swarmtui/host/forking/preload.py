@@ -23,6 +23,7 @@ from swarmtui.objects.operations import Transaction
 
 @cache
 def warm_up() -> None:
+    """Build the codec's hooks and OpenSSL's tables, which would otherwise be built at their first use."""
     for cls in (NodeBirth, Transaction):
         converter.get_structure_hook(cls)
         converter.get_unstructure_hook(cls)

@@ -46,7 +46,8 @@ class Arrivals:
     async def wait_routed(self) -> None:
         """Wait until the connections that are open now are routed, except those that a port has no room for."""
         with trio.move_on_after(ROUTING_TIMEOUT_S):
-            for queue, count in [(one, one.accepted + one.count_waiting()) for one in self._queues]:
+            arrived_counts = {queue: queue.accepted + queue.count_waiting() for queue in self._queues}
+            for queue, count in arrived_counts.items():
                 await queue.wait_accepted(count)
             for routed in list(self._unrouted.values()):
                 await routed.wait()
@@ -56,7 +57,8 @@ class AcceptQueue:
     """The connections that wait at one listener."""
 
     def __init__(self, listener: trio.SocketListener, arrivals: Arrivals) -> None:
-        self._socket, self._arrivals = listener.socket, arrivals
+        self._socket = listener.socket
+        self._arrivals = arrivals
         self.accepted = 0
         self._is_stopped = False
         self._changed = trio.Event()
@@ -65,7 +67,10 @@ class AcceptQueue:
         return count_queued(self._socket.fileno())
 
     async def accept(self) -> trio.SocketStream:
-        """Raises OSError. Trio's own `accept` yields after it has taken a connection, which then is counted nowhere."""
+        """Accept a connection and mark it as unrouted. Raises OSError.
+
+        Trio's own `accept` yields after it has taken a connection, which `wait_routed` would miss at that moment.
+        """
         self._is_stopped = False
         while True:
             self._wake()
@@ -83,7 +88,7 @@ class AcceptQueue:
             return client
 
     def stop_waiters(self) -> None:
-        """Let nobody wait for this queue until the next `accept`, because it may not move for a long time."""
+        """Make `wait_accepted` return at once until the next `accept`, because that may not come for a long time."""
         self._is_stopped = True
         self._wake()
 

@@ -51,14 +51,19 @@ def scan_task_sockets(index: TaskIndex, containers: Sequence[Container], *, with
     tasks = {pid: task for pid, task in tasks_by_pid.items() if isinstance(task, Task)}
     sockets = sockets_by_process(tasks)
     owners = {ends: tasks[pid] for pid, process_sockets in sockets.items() for ends in process_sockets or ()}
-    outsiders = [pid for pid, task in tasks_by_pid.items() if with_outside and task is NoTask.OUTSIDER]
-    outside = sockets_by_process(pid for pid in outsiders if not _forwards_or_checks(pid, index)) if outsiders else {}
-    all_owners = {ends: _OUTSIDER for own in outside.values() for ends in own or ()} | owners
+    outsider_sockets = {}
+    outsiders = [pid for pid, task in tasks_by_pid.items() if task is NoTask.OUTSIDER]
+    if with_outside and outsiders:
+        outsider_sockets = sockets_by_process(pid for pid in outsiders if not _forwards_or_checks(pid, index))
+    all_owners = {ends: _OUTSIDER for process_sockets in outsider_sockets.values() for ends in process_sockets or ()}
+    all_owners |= owners
     places = {**index.places, OUTSIDE: OUTSIDE_PLACE}
-    direct, from_outside = set(), {}
+    direct = set()
+    from_outside = {}
     for ends, caller, target, port in _direct_connections(all_owners, containers):
         if target is not _OUTSIDER:
-            source, place = places[caller.id], places[target.id]
+            source = places[caller.id]
+            place = places[target.id]
             connection = DirectConnection(
                 source, place, Bypass(str(source), str(place), port, _published_port(target, port))
             )
@@ -89,18 +94,13 @@ def _direct_connections(
     for ends, task in owners.items():
         if ends.remote is None:
             listening[task.id].add(ends.local[1])
-    by_address = {
-        address: container.task
-        for container in containers
-        if container.task
-        for address in container.addresses.values()
-    }
-    by_engine_port = {
-        port.published_port: (container.task, port.target_port)
-        for container in containers
-        if container.task
-        for port in (*container.task.status.ports, *filter(is_bound_directly, container.task.ports))
-    }
+    by_address: dict[str, Task] = {}
+    by_engine_port: dict[int, tuple[Task, int]] = {}  # the task and its target port
+    for container in containers:
+        if task_in_container := container.task:
+            by_address.update(dict.fromkeys(container.addresses.values(), task_in_container))
+            for port in (*task_in_container.status.ports, *filter(is_bound_directly, task_in_container.ports)):
+                by_engine_port[port.published_port] = (task_in_container, port.target_port)
     for ends, task in owners.items():
         local, remote = ends
         if remote is None:
@@ -115,7 +115,8 @@ def _direct_connections(
 
 
 def _published_port(target: Task, port: int) -> int:
-    configs = (
-        config for config in target.ports if is_forwarded(config) and (config.target_port or target.status.port) == port
-    )
-    return next((config.published_port for config in configs), 0)
+    """Return the published port that swarmtui forwards to this port of the task, or 0."""
+    for config in target.ports:
+        if is_forwarded(config) and (config.target_port or target.status.port) == port:
+            return config.published_port
+    return 0

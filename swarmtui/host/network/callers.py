@@ -28,7 +28,7 @@ class Candidates(Struct, frozen=True):
     ruled_out: frozenset[str] = frozenset()  # services whose connections arrive in another way
 
     def may_be_across(self, rule: TrafficRule, target: TaskPlace) -> bool:
-        named = {end.name for side in rule.sides for end in side if not rule.is_between_nodes}
+        named = set() if rule.is_between_nodes else {end.name for side in rule.sides for end in side}
         return rule.may_separate(self.services | (named - self.ruled_out), target)
 
 
@@ -38,7 +38,8 @@ class Callers:
     def __init__(
         self, index: Callable[[], TaskIndex], containers: Callable[[TaskIndex], Awaitable[list[Container]]]
     ) -> None:
-        self._index, self._containers = index, containers
+        self._index = index
+        self._containers = containers
         self._recent: list[int] = []  # pids, the latest caller first
 
     def find_candidates(self, *, is_from_container: bool) -> Candidates:
@@ -56,7 +57,8 @@ class Callers:
         return Candidates((OUTSIDE_PLACE, *running), frozenset(services), frozenset(index.services.keys() - services))
 
     async def identify_processes(self, streams: Collection[trio.SocketStream]) -> dict[trio.SocketStream, Caller]:
-        index, sockets = self._index(), _streams_by_caller_address(streams)
+        index = self._index()
+        sockets = _streams_by_caller_address(streams)
         try:
             owners = await run_in_thread(self._find_socket_owners, sockets.keys(), index)
         except OSError:  # out of descriptors; the proxy retries the lookup later
@@ -70,16 +72,15 @@ class Callers:
         return {ends: tasks.get(pid, NoTask.OUTSIDER) for ends, pid in pids.items()}
 
     async def identify_containers(self, streams: Collection[trio.SocketStream]) -> dict[trio.SocketStream, Caller]:
-        index, sockets = self._index(), _streams_by_caller_address(streams)
+        index = self._index()
+        sockets = _streams_by_caller_address(streams)
         try:
             containers = await self._containers(index)
         except ContainersUnknown:
             return dict.fromkeys(streams)
-        tasks = {
-            address: container.task or NoTask.UNKNOWN
-            for container in containers
-            for address in container.addresses.values()
-        }
+        tasks: dict[str, Task | NoTask] = {}  # by address
+        for container in containers:
+            tasks.update(dict.fromkeys(container.addresses.values(), container.task or NoTask.UNKNOWN))
         return {
             stream: _to_caller(tasks.get(ends.local[0], NoTask.OUTSIDER), index) for ends, stream in sockets.items()
         }

@@ -27,7 +27,7 @@ PROCFILE_REMEDY = (
     "and list both files in a test's swarmtui_files, or run: swarmtui up -f Procfile -f dev.yaml"
 )
 NAMES_MAX = 6  # the most names that one message lists
-_OUTSIDE_SERVICE = Service(id=OUTSIDE, spec=ServiceSpec(OUTSIDE))  # they connect like a process that has no ports
+_OUTSIDE_SERVICE = Service(id=OUTSIDE, spec=ServiceSpec(OUTSIDE))  # outside callers, as a process without ports
 
 
 class Coverage(Struct, frozen=True):
@@ -52,8 +52,9 @@ class Coverage(Struct, frozen=True):
         if missed := next(self._shared_network_warnings(rule, places), "") or self._unbridged_warning(pairs):
             return missed
         if targets := [target for caller, target in pairs if caller is _OUTSIDE_SERVICE]:
-            problem = f"swarmtui forwards no port of {_join_names(service.name for service in targets)}"
-            return f"{problem}, so this fault would have no effect; {_forwarding_advice(targets[0])}"
+            names = _join_names(service.name for service in targets)
+            advice = _forwarding_advice(targets[0])
+            return f"swarmtui forwards no port of {names}, so this fault would have no effect; {advice}"
         names = _join_names(service.name for pair in pairs for service in pair)
         if all(_is_container(service) for service, _ in pairs):
             return f"{names} share no network across this fault, so it would have no effect"
@@ -62,7 +63,9 @@ class Coverage(Struct, frozen=True):
 
     def affects_containers(self, rule: TrafficRule, places: Iterable[TaskPlace] | None = None) -> bool:
         """Whether the rule cuts or delays containers that share a network, among the tasks in `places` if given."""
-        pairs = self._separated_service_pairs(rule, self._possible_task_places(rule) if places is None else places)
+        if places is None:
+            places = self._possible_task_places(rule)
+        pairs = self._separated_service_pairs(rule, places)
         share_network = any(_service_networks(caller) & _service_networks(target) for caller, target in pairs)
         return share_network and (rule.is_cut or rule.has_delay)
 
@@ -74,16 +77,18 @@ class Coverage(Struct, frozen=True):
         yield from filter(None, [_container_link_warning(rule, pairs), self._unbridged_warning(pairs)])
         if rule.is_cut or rule.has_delay:
             yield from self._shared_network_warnings(rule, places)
-        called = {
-            target.name: target
-            for caller, target in pairs
-            if not _is_container(caller) and not (refers_to(target, caller) and not refers_to(caller, target))
-        }
+        called = {}
+        for caller, target in pairs:
+            is_reverse_direction = refers_to(target, caller) and not refers_to(caller, target)
+            if not _is_container(caller) and not is_reverse_direction:
+                called[target.name] = target
         for name, target in called.items():
             ports = target.spec.endpoint_spec.ports
             if (ports or name in listening) and not any(map(is_forwarded, ports)):
-                problem = f"{name} has no port that swarmtui forwards, so this fault does not affect connections to it"
-                yield f"{problem}; {_forwarding_advice(target)}"
+                yield (
+                    f"{name} has no port that swarmtui forwards, so this fault does not affect connections to it; "
+                    f"{_forwarding_advice(target)}"
+                )
 
     def outside_warning(self, rule: TrafficRule) -> str:
         """Return a warning if the rule isolates services that only callers outside the cluster seem to use."""
@@ -93,8 +98,10 @@ class Coverage(Struct, frozen=True):
         if any(caller is target or refers_to(caller, target) for caller, target in pairs):
             return ""
         names = _join_names(end.name for end in rule.sides[0])
-        problem = f"no other service is known to call {names}, and callers outside the cluster are not affected"
-        return f"{problem}; {_outside_remedy(rule)}"
+        return (
+            f"no other service is known to call {names}, and callers outside the cluster are not affected; "
+            f"{_outside_remedy(rule)}"
+        )
 
     def _possible_task_places(self, rule: TrafficRule) -> list[TaskPlace]:
         slots = [TaskPlace("", end.name, end.slot) for side in rule.sides for end in side if end.slot]
@@ -103,10 +110,18 @@ class Coverage(Struct, frozen=True):
     def _separated_service_pairs(self, rule: TrafficRule, places: Iterable[TaskPlace]) -> list[tuple[Service, Service]]:
         """Return the pairs of services that have tasks on different sides, in both orders."""
         services = {**self.services, OUTSIDE: _OUTSIDE_SERVICE}
-        known = (place for place in places if place.service in services)
-        sides = {(place.service, side) for place in known if (side := rule.side_index(place)) is not None}
-        names = {(one, other) for (one, side), (other, other_side) in permutations(sides, 2) if side != other_side}
-        return [(services[one], services[other]) for one, other in sorted(names)]
+        sides: set[tuple[str, int]] = set()  # a service's name, and a side on which it has a task
+        for place in places:
+            if place.service in services:
+                side = rule.side_index(place)
+                if side is not None:
+                    sides.add((place.service, side))
+        names = {
+            (caller, target)
+            for (caller, caller_side), (target, target_side) in permutations(sides, 2)
+            if caller_side != target_side
+        }
+        return [(services[caller], services[target]) for caller, target in sorted(names)]
 
     def _goes_through_proxy(self, caller: Service, target: Service) -> bool:
         ports = target.spec.endpoint_spec.ports
@@ -125,35 +140,49 @@ class Coverage(Struct, frozen=True):
             return {rule.side_index(place) for place in places if place.service == name}
 
         pairs = self._separated_service_pairs(rule, places)
-        for name in sorted(
-            {caller.name for caller, target in pairs if _is_container(caller) and _is_container(target)}
-        ):
+        for name in sorted(_container_callers(pairs)):
             spec = self.services[name].spec.task_template.container_spec
-            missed = "so this fault misses its traffic with other containers"
             if owner := network_owner(spec.network_mode):
                 owner = prefix_of(stack_of(spec.labels)) + owner
                 if service_sides(owner) != service_sides(name):
-                    yield f"{name} shares the network of {owner}, {missed}; a fault of {owner} affects both"
+                    yield (
+                        f"{name} shares the network of {owner}, "
+                        "so this fault misses its traffic with other containers; "
+                        f"a fault of {owner} affects both"
+                    )
             elif spec.network_mode == "host" or spec.network_mode.startswith(CONTAINER_MODE):
-                yield f"{name} has network_mode {spec.network_mode}, {missed}; attach it to a network"
+                yield (
+                    f"{name} has network_mode {spec.network_mode}, "
+                    "so this fault misses its traffic with other containers; attach it to a network"
+                )
 
     def _unbridged_warning(self, pairs: Iterable[tuple[Service, Service]]) -> str:
-        names = _join_names(
-            caller.name
-            for caller, target in pairs
-            if _is_container(caller) and not self._is_bridged(caller)
-            if not _is_container(target) and target.spec.endpoint_spec.ports
+        """Return a warning about the containers that cannot reach processes through `host.bridge`, or ""."""
+        callers = []
+        for caller, target in pairs:
+            is_listening_process = not _is_container(target) and bool(target.spec.endpoint_spec.ports)
+            if is_listening_process and _is_container(caller) and not self._is_bridged(caller):
+                callers.append(caller.name)
+        if not callers:
+            return ""
+        return (
+            f"faults do not affect connections from {_join_names(callers)} to processes: "
+            "that needs a container on a network of the project, and rootful Docker on Linux"
         )
-        requirement = "a container on a network of the project, and rootful Docker on Linux"
-        return names and f"faults do not affect connections from {names} to processes: that needs {requirement}"
 
 
 def _outside_remedy(rule: TrafficRule) -> str:
     return f"to cut off your test or shell, use: partition {' '.join(map(str, rule.sides[0]))} / {OUTSIDE}"
 
 
+def _container_callers(pairs: Iterable[tuple[Service, Service]]) -> set[str]:
+    """Return the names of the callers in the pairs of two container services."""
+    return {caller.name for caller, target in pairs if _is_container(caller) and _is_container(target)}
+
+
 def _container_link_warning(rule: TrafficRule, pairs: Iterable[tuple[Service, Service]]) -> str:
-    names = _join_names(caller.name for caller, target in pairs if _is_container(caller) and _is_container(target))
+    """Return a warning if the rule would have to reset or refuse connections between containers, or ""."""
+    names = _join_names(_container_callers(pairs))
     if not (names and (rule.resets or rule.refuses)):
         return ""
     effect = "refused" if rule.refuses else "reset"
@@ -185,6 +214,7 @@ def _forwarding_advice(service: Service) -> str:
 
 
 def _join_names(names: Iterable[str]) -> str:
+    """Join the names in sorted order, as "a, b and c". A long list ends with the number of the others."""
     ordered = sorted(set(names))
     if len(ordered) > NAMES_MAX:
         ordered[NAMES_MAX - 1 :] = [f"{len(ordered) - NAMES_MAX + 1} others"]

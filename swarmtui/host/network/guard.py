@@ -65,6 +65,8 @@ class BridgePeer(Struct, frozen=True):
 
 
 class Unseen(enum.Enum):
+    """Why the process of a caller could not be inspected."""
+
     GONE = enum.auto()  # It closed its socket before the lookup, perhaps after sending data.
     HIDDEN = enum.auto()  # It runs as another user, as the processes of containers usually do.
 
@@ -86,7 +88,8 @@ def match_caller(origin: Origin, cluster_id: str, containers: Sequence[Json] | N
         networks = (container.get("NetworkSettings") or {}).get("Networks") or {}
         if isinstance(origin, CallerProcess) and origin.container_id == container["Id"]:
             return Match.YES
-        if isinstance(origin, BridgePeer) and origin.address in [one.get("IPAddress") for one in networks.values()]:
+        addresses = [network.get("IPAddress") for network in networks.values()]
+        if isinstance(origin, BridgePeer) and origin.address in addresses:
             return Match.YES
         if origin is Unseen.HIDDEN and (container.get("HostConfig") or {}).get("NetworkMode") == "host":
             return Match.PERHAPS  # No other container can connect from this machine's loopback address.
@@ -102,7 +105,9 @@ class PortGuard:
     """Decides which connections the cluster with this ID accepts. It runs the project in the directory `project`."""
 
     def __init__(self, cluster_id: str, project: Path, events: EventRing) -> None:
-        self._cluster_id, self._project, self._events = cluster_id, project, events
+        self._cluster_id = cluster_id
+        self._project = project
+        self._events = events
         self._root = temporary_root()
         self._recent: list[int] = []  # the pids of the latest callers, which are searched first
         self._reported_at: dict[tuple[int, str], float] = {}
@@ -117,7 +122,9 @@ class PortGuard:
         origin = await self._find_origin(client, is_from_container)
         to_warn = []
         for cluster in clusters:
-            containers = await _list_containers(cluster) if may_be_container(origin) else []
+            containers: list[Json] | None = []
+            if may_be_container(origin):
+                containers = await _list_containers(cluster)
             match = match_caller(origin, cluster.id, containers)
             if match is Match.YES:
                 self._report_refusal(port, cluster)
@@ -132,13 +139,17 @@ class PortGuard:
     async def _find_origin(self, client: trio.SocketStream, is_from_container: bool) -> Origin:
         with suppress(OSError):  # The connection was reset, or there are no descriptors for the search.
             ends = Ends(client.socket.getpeername()[:2], client.socket.getsockname()[:2])
-            return BridgePeer(ends.local[0]) if is_from_container else await run_in_thread(self._find_process, ends)
+            if is_from_container:
+                return BridgePeer(ends.local[0])
+            return await run_in_thread(self._find_process, ends)
         return Unseen.GONE
 
     def _find_process(self, ends: Ends) -> Origin:
         pid = find_socket_owners([ends], self._recent).get(ends)
-        if pid is None or pid == HIDDEN:
-            return Unseen.GONE if pid is None else Unseen.HIDDEN
+        if pid is None:
+            return Unseen.GONE
+        if pid == HIDDEN:
+            return Unseen.HIDDEN
         self._recent = list(dict.fromkeys([pid, *self._recent]))[:RECENT_MAX]
         pids = _pid_and_ancestors(pid)
         caller = CallerProcess(set(map(read_mark, pids)), set(map(read_label, pids)), container_of_process(pid))
@@ -147,7 +158,8 @@ class PortGuard:
 
     def _report_refusal(self, port: int, cluster: TemporaryCluster) -> None:
         record_use(cluster.directory, port, is_task=True)
-        key, now = (port, cluster.id), trio.current_time()
+        key = (port, cluster.id)
+        now = trio.current_time()
         if now < self._reported_at.get(key, -math.inf) + REPORT_INTERVAL_S:
             return
         self._reported_at[key] = now
@@ -167,7 +179,10 @@ async def _has_ended_without_data(client: trio.SocketStream) -> bool:
 
 def _pid_and_ancestors(pid: int) -> list[int]:
     pids = [pid]
-    while len(pids) < ANCESTORS_MAX and (process := read_process(pids[-1])) is not None and process.parent > 1:
+    while len(pids) < ANCESTORS_MAX:
+        process = read_process(pids[-1])
+        if process is None or process.parent <= 1:
+            break
         pids.append(process.parent)
     return pids
 
@@ -184,7 +199,7 @@ async def _list_containers(cluster: TemporaryCluster) -> list[Json] | None:
 
 
 async def _running_containers(engine: Engine, cluster_id: str) -> list[Json]:
-    """Raises EngineAway and EngineRefused.
+    """Return the cluster's running and paused containers on one engine. Raises EngineAway and EngineRefused.
 
     A container can connect before the engine lists it as running. Inspecting it waits until its start is complete.
     """
@@ -199,5 +214,6 @@ async def _running_containers(engine: Engine, cluster_id: str) -> list[Json]:
             if error.status != HTTPStatus.NOT_FOUND:
                 raise
         else:
-            containers += [inspected] if inspected["State"]["Running"] else []
+            if inspected["State"]["Running"]:
+                containers.append(inspected)
     return containers

@@ -1,8 +1,9 @@
 """Applies the network faults between caller and target to every forwarded connection, and counts those it affects.
 
 A caller is looked up only if a fault affects the target. The lookup can fail, usually because the caller has already
-sent its data and closed. A fault that it may be across then holds or delays it anyway, so that no task's data can
-pass a cut. Such a connection is counted separately, because it does not prove that the fault has met its traffic.
+sent its data and closed. Any fault that might lie between it and the target then holds or delays the connection, so
+that no task's data can pass a cut. Such a connection is counted separately, because it does not prove that the fault
+affected the traffic that it was meant for.
 
 The kernel accepts a connection before its caller is known. A refusal is therefore a reset, and `connect` succeeds
 during a cut. As on a real network, the target never sees a connection that its caller gave up during the cut.
@@ -54,7 +55,8 @@ class FaultProxy:
     """Applies network faults to connections. Call `accept`, dial a task from `filter_reachable`, then `forward`."""
 
     def __init__(self, callers: Callers, get_place: Callable[[Task], TaskPlace]) -> None:
-        self._callers, self._get_place = callers, get_place
+        self._callers = callers
+        self._get_place = get_place
         self._rules: Mapping[int, TrafficRule] = {}  # by the ID of the fault, oldest first
         self._connections: set[ProxiedConnection] = set()
         self._unidentified: set[ProxiedConnection] = set()  # waiting for the next caller lookup
@@ -98,7 +100,7 @@ class FaultProxy:
         return self._tally.get(fault_id)
 
     def reset_held_connections(self) -> None:
-        """Drop what the faults hold, except the data of a caller that has closed and may not be across any cut."""
+        """Reset the connections that cuts hold. Spare a closed, unidentified caller that may not have been cut off."""
         for connection in self._connections:
             is_in_doubt = connection.caller is None and connection.was_closed and not connection.was_cut_off
             if connection.relay.holds_anything() and not is_in_doubt:
@@ -202,15 +204,15 @@ class FaultProxy:
                 callers |= await self._callers.identify_processes(streams)
             if streams := [connection.relay.client for connection in batch if connection.is_from_container]:
                 callers |= await self._callers.identify_containers(streams)
-            ways = {
-                connection.is_from_container
-                for connection in batch
-                if not (connection.caller or callers.get(connection.relay.client))
-            }
-            candidates = {way: self._callers.find_candidates(is_from_container=way) for way in ways}
+            unidentified = (
+                connection for connection in batch if not (connection.caller or callers.get(connection.relay.client))
+            )
+            origins = {connection.is_from_container for connection in unidentified}
+            candidates = {origin: self._callers.find_candidates(is_from_container=origin) for origin in origins}
             for connection in batch:
                 connection.candidates = candidates.get(connection.is_from_container, connection.candidates)
-                connection.is_looked_up, connection.was_closed = True, connection.relay.client not in callers
+                connection.is_looked_up = True
+                connection.was_closed = connection.relay.client not in callers
                 connection.caller = callers.get(connection.relay.client) or connection.caller
                 self._apply_rules(connection)
             self._unidentified.difference_update(batch)
@@ -218,6 +220,7 @@ class FaultProxy:
     # --------------------------------------------------------------------------------------------------------- rules
 
     def _apply_rules(self, connection: ProxiedConnection) -> None:
+        """Set the connection's conditions to those of its most reachable target, and count and apply the resets."""
         self._count_held_data(connection)  # before the cut may end
         conditions = (self._conditions(connection, task) for task in connection.targets)
         was_held = connection.relay.is_cut and not connection.relay.has_backend
@@ -227,9 +230,8 @@ class FaultProxy:
         for target in map(self._get_place, connection.targets):
             for id, rule in self._rules_across(connection, target).items():
                 if rule.is_cut:
-                    self._count(
-                        connection, id, FaultEffect.IDLE if connection.relay.has_backend else FaultEffect.APPLIED
-                    )
+                    effect = FaultEffect.IDLE if connection.relay.has_backend else FaultEffect.APPLIED
+                    self._count(connection, id, effect)
                 if id in connection.due_resets and rule.covers_direction_to(target):
                     self._count(connection, id, FaultEffect.APPLIED)
                     if _is_certainly_across(connection, [rule], target):
@@ -253,13 +255,16 @@ class FaultProxy:
     # ------------------------------------------------------------------------------------------------------ counting
 
     def _count_held_data(self, connection: ProxiedConnection) -> None:
+        """Count the cuts that found the connection idle as applied, if it has data to send by now."""
         cuts = [id for id, effect in connection.effects.items() if effect is FaultEffect.IDLE]
         if cuts and connection.relay.holds_data():
             for id in cuts:
                 self._count(connection, id, FaultEffect.APPLIED)
 
     def _count_refusals(self, connection: ProxiedConnection) -> None:
-        for target in map(self._get_place, connection.targets if self._rules else ()):
+        if not self._rules:
+            return
+        for target in map(self._get_place, connection.targets):
             rules = self._rules_across(connection, target)
             effect = FaultEffect.OVERRIDDEN if any(rule.is_cut for rule in rules.values()) else FaultEffect.APPLIED
             for id, rule in rules.items():

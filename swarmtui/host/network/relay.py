@@ -62,7 +62,8 @@ class ByteRelay:
         watches_client: bool = False,
     ) -> None:
         self.client = client
-        self._on_delay, self._watches_client = on_delay, watches_client
+        self._on_delay = on_delay
+        self._watches_client = watches_client
         self._backend: trio.SocketStream | None = None
         self._conditions = UNAFFECTED
         self._is_affected = False
@@ -115,7 +116,8 @@ class ByteRelay:
             return
         if conditions.is_cut != self.is_cut and (self.has_backend or not self._watches_client):
             self._set_packets_ignored(conditions.is_cut)
-        self._conditions, self._is_affected = conditions, conditions != UNAFFECTED
+        self._conditions = conditions
+        self._is_affected = conditions != UNAFFECTED
         self._is_waiting &= self.is_cut
         self._wake()
 
@@ -134,7 +136,9 @@ class ByteRelay:
         self._backend = backend
         if self.is_cut:
             self._set_packets_ignored(True)
-        inbound, outbound = self._directions = _Direction(backend, self.client), _Direction(self.client, backend)
+        inbound = _Direction(backend, self.client)
+        outbound = _Direction(self.client, backend)
+        self._directions = (inbound, outbound)
         async with trio.open_nursery() as deliveries, trio.open_nursery() as readers:
             readers.start_soon(self._read, inbound, deliveries, readers.cancel_scope)
             await self._read(outbound, deliveries, readers.cancel_scope)
@@ -145,7 +149,7 @@ class ByteRelay:
     async def _read(self, direction: _Direction, deliveries: trio.Nursery, reading: trio.CancelScope) -> None:
         try:
             while True:
-                failing = direction.source
+                failing = direction.source  # the stream to blame if the next step raises
                 data = await direction.source.receive_some(CHUNK_BYTES)
                 failing = direction.target
                 if self._is_affected or direction.queue:

@@ -37,7 +37,8 @@ class TaskIndex:
     """Finds the task of a process. `live` holds the tasks that may be running, `places` each task's node and slot."""
 
     def __init__(self, view: ManagerView, cluster_id: str, node_pids: Collection[int]) -> None:
-        self._cluster_id, self.node_pids = cluster_id, node_pids
+        self._cluster_id = cluster_id
+        self.node_pids = node_pids
         self.services = {service.name: service for service in view.services.values()}
         self.places = {id: get_place(task, view) for id, task in view.tasks.items()}
         assigned = {id: task for id, task in view.tasks.items() if task.status.state >= TaskState.ASSIGNED}
@@ -61,11 +62,13 @@ class TaskIndex:
                 return task
             if process is None or process.zombie:
                 return NoTask.OUTSIDER if generation else NoTask.UNKNOWN
-            if (pid := process.parent) <= 1:
+            pid = process.parent
+            if pid <= 1:
                 break
         return NoTask.OUTSIDER
 
     def _task_of_process(self, pid: int) -> Task | NoTask | None:
+        """Find a process's task by its SWARMTUI_TASK variable or label. Return None if neither names this cluster."""
         mark = read_mark(pid)
         if mark.startswith(f"{self._cluster_id}/"):
             return self._by_mark.get(mark.removesuffix(".health"), NoTask.UNKNOWN)

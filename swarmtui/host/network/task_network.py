@@ -51,8 +51,8 @@ class _Applied:
     direct: tuple[DirectConnection, ...] = ()
     gaps: tuple[str, ...] = ()
     affects_containers: bool = False
-    doubt: str = ""  # why it seems to be meant for callers outside the cluster; void once it has affected a connection
-    has_unidentified: bool = False  # this is no miss, so only an event tells of it
+    doubt: str = ""  # a warning that it seems meant for callers outside the cluster; dropped once it has an effect
+    has_unidentified: bool = False  # such a connection does not bypass the fault, so it gets an event but no warning
 
     @property
     def warnings(self) -> list[str]:
@@ -70,7 +70,10 @@ class TaskNetwork:
         node_pids: Callable[[], Collection[int]],
         events: EventRing,
     ) -> None:
-        self._directory, self._cluster_id, self._view, self._node_pids = directory, cluster_id, view, node_pids
+        self._directory = directory
+        self._cluster_id = cluster_id
+        self._view = view
+        self._node_pids = node_pids
         self._events = events
         self.proxy = FaultProxy(
             Callers(self._build_task_index, self._list_containers), lambda task: get_place(task, view())
@@ -103,17 +106,21 @@ class TaskNetwork:
             await self._containers.prepare(rule)
 
     def set_faults(self, faults: Sequence[Fault], *, are_restored: bool = False) -> None:
-        wanted = {
-            fault.id: attrs.evolve(self._faults[fault.id], rule=rule)
-            if fault.id in self._faults
-            else _Applied(rule, any(wire.loss for wire in fault.wires), None if are_restored else trio.current_time())
-            for fault in faults
-            if (rule := fault.traffic) and not self._is_released
-        }
-        if wanted != self._faults:
-            self._faults = wanted
-            self.proxy.set_rules({id: fault.rule for id, fault in wanted.items()})
-            self._containers.set_rules(fault.rule for fault in wanted.values())
+        """Apply the network faults among `faults`. `are_restored` says that they began before this host started."""
+        applied: dict[int, _Applied] = {}
+        for fault in faults:
+            rule = fault.traffic
+            if not rule or self._is_released:
+                continue
+            if fault.id in self._faults:
+                applied[fault.id] = attrs.evolve(self._faults[fault.id], rule=rule)
+            else:
+                began = None if are_restored else trio.current_time()
+                applied[fault.id] = _Applied(rule, any(wire.loss for wire in fault.wires), began)
+        if applied != self._faults:
+            self._faults = applied
+            self.proxy.set_rules({id: fault.rule for id, fault in applied.items()})
+            self._containers.set_rules(fault.rule for fault in applied.values())
             self._request_survey()
 
     def _request_survey(self) -> None:
@@ -142,12 +149,17 @@ class TaskNetwork:
         await self.proxy.arrivals.wait_routed()
 
     def with_traffic_findings(self, report: FaultReport) -> FaultReport:
+        """Return the report with the connections that its fault has affected, and the traffic that it misses."""
         fault = self._faults.get(report.id)
         if fault is None:
             return report
         bypasses = tuple(dict.fromkeys(connection.bypass for connection in fault.direct))
         missed = self._containers.gaps(fault.rule) if fault.affects_containers else []
-        count, effects = self._count_affected(report.id), self.proxy.count_effects(report.id)
+        count = self._count_affected(report.id)
+        effects = self.proxy.count_effects(report.id)
+        gaps = [*fault.gaps, *missed]
+        if fault.doubt and not (count and count.connections):
+            gaps.append(fault.doubt)
         return attrs.evolve(
             report,
             held=self.proxy.count_blocked_connections(fault.rule),
@@ -156,7 +168,7 @@ class TaskNetwork:
             unidentified=effects[FaultEffect.UNIDENTIFIED],
             overridden=effects[FaultEffect.OVERRIDDEN],
             bypasses=bypasses,
-            gaps=(*fault.gaps, *missed, *filter(None, ["" if count and count.connections else fault.doubt])),
+            gaps=tuple(gaps),
         )
 
     def _count_affected(self, id: int) -> Count | None:
@@ -200,13 +212,18 @@ class TaskNetwork:
     async def _find_unaffected_traffic(self) -> None:
         index = self._build_task_index()
         places = [index.places[id] for id in index.live]
-        separating = {
-            id for id, fault in self._faults.items() if len(set(map(fault.rule.side_index, places)) - {None}) > 1
-        }
+        separating = set()  # the IDs of the faults that have live tasks on at least two sides
+        for id, fault in self._faults.items():
+            sides = set(map(fault.rule.side_index, places)) - {None}
+            if len(sides) > 1:
+                separating.add(id)
         with_outside = any(fault.rule.names_outside for fault in self._faults.values())
-        scan = await self._scan_sockets(index, with_outside) if separating or with_outside else SocketScan()
+        scan = SocketScan()
+        if separating or with_outside:
+            scan = await self._scan_sockets(index, with_outside)
         scanned = (*scan.direct, *self._lasting(scan.from_outside))
-        coverage, listening = self._build_coverage(index), {place.service for place in scan.listening}
+        coverage = self._build_coverage(index)
+        listening = {place.service for place in scan.listening}
         for id, fault in self._faults.items():
             rule = fault.rule
             direct = [
@@ -215,15 +232,20 @@ class TaskNetwork:
                 if rule.separates(connection.caller, connection.target)
             ]
             gaps = list(coverage.gap_warnings(rule, [*places, OUTSIDE_PLACE], listening))
-            gaps += [LOSS_NOT_APPLIED] if fault.has_loss and id in separating else []
-            problem = "has a process that this user cannot inspect, so this fault may miss its connections"
-            gaps += sorted(f"{place} {problem}" for place in scan.hidden if rule.side_index(place) is not None)
+            if fault.has_loss and id in separating:
+                gaps.append(LOSS_NOT_APPLIED)
+            gaps += sorted(
+                f"{place} has a process that this user cannot inspect, so this fault may miss its connections"
+                for place in scan.hidden
+                if rule.side_index(place) is not None
+            )
+            count = self._count_affected(id) or Count()
             self._faults[id] = attrs.evolve(
                 fault,
                 direct=tuple(dict.fromkeys(direct))[:BYPASSES_MAX],
                 gaps=tuple(gaps),
                 affects_containers=coverage.affects_containers(rule, places),
-                doubt="" if (self._count_affected(id) or Count()).connections else coverage.outside_warning(rule),
+                doubt="" if count.connections else coverage.outside_warning(rule),
                 has_unidentified=fault.has_unidentified or self.proxy.count_effects(id)[FaultEffect.UNIDENTIFIED] > 0,
             )
             if self._faults[id].has_unidentified and not fault.has_unidentified:

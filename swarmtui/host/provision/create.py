@@ -95,7 +95,8 @@ def create_cluster(
     base = base.resolve()
     try:
         with _lock_directory(base):
-            layout, old_directory = Layout(base / DIRECTORY_NAME), base / OLD_DIRECTORY_NAME
+            layout = Layout(base / DIRECTORY_NAME)
+            old_directory = base / OLD_DIRECTORY_NAME
             _recover_interrupted_replace(old_directory, layout.directory)
             with suppress(OSError):
                 layout.directory.rmdir()  # an empty directory holds no cluster
@@ -124,7 +125,8 @@ def create_cluster(
             return manifest
     except PermissionError as error:
         path = error.filename or base
-        path = base if Path(path).name == NEW_DIRECTORY_NAME else path
+        if Path(path).name == NEW_DIRECTORY_NAME:
+            path = base
         raise CreationFailed(f"{path} is not writable; choose another directory") from None
     except DiskFailure as error:
         raise CreationFailed(f"cannot create the cluster in {base}: {os.strerror(error.errno or 0)}") from None
@@ -229,11 +231,17 @@ def repair_node(layout: Layout, node: NodeEntry, manifest: Manifest) -> ErrorWit
     if node_layout.node_json.exists() and (node.role is NodeRole.WORKER or node_layout.raft_path(node).is_dir()):
         return None
     if node.role is NodeRole.MANAGER:
-        lost = "log" if node_layout.node_json.exists() else "node.json"
-        what = f"has lost its {lost}" if node_layout.directory.exists() else "is gone"
-        rule = "a manager's directory is never recreated, because a lost vote could elect two leaders"
-        advice = f"{rule}; replace the node: {commands_to_replace_manager(node)}"
-        return ErrorWithAdvice(f"its directory {node_layout.directory} {what}", advice=advice)
+        if not node_layout.directory.exists():
+            problem = f"its directory {node_layout.directory} is gone"
+        elif node_layout.node_json.exists():
+            problem = f"its directory {node_layout.directory} has lost its log"
+        else:
+            problem = f"its directory {node_layout.directory} has lost its node.json"
+        advice = (
+            "a manager's directory is never recreated, because a lost vote could elect two leaders; "
+            f"replace the node: {commands_to_replace_manager(node)}"
+        )
+        return ErrorWithAdvice(problem, advice=advice)
     new_layout = NodeLayout(node_layout.directory.with_name(f".{node.name}.new"))
     if new_layout.directory.exists():
         shutil.rmtree(new_layout.directory)
@@ -263,12 +271,11 @@ def _wrong_node_error(node_layout: NodeLayout, node: NodeEntry, manifest: Manife
         owner += f" of another cluster, {birth.manifest.name}"
     elif owner == node.name:
         owner = f"an earlier {owner}"
-    alternative = f"or run {commands_to_replace_manager(node)}"
     if node.role is NodeRole.WORKER:
-        alternative = "or move this one away and run swarmtui up to create a new one"
-    return ErrorWithAdvice(
-        f"its directory {node_layout.directory} belongs to {owner}", advice=f"restore the original, {alternative}"
-    )
+        advice = "restore the original, or move this one away and run swarmtui up to create a new one"
+    else:
+        advice = f"restore the original, or run {commands_to_replace_manager(node)}"
+    return ErrorWithAdvice(f"its directory {node_layout.directory} belongs to {owner}", advice=advice)
 
 
 def commands_to_replace_manager(node: NodeEntry) -> str:

@@ -183,7 +183,7 @@ def _make_empty_log(node_layout: NodeLayout, entry: NodeEntry) -> None:
 
 
 def _choose_address(others: Manifest, requested_address: str) -> str:
-    """Validate the `wanted` address, or choose a free one if it is empty."""
+    """Validate the requested address, or choose a free one if it is empty. `others` lists the other nodes."""
     if requested_address:
         try:
             requested_address = check_address(requested_address)
@@ -196,7 +196,9 @@ def _choose_address(others: Manifest, requested_address: str) -> str:
     if requested_address:
         return requested_address
     ports = {int(address.rpartition(":")[2]) for address in taken}
-    return f"127.0.0.1:{_free_port(lambda port: port in ports or others.task_ports[0] <= port <= others.task_ports[1])}"
+    first_task_port, last_task_port = others.task_ports
+    free_port = _free_port(lambda port: port in ports or first_task_port <= port <= last_task_port)
+    return f"127.0.0.1:{free_port}"
 
 
 def _free_port(excluded: Callable[[int], bool]) -> int:

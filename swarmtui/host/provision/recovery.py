@@ -44,7 +44,8 @@ class Epoch:
 
 def survey_managers(directory: Path) -> tuple[ManagerSurvey, ...]:
     """Inspect every manager in this `.swarmtui/`, briefly locking each one's directory. Raises UnreadableCluster."""
-    layout, manifest = Layout(directory), read_manifest(directory)
+    layout = Layout(directory)
+    manifest = read_manifest(directory)
     return tuple(_inspect_manager(layout, manifest, node) for node in manifest.managers)
 
 
@@ -54,17 +55,20 @@ def lost_managers(directory: Path, off: Collection[str], refused: Collection[str
     Managers in `refused` failed to start, and are inspected fully. Managers in `off` may be started at any moment, so
     their directories are only checked for existence, without locking.
     """
-    layout, manifest = Layout(directory), read_manifest(directory)
+    layout = Layout(directory)
+    manifest = read_manifest(directory)
     surveys: list[ManagerSurvey] = []
     for node in manifest.managers:
         if node.name in refused:
             survey = _inspect_manager(layout, manifest, node)
             if survey.condition not in (DirectoryCondition.INTACT, DirectoryCondition.RUNNING):
                 surveys.append(survey)
-        elif node.name in off and (what := _describe_missing(layout, node)):
-            surveys.append(
-                ManagerSurvey(name=node.name, id=node.member_id, condition=DirectoryCondition.LOST, text=what)
-            )
+        elif node.name in off:
+            text = _describe_missing(layout, node)
+            if text:
+                surveys.append(
+                    ManagerSurvey(name=node.name, id=node.member_id, condition=DirectoryCondition.LOST, text=text)
+                )
     return tuple(surveys)
 
 
@@ -72,7 +76,7 @@ def _describe_missing(layout: Layout, node: NodeEntry) -> str:
     node_layout = layout.node(node.name)
     if node_layout.node_json.exists() and node_layout.raft_path(node).is_dir():
         return ""
-    return f"its {'log' if node_layout.directory.is_dir() else 'directory'} is gone"
+    return "its log is gone" if node_layout.directory.is_dir() else "its directory is gone"
 
 
 def _inspect_manager(layout: Layout, manifest: Manifest, node: NodeEntry) -> ManagerSurvey:
@@ -88,9 +92,8 @@ def _inspect_manager(layout: Layout, manifest: Manifest, node: NodeEntry) -> Man
             storage = RaftStorage.open(node_layout.raft_path(node), node.member_id)
             storage.close()
             summary = summarize_log(storage.restored)
-            return _to_survey(
-                node, summary, _outdated_data_error(node_layout.directory, node_layout.raft_path(node), node, summary)
-            )
+            why_older = _outdated_data_error(node_layout.directory, node_layout.raft_path(node), node, summary)
+            return _to_survey(node, summary, why_older)
     except DirectoryInUse:
         return make_survey(DirectoryCondition.RUNNING)
     except DirectoryMissing:
@@ -129,7 +132,8 @@ def _to_survey(node: NodeEntry, summary: LogSummary, why_older: str) -> ManagerS
 
 def force_new_cluster(directory: Path, name: str) -> Epoch:
     """Make a stopped manager the cluster's only voter, atomically and durably. Raises RecoveryRefused."""
-    layout, manifest = Layout(directory), read_manifest(directory)
+    layout = Layout(directory)
+    manifest = read_manifest(directory)
     node = manifest.node(name)
     if node is None or node.role is not NodeRole.MANAGER:
         raise RecoveryRefused(f"{name} is not a manager of {manifest.name}")
@@ -164,7 +168,8 @@ def force_new_cluster(directory: Path, name: str) -> Epoch:
 
 def replay_log(storage: RaftStorage) -> Frozen:
     """Return the state after applying the whole log, including uncommitted entries."""
-    restored, store = storage.restored, Store()
+    restored = storage.restored
+    store = Store()
     if restored.snapshot is not None:
         store.restore(storage.snapshots.open_chunks(restored.snapshot))
     for entry in restored.entries:

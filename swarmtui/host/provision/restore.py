@@ -165,7 +165,11 @@ def initial_state(state: Frozen, manifest: Manifest, old_manifest: Manifest) -> 
 
     state = state.without_leases()
     old_nodes = state.tables[Node.TABLE].values()
-    node_ids = {old.id: new.id for old in old_nodes if (new := manifest.node(old.name)) is not None}
+    node_ids = {}  # the new ID for each old one
+    for old_node in old_nodes:
+        new_node = manifest.node(old_node.name)
+        if new_node is not None:
+            node_ids[old_node.id] = new_node.id
     tables = {
         **state.tables,
         Cluster.TABLE: table(cluster_record(manifest)),
@@ -190,13 +194,12 @@ def _node_record(entry: NodeEntry, old_manifest: Manifest, state: Frozen) -> Nod
 
     If the cluster file has changed these settings since, the file wins.
     """
-    record, old_entry = node_record(entry), old_manifest.node(entry.name)
-    old_record = state.tables.get(Node.TABLE, {}).get(old_entry.id) if old_entry is not None else None
-    if (
-        old_entry is None
-        or old_record is None
-        or (old_entry.availability, old_entry.labels) != (entry.availability, entry.labels)
-    ):
+    record = node_record(entry)
+    old_entry = old_manifest.node(entry.name)
+    if old_entry is None or (old_entry.availability, old_entry.labels) != (entry.availability, entry.labels):
+        return record
+    old_record = state.tables.get(Node.TABLE, {}).get(old_entry.id)
+    if old_record is None:
         return record
     spec = attrs.evolve(record.spec, availability=old_record.spec.availability, labels=old_record.spec.labels)
     return attrs.evolve(record, spec=spec)
@@ -220,7 +223,8 @@ class Planter:
             self._state = initial_state(state, manifest, self.backup.head.manifest)
         if self.backup.head.secrets_key:
             create_private_file(layout.directory / KEY_FILE, self.backup.head.secrets_key)
-        state, raft = self._state, layout.raft_path(node)
+        state = self._state
+        raft = layout.raft_path(node)
         try:
             SnapshotFiles(raft).save(state.index, state.term, initial_raft_configuration(manifest), state.chunks())
             RaftStorage.open(raft, node.member_id).close()  # opening makes the log start after the snapshot

@@ -50,8 +50,11 @@ class CutConnections:
         """Watch only these containers from now on, and record their open connections."""
         watched = {}
         for sender in senders:
-            known = self._watched.get(sender.container.run)
-            pid = known.pid if known and known.pid else await _find_pid(sender.container)
+            previous = self._watched.get(sender.container.run)
+            if previous and previous.pid:
+                pid = previous.pid
+            else:
+                pid = await _find_pid(sender.container)
             watched[sender.container.run] = _Watched(sender, pid)
         self._watched = watched
         await self.record_all()

@@ -15,7 +15,8 @@ from swarmtui.objects.traffic import TrafficRule
 class Cuts:
     """Keeps track of what each container blocks."""
 
-    NAME, IMAGE = "cut", HELPER_IMAGE
+    NAME = "cut"
+    IMAGE = HELPER_IMAGE
 
     def __init__(self, cluster_id: str) -> None:
         self._cluster_id = cluster_id
@@ -39,10 +40,11 @@ class Cuts:
         return self._blocked.get(sender.container.run, frozenset()) != sender.blocked(rules)
 
     async def update(self, sender: Sender, rules: Sequence[TrafficRule]) -> None:
-        """Raises EngineAway or EngineRefused."""
+        """Make the container block exactly the addresses that the rules demand. Raises EngineAway or EngineRefused."""
         if not self.needs_helper(sender, rules):
             return
-        container, addresses = sender.container, sender.blocked(rules)
+        container = sender.container
+        addresses = sender.blocked(rules)
         self._blocked[container.run] = None
         async with aclosing(Engine(container.engine)) as engine:
             await set_blocked_peers(engine, container.id, addresses, self._cluster_id)

@@ -24,9 +24,10 @@ class _Running(Struct):
 
 
 class Delays:
-    """The helpers run in `run`, and end with it."""
+    """Keeps track of each container's delay helper. The helpers run in `run`, and end with it."""
 
-    NAME, IMAGE = "delay", DELAY_IMAGE
+    NAME = "delay"
+    IMAGE = DELAY_IMAGE
 
     def __init__(self, cluster_id: str) -> None:
         self._cluster_id = cluster_id
@@ -49,21 +50,25 @@ class Delays:
 
     def keep_only(self, running: Collection[str]) -> None:
         """End the helpers of the other containers, and forget those that have ended."""
-        for run in [run for run, one in self._running.items() if run not in running or one.helper.failure]:
-            self._running.pop(run).scope.cancel()
+        for run, entry in list(self._running.items()):
+            if run not in running or entry.helper.failure:
+                self._running.pop(run).scope.cancel()
 
     def needs_helper(self, sender: Sender, rules: Sequence[TrafficRule]) -> bool:
         return sender.container.run not in self._running and bool(sender.delayed(rules))
 
     async def update(self, sender: Sender, rules: Sequence[TrafficRule]) -> None:
-        """Raises EngineAway or EngineRefused."""
-        run, delays = sender.container.run, sender.delayed(rules)
+        """Start, update or end the container's helper, as the rules demand. Raises EngineAway or EngineRefused."""
+        run = sender.container.run
+        delays = sender.delayed(rules)
         if self.needs_helper(sender, rules):
             assert self._nursery is not None
             self._running[run] = await self._nursery.start(self._run_helper, sender)
         if (running := self._running.get(run)) is None:
             return
-        running.sender, running.delays, is_needed = sender, delays, False
+        running.sender = sender
+        running.delays = delays
+        is_needed = False
         try:
             await running.helper.set_delays(delays)  # even if unchanged: it then reports its connections again
             is_needed = bool(delays)

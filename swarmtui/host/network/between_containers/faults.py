@@ -54,10 +54,13 @@ class ContainerFaults:
         get_place: Callable[[Task], TaskPlace],
         report: Callable[[str], object],
     ) -> None:
-        self._containers, self._get_place, self._report = containers, get_place, report
+        self._containers = containers
+        self._get_place = get_place
+        self._report = report
         self._rules: Sequence[TrafficRule] = ()  # the active cuts and delays, oldest first
         self._owners: dict[Address, TaskPlace] = {}
-        self._cuts, self._delays = Cuts(cluster_id), Delays(cluster_id)
+        self._cuts = Cuts(cluster_id)
+        self._delays = Delays(cluster_id)
         self._seen: set[str] | None = None  # the `Container.run` values at the last poll; None if no rule is active
         self._polled_rules: set[TrafficRule] = set()
         self._late: dict[TrafficRule, TaskPlace | None] = {}  # the last container that started unaffected by each rule
@@ -86,8 +89,10 @@ class ContainerFaults:
             self._wake()
 
     def set_rules(self, rules: Iterable[TrafficRule]) -> None:
-        if (wanted := [rule for rule in rules if rule.is_cut or rule.has_delay]) != self._rules:
-            self._rules, self._pulled = wanted, set()
+        new_rules = [rule for rule in rules if rule.is_cut or rule.has_delay]
+        if new_rules != self._rules:
+            self._rules = new_rules
+            self._pulled = set()
             self._wake()
 
     def count_affected(self, rule: TrafficRule, since: float) -> Count | None:
@@ -98,9 +103,15 @@ class ContainerFaults:
 
     def gaps(self, rule: TrafficRule) -> list[str]:
         """Describe the traffic between containers that the rule has missed."""
-        problem = f"{self._late.get(rule)} started during this fault, which missed its first packets"
-        late = [f"{problem}; to test a start, stop the other service instead"] if self._late.get(rule) else []
-        return [*late, *filter(None, [self.failure])]
+        gaps = []
+        if place := self._late.get(rule):
+            gaps.append(
+                f"{place} started during this fault, which missed its first packets; "
+                "to test a start, stop the other service instead"
+            )
+        if self.failure:
+            gaps.append(self.failure)
+        return gaps
 
     async def update_counts(self) -> None:
         await self._cuts.connections.record_all()
@@ -129,12 +140,18 @@ class ContainerFaults:
     async def _follow_rules(self) -> None:
         while True:
             async with self._lock:
-                self._changed, rules = trio.Event(), self._rules
+                self._changed = trio.Event()
+                rules = self._rules
                 await self._poll(rules)
                 if rules is self._rules:
                     self._settled.set()
-            must_poll = rules or self._awaiting_resume
-            with trio.move_on_after(RETRY_S if self.failure else POLL_INTERVAL_S if must_poll else math.inf):
+            if self.failure:
+                pause_s = RETRY_S
+            elif rules or self._awaiting_resume:
+                pause_s = POLL_INTERVAL_S
+            else:
+                pause_s = math.inf
+            with trio.move_on_after(pause_s):
                 await self._changed.wait()
 
     async def _poll(self, rules: Sequence[TrafficRule]) -> None:
@@ -143,12 +160,15 @@ class ContainerFaults:
             if rules or self._cuts.is_applied or self._delays.is_applied:
                 await self._apply_rules(rules)
         except _UpdateFailed as error:
-            failure = f"{_problem(rules) if rules else NOT_HEALED}: {error}"
+            problem = _problem(rules) if rules else NOT_HEALED
+            failure = f"{problem}: {error}"
             if failure != self.failure:
                 self._report(f"warning: {failure}")
         self.failure = failure
         if not rules:
-            self._owners, self._seen, self._late = {}, None, {}
+            self._owners = {}
+            self._seen = None
+            self._late = {}
             self._cuts.connections.forget()
             self._delays.connections.clear()
 
@@ -161,15 +181,12 @@ class ContainerFaults:
         ready = [sender for sender in senders if sender.container.run not in self._awaiting_resume]
         self._note_late_starts(senders, rules)
         updates: list[tuple[Cuts | Delays, Sender]] = []
-        new_updates, image_problem = [], ""
+        new_updates = []
+        image_problem = ""
         for effect in (self._cuts, self._delays):
             effect.keep_only(running)
             needing_helper = [sender for sender in ready if effect.needs_helper(sender, rules)]
-            new_updates += [
-                (effect, sender)
-                for sender in needing_helper
-                if self._seen is not None and sender.container.run not in self._seen
-            ]
+            new_updates += [(effect, sender) for sender in needing_helper if self._is_new(sender)]
             problem = await self._ensure_image({sender.container.engine for sender in needing_helper}, effect.IMAGE)
             updates += [(effect, sender) for sender in ready if not (problem and sender in needing_helper)]
             image_problem = image_problem or problem
@@ -181,12 +198,14 @@ class ContainerFaults:
         for effect, sender in new_updates:
             self._report(f"the {effect.NAME} now applies to {sender.place}; packets may have passed while it started")
 
+    def _is_new(self, sender: Sender) -> bool:
+        """Whether the container has started since the last poll. At the first poll, none counts as new."""
+        return self._seen is not None and sender.container.run not in self._seen
+
     def _note_late_starts(self, senders: Sequence[Sender], rules: Sequence[TrafficRule]) -> None:
         """Record the new containers that could exchange packets across a rule, before anything is updated."""
         self._late = {rule: self._late.get(rule) for rule in rules}
-        new_senders = [
-            sender for sender in senders if self._seen is not None and sender.container.run not in self._seen
-        ]
+        new_senders = [sender for sender in senders if self._is_new(sender)]
         for rule in self._polled_rules.intersection(rules):
             for sender in new_senders:
                 peers_across = [peer for peer in senders if sender.is_across(rule, peer)]
@@ -195,6 +214,7 @@ class ContainerFaults:
         self._polled_rules = set(rules)
 
     def _find_senders(self, containers: Sequence[Container]) -> list[Sender]:
+        """Record which task owns each address, and return the containers with their peers."""
         places = {
             container.run: self._get_place(container.task) for container in containers if container.task is not None
         }
@@ -225,10 +245,10 @@ class ContainerFaults:
         async with trio.open_nursery() as nursery:
             for effect, sender in updates:
                 nursery.start_soon(update, effect, sender)
-        # Ignore containers that have stopped meanwhile.
-        failed = (
-            [container for container in await self._list_containers() if container.run in failures] if failures else []
-        )
+        if not failures:
+            return
+        containers = await self._list_containers()  # again, to ignore those that have stopped meanwhile
+        failed = [container for container in containers if container.run in failures]
         self._awaiting_resume |= {container.run for container in failed if container.is_paused}
         for container in failed:
             if not container.is_paused:

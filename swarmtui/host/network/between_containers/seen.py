@@ -19,8 +19,8 @@ class Count(Struct, frozen=True):
 
 
 class _Seen(Struct, frozen=True):
-    one: TaskPlace
-    other: TaskPlace
+    sender: TaskPlace
+    peer: TaskPlace
     at: float  # on trio's clock
     active_at: float  # when it was last seen to have something to send
 
@@ -31,13 +31,20 @@ class SeenConnections:
 
     def add(self, sender: Sender, local: tuple[str, int], remote: tuple[str, int], is_active: bool = True) -> None:
         if sender.place is not None and remote[0] in sender.peers and len(self._seen) < CONNECTIONS_MAX:
-            key, now = frozenset((local, remote)), trio.current_time()
-            active_at = now if is_active else self._seen[key].active_at if key in self._seen else -math.inf
+            key = frozenset((local, remote))
+            now = trio.current_time()
+            if is_active:
+                active_at = now
+            elif key in self._seen:
+                active_at = self._seen[key].active_at
+            else:
+                active_at = -math.inf
             self._seen[key] = _Seen(sender.place, sender.peers[remote[0]], now, active_at)
 
     def count(self, rule: TrafficRule, since: float) -> Count:
         """Count the connections across the rule that were seen after `since`."""
-        connections = [seen for seen in self._seen.values() if seen.at > since and rule.separates(seen.one, seen.other)]
+        recent = (seen for seen in self._seen.values() if seen.at > since)
+        connections = [seen for seen in recent if rule.separates(seen.sender, seen.peer)]
         return Count(len(connections), sum(seen.active_at <= since for seen in connections))
 
     def clear(self) -> None:
