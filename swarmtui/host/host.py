@@ -114,13 +114,18 @@ class Host:
         guard = PortGuard(manifest.id, project_directory(directory, manifest), events)
         self.ports = PublishedPorts(lambda: self._feed.best, self.power.power_state, events, self._network.proxy, guard)
         self._bridge = BridgePorts(
-            directory, lambda: self._feed.best, lambda: self._records, self._try_write, self.ports, self._network.proxy
+            directory,
+            lambda: self._feed.best,
+            lambda: self._records_changed,
+            self._try_write,
+            self.ports,
+            self._network.proxy,
         )
         self._pinned_images = PinnedImages(
             directory,
             pin_repository(manifest),
             lambda: self._feed.best.services.values(),
-            lambda: self._records,
+            lambda: self._records_changed,
             lambda: self._node_client.read_services(self.manifest.managers),
         )
         self._directory = ServedDirectory(directory)
@@ -131,7 +136,7 @@ class Host:
         self._started_at = wall_time()
         self._is_started = False
         self._nursery: trio.Nursery | None = None
-        self._records = trio.Event()  # set and replaced whenever the records change
+        self._records_changed = trio.Event()  # set and replaced whenever the records change
         self._shutdown = Shutdown(
             self.layout,
             self.node_registry,
@@ -139,8 +144,8 @@ class Host:
             self._feed,
             self._node_client,
             events,
-            usable=self._is_node_usable,
-            next_change=lambda: self._records,
+            is_node_running=self._is_node_usable,
+            next_change=lambda: self._records_changed,
             announce_limit=self._announce_shutdown_limit,
         )
 
@@ -333,8 +338,8 @@ class Host:
 
     def _on_records_changed(self) -> None:
         self._journal.on_change()
-        self._records.set()
-        self._records = trio.Event()
+        self._records_changed.set()
+        self._records_changed = trio.Event()
         self.ports.on_change()
         self._network.on_change()
         self.node_registry.roles.on_change()

@@ -39,7 +39,7 @@ class HostJournal:
         self._facts = facts
         self._view = view
         self._seq = 0
-        self._written: tuple[object, ...] = ()
+        self._written_facts: tuple[object, ...] = ()
         self._versions: dict[tuple[str, str], int] = {}
         self._changed = trio.Event()
 
@@ -68,7 +68,7 @@ class HostJournal:
 
     def _full_state(self) -> Iterator[Timed]:
         """Return all facts and records again, and not only the changed ones, for the start of a new journal file."""
-        self._written = ()
+        self._written_facts = ()
         self._versions = {}
         return self._new_items()
 
@@ -78,8 +78,8 @@ class HostJournal:
             yield event.time, event
         now = time.time()
         facts = self._facts()
-        yield from ((now, fact) for fact in facts if fact not in self._written)
-        self._written = facts
+        yield from ((now, fact) for fact in facts if fact not in self._written_facts)
+        self._written_facts = facts
         if (change := self._changed_records()) is not None:
             yield now, change
 

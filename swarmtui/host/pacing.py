@@ -23,7 +23,7 @@ class Pacing:
         self._push = push
         self._on_expired = on_expired
         self._pace = 1.0
-        self._stop = False
+        self._stops_timers = False
         self._holder = ""
         self._held_until = math.inf
         self._changed = trio.Event()
@@ -32,9 +32,9 @@ class Pacing:
     def set_target(self, pace: float, *, stop: bool = False) -> None:
         if pace == 1:
             self.set_holder("")
-        if (pace, stop) != (self._pace, self._stop):
+        if (pace, stop) != (self._pace, self._stops_timers):
             self._pace = pace
-            self._stop = stop
+            self._stops_timers = stop
             self._changed.set()
             if self._reached.is_set():
                 self._reached = trio.Event()
@@ -60,7 +60,7 @@ class Pacing:
     async def run(self) -> None:
         while True:
             self._changed = trio.Event()
-            while (step := self.stretch.towards(self._pace, stop=self._stop)) != self.stretch:
+            while (step := self.stretch.towards(self._pace, stop=self._stops_timers)) != self.stretch:
                 self.stretch = step
                 with trio.move_on_after(STEP_TIMEOUT_S):
                     await self._push()

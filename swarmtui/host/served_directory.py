@@ -65,7 +65,7 @@ class PresenceFiles:
         self._report = report
         self._lock = lock_inode(layout.directory)
         self._info: HostInfo | None = None
-        self._files = 0  # the directory's file count at the previous check, or 0 if nothing was missing
+        self._file_count = 0  # the directory's file count at the previous check, or 0 if nothing was missing
 
     def publish(self, address: str, process: ProcessName, command_socket: str) -> None:
         """Publish the host's address in `host.json`. Raises OSError, after which `restore_missing` retries."""
@@ -84,11 +84,11 @@ class PresenceFiles:
         layout = self._layout
         is_info_intact = self._info is None or read_info(layout) == self._info
         if is_info_intact and layout.manifest.exists() and lock_inode(layout.directory) == self._lock:
-            self._files = 0
+            self._file_count = 0
             return
-        previous_count = self._files
-        self._files = _count_files(layout.directory)
-        if not previous_count or self._files < previous_count:
+        previous_count = self._file_count
+        self._file_count = _count_files(layout.directory)
+        if not previous_count or self._file_count < previous_count:
             return  # The whole directory is probably being deleted.
         try:
             self._relock()

@@ -68,7 +68,7 @@ class Shutdown:
         node_client: NodeClient,
         events: EventRing,
         *,
-        usable: Callable[[str], bool],
+        is_node_running: Callable[[str], bool],
         next_change: Callable[[], trio.Event],
         announce_limit: Callable[[float], None],
     ) -> None:
@@ -78,7 +78,7 @@ class Shutdown:
         self._feed = feed
         self._node_client = node_client
         self._events = events
-        self._usable = usable  # tells whether a node is running, given its ID
+        self._is_node_running = is_node_running  # tells whether a node is running, given its ID
         self._next_change = next_change  # returns an event that is set when the records change
         self._announce_limit = announce_limit  # tells clients how many seconds the shutdown may take
         self.requested = trio.Event()
@@ -108,7 +108,7 @@ class Shutdown:
 
             if is_recorded:
                 overdue_services = await stop_dependents(
-                    lambda: self._feed.best, self._next_change, self._usable, self._stop_tasks, remove
+                    lambda: self._feed.best, self._next_change, self._is_node_running, self._stop_tasks, remove
                 )
                 for name in overdue_services:
                     self._emit(f"{name} was not seen to exit after its grace period; it will stop with its nodes")
@@ -126,7 +126,7 @@ class Shutdown:
 
     async def _stop_tasks(self, node_id: str, task_ids: Iterable[str]) -> None:
         node = next((node for node in self._registry.manifest.nodes if node.id == node_id), None)
-        if node is not None and self._usable(node_id):
+        if node is not None and self._is_node_running(node_id):
             with contextlib.suppress(NodeCallFailed):
                 await self._node_client.stop_tasks(node, task_ids)
 
@@ -190,7 +190,7 @@ class Shutdown:
                 await changed.wait()
 
     def _powered_managers(self) -> list[NodeEntry]:
-        return [node for node in self._registry.manifest.managers if self._usable(node.id)]
+        return [node for node in self._registry.manifest.managers if self._is_node_running(node.id)]
 
     def _emit(self, text: str) -> None:
         self._events.emit("host", text)

@@ -99,7 +99,7 @@ class NodeSupervisor:
         self._power = Power.STOPPED
         self._text = "not started yet"
         self._since = wall_time()
-        self._wanted = Power.STOPPED  # the power state to enter when the process exits
+        self._power_after_exit = Power.STOPPED  # the power state to enter when the process exits
         self._run: NodeRun | None = None
         self._log_trouble = ""
         self._restarts = 0  # consecutive restarts after disk failures
@@ -172,9 +172,9 @@ class NodeSupervisor:
                 return
             if self._power is Power.PAUSED:
                 await self._resume(run)
-            self._wanted = Power.STOPPED
+            self._power_after_exit = Power.STOPPED
             why = await self._request_stop(run, grace_s)
-            if why and not run.ended.is_set() and self._wanted is Power.STOPPED:
+            if why and not run.ended.is_set() and self._power_after_exit is Power.STOPPED:
                 await self._kill_processes(run, Power.STOPPED, why)
 
     async def kill(self) -> None:
@@ -215,7 +215,7 @@ class NodeSupervisor:
             self._set_power(Power.REFUSED, why)
             raise PowerRefused(f"{self.node.name} is refused: {why.problem}", advice=why.advice)
         self.trim_log()
-        self._wanted = Power.EXITED
+        self._power_after_exit = Power.EXITED
         faults = msgspec.to_builtins(self._startup_faults(self.node.id))
         line = json.dumps({**faults, "managers": dict(self._managers())}).encode() + b"\n"
         try:
@@ -281,10 +281,10 @@ class NodeSupervisor:
 
     def _interpret_exit(self, status: int | None) -> tuple[Power, ErrorWithAdvice | str]:
         """Return the power state after the exit, and the reason for it."""
-        if self._wanted is Power.EXITED:  # nobody asked for this exit
+        if self._power_after_exit is Power.EXITED:  # nobody asked for this exit
             return interpret_exit(status, self._layout)
-        why = self._text if self._wanted is self._power else ""
-        return self._wanted, why
+        why = self._text if self._power_after_exit is self._power else ""
+        return self._power_after_exit, why
 
     async def _request_stop(self, run: NodeRun, grace_s: float) -> str:
         """Request a graceful stop and wait for the exit. Return "" on success, or else why the node must be killed."""
@@ -305,7 +305,7 @@ class NodeSupervisor:
 
     async def _kill_processes(self, run: NodeRun, power: Power, text: str) -> None:
         if not run.ended.is_set():
-            self._wanted = power
+            self._power_after_exit = power
             self._set_power(power, text, announce=False)  # `_watch_process` emits the event after the exit
         await run.tree.crash()
         await run.ended.wait()

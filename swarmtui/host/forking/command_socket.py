@@ -24,15 +24,15 @@ IDLE_S = 300.0
 
 
 class CommandSocket:
-    """Owns the listening socket and the warm process. `imported` is `installed_code_hash()` at import time.
+    """Owns the listening socket and the warm process. `code_hash` is `installed_code_hash()` at import time.
 
     No method raises, because commands can always run as ordinary processes instead.
     """
 
-    def __init__(self, path: str, directory: Path, imported: str) -> None:
+    def __init__(self, path: str, directory: Path, code_hash: str) -> None:
         self._path = path
         self._directory = directory
-        self._imported = imported
+        self._code_hash = code_hash
         self._listener: socket.socket | None = None
         self._is_closed = False
         self._warm: tuple[int, int] | None = None  # the warm process's pid, and a pipe that is closed to stop it
@@ -111,12 +111,12 @@ class CommandSocket:
             close_files(
                 *(open_socket.fileno() for open_socket in (self._listener, first_client) if open_socket is not None)
             )
-            if installed_code_hash() == self._imported:  # otherwise the package was replaced on disk
+            if installed_code_hash() == self._code_hash:  # otherwise the package was replaced on disk
                 warm = importlib.import_module(WARM_PROGRAM)
                 warm.preload_for_forks(self._directory)
                 gc.freeze()  # keeps the existing objects' pages shared with later forks
-                if installed_code_hash() == self._imported:  # the package may have been replaced during the imports
-                    warm.Server(self._listener, 0, self._imported).serve(first_client, idle_s)
+                if installed_code_hash() == self._code_hash:  # the package may have been replaced during the imports
+                    warm.Server(self._listener, 0, self._code_hash).serve(first_client, idle_s)
                     status = 0
         except BaseException:
             traceback.print_exc()

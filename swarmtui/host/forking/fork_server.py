@@ -52,18 +52,18 @@ class Prepared(NamedTuple):
 
     run: Callable[[list[str]], int]
     title: str
-    imported: str  # `installed_code_hash()` at import time, or "" if the warm process is disabled
+    code_hash: str  # `installed_code_hash()` at import time, or "" if the warm process is disabled
 
 
 def prepare(program: str, preload: tuple[str, ...]) -> Prepared:
     """Import `program`, a module with `main(arguments) -> status`, and the `preload` modules that it will need."""
-    imported = installed_code_hash() if is_warm_process_enabled() else ""  # first, to detect an upgrade during imports
+    code_hash = installed_code_hash() if is_warm_process_enabled() else ""  # first, to detect an upgrade during imports
     with slow_imports():
         run = importlib.import_module(program).main
         for name in preload:
             getattr(importlib.import_module(name), "warm_up", _do_nothing)()
     release_memory()
-    return Prepared(run, program.removesuffix(".__main__"), imported)
+    return Prepared(run, program.removesuffix(".__main__"), code_hash)
 
 
 def start_fork_server(prepared: Prepared) -> socket.socket | None:
@@ -101,14 +101,16 @@ def _do_nothing() -> None:
 
 
 class _ForkServer:
-    def __init__(self, control: socket.socket, run: Callable[[list[str]], int], title: str, imported: str = "") -> None:
+    def __init__(
+        self, control: socket.socket, run: Callable[[list[str]], int], title: str, code_hash: str = ""
+    ) -> None:
         self._control = control
         self._run = run
         self._title = title
-        self._imported = imported
+        self._code_hash = code_hash
         self._commands: CommandSocket | None = None
         self._nodes: set[str] = set()  # the directories of all nodes requested so far
-        self._seen: set[int] = set()  # pids that the host has acknowledged, which may be reaped
+        self._reapable_pids: set[int] = set()  # pids that the host has acknowledged, which may be reaped
         self._signals, self._signal_writer = nonblocking_pipe()
 
     def serve(self) -> None:
@@ -158,10 +160,10 @@ class _ForkServer:
             return False
         request: dict[str, Any] = json.loads(data)
         if "seen" in request:
-            self._seen.add(request["seen"])
+            self._reapable_pids.add(request["seen"])
             return True
         if "commands" in request:
-            self._commands = CommandSocket(request["commands"], Path(request["directory"]), self._imported)
+            self._commands = CommandSocket(request["commands"], Path(request["directory"]), self._code_hash)
             return True
         self._nodes.add(request["fork"])
         answer = {"number": request["number"]}
@@ -180,10 +182,10 @@ class _ForkServer:
         return self._send(answer)
 
     def _reap_children(self) -> None:
-        for pid in tuple(self._seen):
+        for pid in tuple(self._reapable_pids):
             ended_pid, status = os.waitpid(pid, os.WNOHANG)
             if ended_pid:
-                self._seen.discard(pid)
+                self._reapable_pids.discard(pid)
                 self._send({"ended": pid, "status": os.waitstatus_to_exitcode(status)})
 
     def _send(self, message: dict[str, int]) -> bool:

@@ -145,7 +145,7 @@ class ForkServer:
         self._forks: dict[int, ForkedProcess] = {}
         self._pending: dict[int, trio.MemorySendChannel[dict[str, int]]] = {}
         self._last_request = 0
-        self._gone = False
+        self._is_gone = False
 
     async def run(self) -> None:
         try:
@@ -154,7 +154,7 @@ class ForkServer:
         except (OSError, ValueError):
             pass  # treated like the server's exit
         finally:
-            self._gone = True
+            self._is_gone = True
             for channel in self._pending.values():
                 channel.close()
             for fork in self._forks.values():
@@ -173,7 +173,7 @@ class ForkServer:
             os.close(read_end)
         fork = ForkedProcess(pid, trio.lowlevel.FdStream(write_end), ProcessHandle(pid), self._allow_reaping)
         self._forks[pid] = fork
-        if self._gone:
+        if self._is_gone:
             fork.exit_reported.set()
         return fork
 
@@ -208,7 +208,7 @@ class ForkServer:
         return answer["forked"]
 
     async def _send(self, message: dict[str, Any], descriptors: Sequence[int] = ()) -> None:
-        if self._gone:
+        if self._is_gone:
             raise ForkServerGone("the fork server has exited")
         ancillary_data = [(socket.SOL_SOCKET, socket.SCM_RIGHTS, array.array("i", descriptors))] if descriptors else []
         await self._control.sendmsg([json.dumps(message).encode()], ancillary_data)

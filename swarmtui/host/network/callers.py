@@ -40,7 +40,7 @@ class Callers:
     ) -> None:
         self._index = index
         self._containers = containers
-        self._recent: list[int] = []  # pids, the latest caller first
+        self._recent_pids: list[int] = []  # pids, the latest caller first
 
     def find_candidates(self, *, is_from_container: bool) -> Candidates:
         """Return who could have opened a connection that came through a bridge, or else from this machine."""
@@ -66,9 +66,9 @@ class Callers:
         return {sockets[ends]: _to_caller(owner, index) for ends, owner in owners.items()}
 
     def _find_socket_owners(self, sockets: Collection[Ends], index: TaskIndex) -> dict[Ends, Task | NoTask]:
-        pids = find_socket_owners(sockets, self._recent)
+        pids = find_socket_owners(sockets, self._recent_pids)
         tasks = {pid: index.find_task(pid) for pid in set(pids.values()) - {HIDDEN}}
-        self._recent = list(dict.fromkeys([*tasks, *self._recent]))[:RECENT_MAX]
+        self._recent_pids = list(dict.fromkeys([*tasks, *self._recent_pids]))[:RECENT_MAX]
         return {ends: tasks.get(pid, NoTask.OUTSIDER) for ends, pid in pids.items()}
 
     async def identify_containers(self, streams: Collection[trio.SocketStream]) -> dict[trio.SocketStream, Caller]:

@@ -109,7 +109,7 @@ class PortGuard:
         self._project = project
         self._events = events
         self._root = temporary_root()
-        self._recent: list[int] = []  # the pids of the latest callers, which are searched first
+        self._recent_pids: list[int] = []  # the pids of the latest callers, which are searched first
         self._reported_at: dict[tuple[int, str], float] = {}
 
     async def admits(self, client: trio.SocketStream, port: int, *, is_from_container: bool = False) -> bool:
@@ -145,12 +145,12 @@ class PortGuard:
         return Unseen.GONE
 
     def _find_process(self, ends: Ends) -> Origin:
-        pid = find_socket_owners([ends], self._recent).get(ends)
+        pid = find_socket_owners([ends], self._recent_pids).get(ends)
         if pid is None:
             return Unseen.GONE
         if pid == HIDDEN:
             return Unseen.HIDDEN
-        self._recent = list(dict.fromkeys([pid, *self._recent]))[:RECENT_MAX]
+        self._recent_pids = list(dict.fromkeys([pid, *self._recent_pids]))[:RECENT_MAX]
         pids = _pid_and_ancestors(pid)
         caller = CallerProcess(set(map(read_mark, pids)), set(map(read_label, pids)), container_of_process(pid))
         process = read_process(pid)  # after the reads above, which find nothing if the process has exited

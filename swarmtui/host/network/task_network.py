@@ -39,7 +39,7 @@ UNIDENTIFIED = "a caller could not be identified, so a fault that may not be mea
 
 
 @attrs.frozen
-class _Applied:
+class _AppliedFault:
     """An active network fault, and the traffic that was found to bypass it.
 
     `began` is on trio's clock. It is None for a fault of the host's previous run, whose count is lost.
@@ -51,12 +51,18 @@ class _Applied:
     direct: tuple[DirectConnection, ...] = ()
     gaps: tuple[str, ...] = ()
     affects_containers: bool = False
-    doubt: str = ""  # a warning that it seems meant for callers outside the cluster; dropped once it has an effect
+    outside_warning: str = (
+        ""  # a warning that it seems meant for callers outside the cluster; dropped once it has an effect
+    )
     has_unidentified: bool = False  # such a connection does not bypass the fault, so it gets an event but no warning
 
     @property
     def warnings(self) -> list[str]:
-        return [*(connection.bypass.text for connection in self.direct), *self.gaps, *filter(None, [self.doubt])]
+        return [
+            *(connection.bypass.text for connection in self.direct),
+            *self.gaps,
+            *filter(None, [self.outside_warning]),
+        ]
 
 
 class TaskNetwork:
@@ -84,7 +90,7 @@ class TaskNetwork:
             lambda task: get_place(task, view()),
             lambda text: events.emit("host", text),
         )
-        self._faults: dict[int, _Applied] = {}  # by ID, oldest first
+        self._faults: dict[int, _AppliedFault] = {}  # by ID, oldest first
         self._is_released = False
         self._changed = trio.Event()
         self._survey_at = math.inf
@@ -107,7 +113,7 @@ class TaskNetwork:
 
     def set_faults(self, faults: Sequence[Fault], *, are_restored: bool = False) -> None:
         """Apply the network faults among `faults`. `are_restored` says that they began before this host started."""
-        applied: dict[int, _Applied] = {}
+        applied: dict[int, _AppliedFault] = {}
         for fault in faults:
             rule = fault.traffic
             if not rule or self._is_released:
@@ -116,7 +122,7 @@ class TaskNetwork:
                 applied[fault.id] = attrs.evolve(self._faults[fault.id], rule=rule)
             else:
                 began = None if are_restored else trio.current_time()
-                applied[fault.id] = _Applied(rule, any(wire.loss for wire in fault.wires), began)
+                applied[fault.id] = _AppliedFault(rule, any(wire.loss for wire in fault.wires), began)
         if applied != self._faults:
             self._faults = applied
             self.proxy.set_rules({id: fault.rule for id, fault in applied.items()})
@@ -158,8 +164,8 @@ class TaskNetwork:
         count = self._count_affected(report.id)
         effects = self.proxy.count_effects(report.id)
         gaps = [*fault.gaps, *missed]
-        if fault.doubt and not (count and count.connections):
-            gaps.append(fault.doubt)
+        if fault.outside_warning and not (count and count.connections):
+            gaps.append(fault.outside_warning)
         return attrs.evolve(
             report,
             held=self.proxy.count_blocked_connections(fault.rule),
@@ -221,7 +227,7 @@ class TaskNetwork:
         scan = SocketScan()
         if separating or with_outside:
             scan = await self._scan_sockets(index, with_outside)
-        scanned = (*scan.direct, *self._lasting(scan.from_outside))
+        scanned = (*scan.direct, *self._lasting_connections(scan.from_outside))
         coverage = self._build_coverage(index)
         listening = {place.service for place in scan.listening}
         for id, fault in self._faults.items():
@@ -245,7 +251,7 @@ class TaskNetwork:
                 direct=tuple(dict.fromkeys(direct))[:BYPASSES_MAX],
                 gaps=tuple(gaps),
                 affects_containers=coverage.affects_containers(rule, places),
-                doubt="" if count.connections else coverage.outside_warning(rule),
+                outside_warning="" if count.connections else coverage.outside_warning(rule),
                 has_unidentified=fault.has_unidentified or self.proxy.count_effects(id)[FaultEffect.UNIDENTIFIED] > 0,
             )
             if self._faults[id].has_unidentified and not fault.has_unidentified:
@@ -254,7 +260,7 @@ class TaskNetwork:
                 if warning not in fault.warnings:
                     self._events.emit("host", f"warning: {warning}", data={"fault": id})
 
-    def _lasting(self, connections: Mapping[Ends, DirectConnection]) -> list[DirectConnection]:
+    def _lasting_connections(self, connections: Mapping[Ends, DirectConnection]) -> list[DirectConnection]:
         """Return those of the open connections from outside that are too old to be probes."""
         now = trio.current_time()
         self._outside_since = {ends: self._outside_since.get(ends, now) for ends in connections}

@@ -24,7 +24,7 @@ from swarmtui.util.threads import run_in_thread
 POLL_INTERVAL_S = 0.02
 
 
-class _Watched(Struct):
+class _WatchedContainer(Struct):
     """A container that is cut off from another. `pid` is 0 if this machine cannot see its process."""
 
     sender: Sender
@@ -36,7 +36,7 @@ class CutConnections:
     """Records the connections of the watched containers to other tasks while `run` runs."""
 
     def __init__(self) -> None:
-        self._watched: dict[str, _Watched] = {}  # by `Container.run`
+        self._watched: dict[str, _WatchedContainer] = {}  # by `Container.run`
         self._seen = SeenConnections()
         self._changed = trio.Event()
 
@@ -55,7 +55,7 @@ class CutConnections:
                 pid = previous.pid
             else:
                 pid = await _find_pid(sender.container)
-            watched[sender.container.run] = _Watched(sender, pid)
+            watched[sender.container.run] = _WatchedContainer(sender, pid)
         self._watched = watched
         await self.record_all()
         self._changed.set()
@@ -78,7 +78,7 @@ class CutConnections:
             with trio.move_on_after(POLL_INTERVAL_S if visible else math.inf):
                 await self._changed.wait()
 
-    async def _record(self, watched: _Watched) -> None:
+    async def _record(self, watched: _WatchedContainer) -> None:
         if watched.pid:
             watched.attempts = proc_net.count_attempts(watched.pid)
             for local, remote, is_waiting in await run_in_thread(proc_net.open_connections, watched.pid):

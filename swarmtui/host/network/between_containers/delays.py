@@ -16,7 +16,7 @@ from swarmtui.host.network.between_containers.seen import Count, SeenConnections
 from swarmtui.objects.traffic import Delay, TrafficRule
 
 
-class _Running(Struct):
+class _RunningHelper(Struct):
     sender: Sender
     helper: DelayHelper
     scope: trio.CancelScope
@@ -31,7 +31,7 @@ class Delays:
 
     def __init__(self, cluster_id: str) -> None:
         self._cluster_id = cluster_id
-        self._running: dict[str, _Running] = {}  # by `Container.run`
+        self._running: dict[str, _RunningHelper] = {}  # by `Container.run`
         self._nursery: trio.Nursery | None = None
         self.connections = defaultdict[Delay | None, SeenConnections](SeenConnections)  # by the delay that applied
 
@@ -76,7 +76,7 @@ class Delays:
             if not is_needed:
                 self._running.pop(run).scope.cancel()
 
-    async def _run_helper(self, sender: Sender, task_status: trio.TaskStatus[_Running]) -> None:
+    async def _run_helper(self, sender: Sender, task_status: trio.TaskStatus[_RunningHelper]) -> None:
         container = sender.container
         has_ipv6 = any(":" in address.ip for address in container.all_addresses)
         with trio.CancelScope() as scope:
@@ -84,10 +84,10 @@ class Delays:
                 aclosing(Engine(container.engine)) as engine,
                 open_delay_helper(engine, container.id, self._cluster_id, has_ipv6=has_ipv6) as helper,
             ):
-                running = _Running(sender, helper, scope)
+                running = _RunningHelper(sender, helper, scope)
                 task_status.started(running)
                 await helper.follow(lambda local, remote: self._record(running, local, remote))
 
-    def _record(self, running: _Running, local: Address, remote: Address) -> None:
+    def _record(self, running: _RunningHelper, local: Address, remote: Address) -> None:
         if (delay := running.delays.get(remote[0])) is not None:
             self.connections[delay].add(running.sender, local, remote)

@@ -61,11 +61,15 @@ class ContainerFaults:
         self._owners: dict[Address, TaskPlace] = {}
         self._cuts = Cuts(cluster_id)
         self._delays = Delays(cluster_id)
-        self._seen: set[str] | None = None  # the `Container.run` values at the last poll; None if no rule is active
+        self._polled_runs: set[str] | None = (
+            None  # the `Container.run` values at the last poll; None if no rule is active
+        )
         self._polled_rules: set[TrafficRule] = set()
-        self._late: dict[TrafficRule, TaskPlace | None] = {}  # the last container that started unaffected by each rule
+        self._late_starts: dict[
+            TrafficRule, TaskPlace | None
+        ] = {}  # the last container that started unaffected by each rule
         self._awaiting_resume: set[str] = set()  # the `Container.run` values of paused ones that could not be updated
-        self._pulled: set[str] = set()  # a helper image is pulled at most once per change of the faults
+        self._pulled_images: set[str] = set()  # a helper image is pulled at most once per change of the faults
         self._lock = trio.StrictFIFOLock()
         self._changed = trio.Event()
         self._settled = trio.Event()
@@ -79,7 +83,7 @@ class ContainerFaults:
         """
         try:
             async with self._lock:
-                self._pulled.clear()
+                self._pulled_images.clear()
                 await self._apply_rules([*self._rules, rule])
         except _UpdateFailed as error:
             self._wake()
@@ -92,7 +96,7 @@ class ContainerFaults:
         new_rules = [rule for rule in rules if rule.is_cut or rule.has_delay]
         if new_rules != self._rules:
             self._rules = new_rules
-            self._pulled = set()
+            self._pulled_images = set()
             self._wake()
 
     def count_affected(self, rule: TrafficRule, since: float) -> Count | None:
@@ -104,7 +108,7 @@ class ContainerFaults:
     def gaps(self, rule: TrafficRule) -> list[str]:
         """Describe the traffic between containers that the rule has missed."""
         gaps = []
-        if place := self._late.get(rule):
+        if place := self._late_starts.get(rule):
             gaps.append(
                 f"{place} started during this fault, which missed its first packets; "
                 "to test a start, stop the other service instead"
@@ -167,8 +171,8 @@ class ContainerFaults:
         self.failure = failure
         if not rules:
             self._owners = {}
-            self._seen = None
-            self._late = {}
+            self._polled_runs = None
+            self._late_starts = {}
             self._cuts.connections.forget()
             self._delays.connections.clear()
 
@@ -190,7 +194,7 @@ class ContainerFaults:
             problem = await self._ensure_image({sender.container.engine for sender in needing_helper}, effect.IMAGE)
             updates += [(effect, sender) for sender in ready if not (problem and sender in needing_helper)]
             image_problem = image_problem or problem
-        self._seen = running
+        self._polled_runs = running
         await self._update_all(updates, rules)
         await self._cuts.connections.watch(sender for sender in senders if sender.is_cut_off(rules))
         if image_problem:
@@ -200,17 +204,17 @@ class ContainerFaults:
 
     def _is_new(self, sender: Sender) -> bool:
         """Whether the container has started since the last poll. At the first poll, none counts as new."""
-        return self._seen is not None and sender.container.run not in self._seen
+        return self._polled_runs is not None and sender.container.run not in self._polled_runs
 
     def _note_late_starts(self, senders: Sequence[Sender], rules: Sequence[TrafficRule]) -> None:
         """Record the new containers that could exchange packets across a rule, before anything is updated."""
-        self._late = {rule: self._late.get(rule) for rule in rules}
+        self._late_starts = {rule: self._late_starts.get(rule) for rule in rules}
         new_senders = [sender for sender in senders if self._is_new(sender)]
         for rule in self._polled_rules.intersection(rules):
             for sender in new_senders:
                 peers_across = [peer for peer in senders if sender.is_across(rule, peer)]
                 if not all(rule.is_cut and self._cuts.blocks(peer, sender) for peer in peers_across):
-                    self._late[rule] = sender.place
+                    self._late_starts[rule] = sender.place
         self._polled_rules = set(rules)
 
     def _find_senders(self, containers: Sequence[Container]) -> list[Sender]:
@@ -262,10 +266,10 @@ class ContainerFaults:
 
     async def _ensure_image(self, engines: Collection[str], image: str) -> str:
         """Return why one of the engines does not have this image, or ""."""
-        spec = ContainerSpec(image, pull_policy="never" if image in self._pulled else "")
+        spec = ContainerSpec(image, pull_policy="never" if image in self._pulled_images else "")
         try:
             for address in engines:
-                self._pulled.add(image)
+                self._pulled_images.add(image)
                 with trio.fail_after(PULL_TIMEOUT_S):
                     async with aclosing(Engine(address)) as engine:
                         await ensure_images(engine, spec, os.environ, ignore_progress)

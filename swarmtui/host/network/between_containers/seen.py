@@ -18,7 +18,7 @@ class Count(Struct, frozen=True):
     idle: int = 0  # those among them that had nothing to send
 
 
-class _Seen(Struct, frozen=True):
+class _SeenConnection(Struct, frozen=True):
     sender: TaskPlace
     peer: TaskPlace
     at: float  # on trio's clock
@@ -27,7 +27,9 @@ class _Seen(Struct, frozen=True):
 
 class SeenConnections:
     def __init__(self) -> None:
-        self._seen: dict[frozenset[tuple[str, int]], _Seen] = {}  # by both addresses, so that each counts once
+        self._seen: dict[
+            frozenset[tuple[str, int]], _SeenConnection
+        ] = {}  # by both addresses, so that each counts once
 
     def add(self, sender: Sender, local: tuple[str, int], remote: tuple[str, int], is_active: bool = True) -> None:
         if sender.place is not None and remote[0] in sender.peers and len(self._seen) < CONNECTIONS_MAX:
@@ -39,7 +41,7 @@ class SeenConnections:
                 active_at = self._seen[key].active_at
             else:
                 active_at = -math.inf
-            self._seen[key] = _Seen(sender.place, sender.peers[remote[0]], now, active_at)
+            self._seen[key] = _SeenConnection(sender.place, sender.peers[remote[0]], now, active_at)
 
     def count(self, rule: TrafficRule, since: float) -> Count:
         """Count the connections across the rule that were seen after `since`."""
