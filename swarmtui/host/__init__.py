@@ -19,7 +19,8 @@ The host takes no part in consensus or failure detection. It restarts a node on 
    task_timers             the time limits of killed and paused tasks
    supervisor, node_run    one node's process (`processes`: signals to its whole process tree)
    node_registry, roles    adding and removing nodes, and changing their roles
-   ports, port_targets     published ports, and the tasks that they lead to
+   ports, port_state       listening on the published ports, and the state of each
+   port_forwarding         forwarding their connections to tasks (`port_targets`: which tasks)
    connection_counter      what became of the connections to published ports
    port_holder             whether a port that is taken will soon be free
    unhealthy_callers       connections between tasks that need each other to become healthy

@@ -12,8 +12,7 @@ import pytest
 import trio
 import trio.testing
 
-from swarmtui.host import connection_counter
-from swarmtui.host import ports as ports_module
+from swarmtui.host import connection_counter, port_forwarding
 from swarmtui.host.connection_counter import CLOSED_REPORTED_S, WAIT_MIN_S, ConnectionCounter
 from swarmtui.objects.run_state import RunState
 from swarmtui.wire.host_calls import ConnectionCounts, PortCount
@@ -41,7 +40,7 @@ async def take_count(web: PublishedService, *, still_open: int = 0) -> PortCount
 
 async def open_to_task(web: PublishedService) -> trio.SocketStream:
     stream = await trio.open_tcp_stream("127.0.0.1", web.port)
-    await until(lambda: web.ports._forwarded and not web.ports.counter._waiting, "a task accepts it")
+    await until(lambda: web.ports._forwarder._forwarded and not web.ports.counter._waiting, "a task accepts it")
     return stream
 
 
@@ -76,7 +75,7 @@ async def test_a_connection_waits_and_is_then_counted_once() -> None:
 
 
 async def test_a_connection_that_finds_no_task_has_failed(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(ports_module, "TARGET_TIMEOUT_S", 0.01)
+    monkeypatch.setattr(port_forwarding, "TARGET_TIMEOUT_S", 0.01)
     async with serving() as web:
         assert await web.outcome() == "closed"
         assert await take_count(web) == PortCount(web.port, "web", failed=1)

@@ -12,6 +12,7 @@ import attrs
 import pytest
 import trio
 
+from swarmtui.host import port_forwarding
 from swarmtui.host import ports as ports_module
 from swarmtui.host.events import EventRing
 from swarmtui.host.feed import Feed, ManagerView
@@ -266,7 +267,7 @@ async def test_a_request_is_answered_after_its_port_is_no_longer_published() -> 
 
 
 async def test_a_waiting_connection_is_forwarded_as_soon_as_its_container_runs(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(ports_module, "LISTENING_AFTER_S", 1000)
+    monkeypatch.setattr(port_forwarding, "LISTENING_AFTER_S", 1000)
     dialled = trio.Event()
 
     async def engine(stream: trio.SocketStream) -> None:
@@ -331,7 +332,7 @@ async def test_a_connection_waits_for_the_task_that_replaces_the_only_one() -> N
 
 async def test_a_task_that_does_not_listen_is_reported_once(monkeypatch: pytest.MonkeyPatch) -> None:
     """This is how a user learns that a program ignores `$PORT`."""
-    monkeypatch.setattr(ports_module, "TARGET_TIMEOUT_S", 0.1)
+    monkeypatch.setattr(port_forwarding, "TARGET_TIMEOUT_S", 0.1)
     async with published_service() as web:
         await web.task(1, named(b"1"))
         await web.listening()

@@ -21,7 +21,7 @@ import trio
 
 from swarmtui.agent.launcher.task_labels import label_for, set_label
 from swarmtui.agent.task.sweep import MARK, mark_for
-from swarmtui.host import ports as ports_module
+from swarmtui.host import port_forwarding
 from swarmtui.host.faults import FaultTable
 from swarmtui.objects.records import Service, Task, TaskStatus
 from swarmtui.objects.specs import ContainerSpec, PortConfig, Runtime, ServiceSpec, TaskSpec
@@ -427,7 +427,7 @@ async def test_a_new_connection_goes_to_a_replica_that_its_caller_reaches(scene:
 
 
 async def test_a_held_connection_outlasts_the_time_limit_and_its_targets_restart(scene: Scene, monkeypatch) -> None:
-    monkeypatch.setattr(ports_module, "TARGET_TIMEOUT_S", QUIET_S)
+    monkeypatch.setattr(port_forwarding, "TARGET_TIMEOUT_S", QUIET_S)
     app = await scene.start("app")
     await scene.cut("app", "web")
     await scene.call(app, "patient")

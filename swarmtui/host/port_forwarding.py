@@ -1,0 +1,270 @@
+"""Forwards each connection of a published port to a running task on any node.
+
+   connection --> the service that publishes the port --> its running tasks, round robin --> the first that accepts
+
+Routing uses the last known services and tasks, so it needs neither a leader nor a quorum. The host knows at once when a
+node dies or is paused: it forwards nothing more to that node, and closes existing connections rather than let them
+hang. A connection that finds no task waits briefly, so replacing a task causes a delay instead of an error. A node
+drains a task here before stopping it. A connection that a network fault cuts off from every task waits until the fault
+ends (`network.proxy`).
+
+A connection that has waited in vain goes to a task that is not healthy, if there is one (`unhealthy_callers`).
+
+An injected kill is not hidden by waiting: until a task has accepted a connection again, those that find no task are
+reset at once.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+import trio
+
+from swarmtui.host.connection_counter import ConnectionCounter, Visit
+from swarmtui.host.events import EventRing
+from swarmtui.host.feed import ManagerView
+from swarmtui.host.network.proxy import FaultProxy, ProxiedConnection
+from swarmtui.host.network.task_index import get_place
+from swarmtui.host.port_state import PortState
+from swarmtui.host.port_targets import PortTarget, is_usable, select_targets, select_unhealthy_targets
+from swarmtui.host.unhealthy_callers import UnhealthyCallers
+from swarmtui.objects.records import Service, Task
+from swarmtui.objects.states import TaskState
+from swarmtui.util import loopback
+from swarmtui.wire.host_calls import CONNECTION_DRAIN_S, Power
+
+CONNECT_TIMEOUT_S = 1.0  # a task that neither accepts nor refuses is skipped after this
+TARGET_TIMEOUT_S = 5.0  # how long a connection waits for a task that accepts it
+TARGET_RETRY_S = 0.05
+LISTENING_AFTER_S = 1.5  # must exceed the 1 s that an engine waits before it redials a new container
+
+_TaskKey = tuple[str, str]  # node ID and task ID
+
+
+class PortForwarder:
+    """Forwards the connections of all published ports, and counts them in `counter`.
+
+    `view` returns the known services and tasks. `power` returns a node's state, or None if it is on another machine.
+    """
+
+    def __init__(
+        self,
+        view: Callable[[], ManagerView],
+        power: Callable[[str], Power | None],
+        events: EventRing,
+        proxy: FaultProxy,
+    ) -> None:
+        self._view = view
+        self._power = power
+        self._events = events
+        self._proxy = proxy
+        self._forwarded: dict[_TaskKey, set[trio.CancelScope]] = {}  # the open connections of each task
+        self._connection_closed = trio.Event()  # set when one of them has ended
+        self._drained: set[_TaskKey] = set()  # tasks that their nodes are stopping
+        self._listening: set[_TaskKey] = set()  # tasks that are not healthy yet, but known to accept connections
+        self._unhealthy = UnhealthyCallers()
+        self.counter = ConnectionCounter(self._is_paused)
+
+    # ---------------------------------------------------------------------------------------------------------- targets
+
+    def usable_targets(self, published: PortState) -> list[PortTarget]:
+        """Return the tasks that get new connections. After a kill, a task that is still starting gets none."""
+        targets = select_targets(self._usable_tasks(published), published.config)
+        return [target for target in targets if not (published.killed and target.is_starting)]
+
+    def _unhealthy_targets(self, published: PortState) -> list[PortTarget]:
+        return select_unhealthy_targets(self._usable_tasks(published), published.config)
+
+    def _usable_tasks(self, published: PortState) -> list[Task]:
+        tasks = (task for task in self._view().tasks.values() if task.service_id == published.service.id)
+        return [task for task in tasks if self._is_node_usable(task.node_id) and not self.is_drained(task)]
+
+    def _is_node_usable(self, node_id: str) -> bool:
+        return is_usable(self._power(node_id))
+
+    def is_drained(self, task: Task) -> bool:
+        return (task.node_id, task.id) in self._drained
+
+    def opens_for_members_at(self, published: PortState) -> float:
+        """Return when a port that was closed after a kill opens for tasks that may need each other, or infinity."""
+        return self._unhealthy.waiting_since(self._unhealthy_targets(published)) + TARGET_TIMEOUT_S
+
+    # ---------------------------------------------------------------------------------------------------------- changes
+
+    def on_change(self) -> None:
+        """React to a change of services, tasks or a node's power state, closing connections to nodes that are down."""
+        if any(service.spec.endpoint_spec.ports for service in self._view().services.values()):
+            self._unhealthy.update(self._view().tasks.values(), trio.current_time())
+        for (node_id, _), scopes in self._forwarded.items():
+            if not self._is_node_usable(node_id):
+                for scope in scopes:
+                    scope.cancel()
+        self._drained = set(filter(self._is_task_alive, self._drained))
+        self._listening = set(filter(self._is_task_alive, self._listening))
+
+    def _is_task_alive(self, key: _TaskKey) -> bool:
+        task = self._view().tasks.get(key[1])
+        return task is not None and not task.status.state.is_terminal
+
+    async def drain(self, node_id: str, task_id: str) -> None:
+        """Stop forwarding new connections to this task, and wait until its open ones are closed."""
+        self._drained.add((node_id, task_id))
+        while (node_id, task_id) in self._forwarded:
+            await self._connection_closed.wait()
+
+    # ------------------------------------------------------------------------------------------------------- forwarding
+
+    async def forward(self, connection: ProxiedConnection, published: PortState) -> None:
+        """Forward the connection to one of the port's tasks, until it ends or no task has accepted it in time."""
+        visit = self.counter.begin(published.port, published.service.name)
+        try:
+            await self._forward_to_any(connection, published, visit)
+        finally:
+            self.counter.end(visit, is_broken=connection.relay.is_broken)
+
+    async def _forward_to_any(self, connection: ProxiedConnection, published: PortState, visit: Visit) -> None:
+        """Forward to the next task that accepts the connection, or give up after TARGET_TIMEOUT_S."""
+        deadline = trio.current_time() + TARGET_TIMEOUT_S
+        if self._is_draining(published.service):  # the new task may have to wait for the old one's drain
+            deadline += CONNECTION_DRAIN_S
+        is_overdue = False
+        while not is_overdue:
+            changed = self._proxy.changed
+            began = trio.current_time()
+            is_overdue = began >= deadline
+            candidates = await self._choose_targets(connection, published, is_overdue=is_overdue)
+            if published.killed and not connection.targets:
+                connection.targets = (published.killed,)  # so that a cut hides the kill
+            reachable = await self._proxy.filter_reachable(connection, [target.task for target in candidates])
+            if connection.relay.is_cut:
+                await changed.wait()
+                deadline = trio.current_time() + TARGET_TIMEOUT_S
+                is_overdue = False
+                continue
+            deadline += trio.current_time() - began  # the caller lookup does not count towards the timeout
+            reachable_ids = {task.id for task in reachable}
+            targets = [target for target in candidates if target.task.id in reachable_ids]
+            first = next(published.turn)
+            for offset in range(len(targets)):
+                if await self._forward_to(targets[(first + offset) % len(targets)], connection, published, visit):
+                    # During a network cut, keep the connection open: the client must not see that the node died.
+                    await connection.relay.wait_open()
+                    return
+                if trio.current_time() >= deadline and not is_overdue:
+                    break
+            if published.killed:
+                connection.reset()
+                return
+            if published.service.wants_none or published.scope.cancel_called:
+                return
+            self._proxy.arrivals.mark_routed(connection.relay.client)
+            with trio.move_on_at(min(deadline, trio.current_time() + TARGET_RETRY_S) if targets else deadline):
+                await changed.wait()
+        self._report_not_listening(published)
+
+    async def _choose_targets(
+        self, connection: ProxiedConnection, published: PortState, *, is_overdue: bool
+    ) -> list[PortTarget]:
+        """Return the tasks to try now. `is_overdue` says that the connection has waited as long as it may."""
+        if usable := self.usable_targets(published):
+            return [] if is_overdue else usable
+        unhealthy = self._unhealthy_targets(published)
+        if not unhealthy:
+            return []
+        caller = await self._find_unhealthy_caller(connection)
+        if published.killed:
+            return unhealthy if caller else []
+        if not is_overdue:
+            return self._unhealthy.given_up_on(caller, unhealthy)
+        if caller and await self._proxy.is_abandoned(connection):
+            self._unhealthy.note_given_up(caller, unhealthy)
+            self._proxy.wake()  # its next attempt may be waiting already
+        return unhealthy
+
+    async def _find_unhealthy_caller(self, connection: ProxiedConnection) -> str:
+        """Return the ID of the task that opened the connection if that task is not healthy, or else ""."""
+        place = await self._proxy.identify_caller(connection)
+        view = self._view()
+        tasks = (view.tasks[id] for id in self._unhealthy.task_ids if id in view.tasks)
+        return next((task.id for task in tasks if get_place(task, view) == place), "")
+
+    async def _forward_to(
+        self, target: PortTarget, connection: ProxiedConnection, published: PortState, visit: Visit
+    ) -> bool:
+        """Relay until both sides finish or the task's node goes down. Return False if the task does not accept."""
+        key = _task_key(target)
+        is_accepted = False
+        if key in self._drained or not self._is_node_usable(target.task.node_id):
+            return False
+        with trio.CancelScope() as scope:
+            self._forwarded.setdefault(key, set()).add(scope)  # before dialling, so that `drain` sees it
+            try:
+                if (backend := await _connect_to_local_port(target.port)) is not None:
+                    async with backend:
+                        if is_accepted := await self._is_listening(target, backend):
+                            published.unresponsive_task = ""
+                            published.killed = None
+                            self.counter.reach(visit, target.task.id)
+                            await self._proxy.forward(connection, target.task, backend)
+            finally:
+                self._forwarded[key].remove(scope)
+                if not self._forwarded[key]:
+                    del self._forwarded[key]
+                self._notify_closed()
+        return is_accepted
+
+    async def _is_listening(self, target: PortTarget, backend: trio.SocketStream) -> bool:
+        """Check that a starting container really listens, by waiting to see whether one connection stays open.
+
+        An engine accepts connections for a container that does not listen yet, and then closes them. If the task has
+        started meanwhile, return False, because dialling it again is faster than waiting.
+        """
+        key = _task_key(target)
+        if target.is_starting and target.task.spec.is_container and key not in self._listening:
+            for _ in range(round(LISTENING_AFTER_S / TARGET_RETRY_S)):
+                if not await loopback.stays_open(backend, TARGET_RETRY_S) or self._is_running(target.task.id):
+                    return False
+            self._listening.add(key)
+        return True
+
+    def _is_running(self, task_id: str) -> bool:
+        task = self._view().tasks.get(task_id)
+        return task is not None and task.status.state is TaskState.RUNNING
+
+    def _is_paused(self, task_id: str) -> bool:
+        task = self._view().tasks.get(task_id)
+        return task is not None and bool(task.status.paused_at)
+
+    def _notify_closed(self) -> None:
+        self._connection_closed.set()
+        self._connection_closed = trio.Event()
+
+    def _is_draining(self, service: Service) -> bool:
+        tasks = self._view().tasks
+        draining = self._drained & self._forwarded.keys()
+        return any(id in tasks and tasks[id].service_id == service.id for _, id in draining)
+
+    def _report_not_listening(self, published: PortState) -> None:
+        """Emit an event saying that no task accepts connections. Repeat it only after a task has accepted one."""
+        targets = [target for target in self.usable_targets(published) if not target.is_starting]
+        if not targets or published.unresponsive_task in [target.task.id for target in targets]:
+            return
+        published.unresponsive_task = targets[0].task.id
+        text = f"{published.service.name}: port {published.port}: {not_listening_message(targets[0])}"
+        self._events.emit("host", text, about=published.service.id, data={"port": published.port})
+
+
+def _task_key(target: PortTarget) -> _TaskKey:
+    return target.task.node_id, target.task.id
+
+
+def not_listening_message(target: PortTarget) -> str:
+    task = target.task
+    hint = ", its $PORT" if target.port == task.status.port else ""
+    return f"connections are closed because nothing listens on port {target.port} of {task.name}{hint}"
+
+
+async def _connect_to_local_port(port: int) -> trio.SocketStream | None:
+    with trio.move_on_after(CONNECT_TIMEOUT_S):
+        return await loopback.connect(port)
+    return None
