@@ -70,7 +70,7 @@ class PortForwarder:
     def usable_targets(self, published: PortState) -> list[PortTarget]:
         """Return the tasks that get new connections. After a kill, a task that is still starting gets none."""
         targets = select_targets(self._usable_tasks(published), published.config)
-        return [target for target in targets if not (published.killed and target.is_starting)]
+        return [target for target in targets if not (published.killed_task and target.is_starting)]
 
     def _unhealthy_targets(self, published: PortState) -> list[PortTarget]:
         return select_unhealthy_targets(self._usable_tasks(published), published.config)
@@ -133,8 +133,8 @@ class PortForwarder:
             began = trio.current_time()
             is_overdue = began >= deadline
             candidates = await self._choose_targets(connection, published, is_overdue=is_overdue)
-            if published.killed and not connection.targets:
-                connection.targets = (published.killed,)  # so that a cut hides the kill
+            if published.killed_task and not connection.targets:
+                connection.targets = (published.killed_task,)  # so that a cut hides the kill
             reachable = await self._proxy.filter_reachable(connection, [target.task for target in candidates])
             if connection.relay.is_cut:
                 await changed.wait()
@@ -144,7 +144,7 @@ class PortForwarder:
             deadline += trio.current_time() - began  # the caller lookup does not count towards the timeout
             reachable_ids = {task.id for task in reachable}
             targets = [target for target in candidates if target.task.id in reachable_ids]
-            first = next(published.turn)
+            first = next(published.round_robin)
             for offset in range(len(targets)):
                 if await self._forward_to(targets[(first + offset) % len(targets)], connection, published, visit):
                     # During a network cut, keep the connection open: the client must not see that the node died.
@@ -152,7 +152,7 @@ class PortForwarder:
                     return
                 if trio.current_time() >= deadline and not is_overdue:
                     break
-            if published.killed:
+            if published.killed_task:
                 connection.reset()
                 return
             if published.service.wants_none or published.scope.cancel_called:
@@ -172,7 +172,7 @@ class PortForwarder:
         if not unhealthy:
             return []
         caller = await self._find_unhealthy_caller(connection)
-        if published.killed:
+        if published.killed_task:
             return unhealthy if caller else []
         if not is_overdue:
             return self._unhealthy.given_up_on(caller, unhealthy)
@@ -202,8 +202,8 @@ class PortForwarder:
                 if (backend := await _connect_to_local_port(target.port)) is not None:
                     async with backend:
                         if is_accepted := await self._is_listening(target, backend):
-                            published.unresponsive_task = ""
-                            published.killed = None
+                            published.unresponsive_task_id = ""
+                            published.killed_task = None
                             self.counter.reach(visit, target.task.id)
                             await self._proxy.forward(connection, target.task, backend)
             finally:
@@ -247,9 +247,9 @@ class PortForwarder:
     def _report_not_listening(self, published: PortState) -> None:
         """Emit an event saying that no task accepts connections. Repeat it only after a task has accepted one."""
         targets = [target for target in self.usable_targets(published) if not target.is_starting]
-        if not targets or published.unresponsive_task in [target.task.id for target in targets]:
+        if not targets or published.unresponsive_task_id in [target.task.id for target in targets]:
             return
-        published.unresponsive_task = targets[0].task.id
+        published.unresponsive_task_id = targets[0].task.id
         text = f"{published.service.name}: port {published.port}: {not_listening_message(targets[0])}"
         self._events.emit("host", text, about=published.service.id, data={"port": published.port})
 

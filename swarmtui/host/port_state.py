@@ -13,23 +13,18 @@ from swarmtui.objects.specs import PortConfig
 
 
 class PortState(Struct):
-    """The state of one published port.
-
-    `problem` is why the host cannot listen on it, `full` is why new connections have to wait, and `unresponsive_task`
-    is the ID of a running task that accepted no connection. `killed` is a task that was killed since the port last
-    reached a task.
-    """
+    """One published port. Cancelling `scope` closes its listener for good."""
 
     port: int
     service: Service
     config: PortConfig
     scope: trio.CancelScope
-    listening: bool = False
-    problem: str = ""
+    is_listening: bool = False
+    listen_error: str = ""  # why the host cannot listen on it
     bind_errno: int = 0
-    full: str = ""
-    unresponsive_task: str = ""
-    killed: Task | None = None
-    full_reported_at: float = float("-inf")  # on trio's clock
+    wait_reason: str = ""  # why new connections have to wait
+    unresponsive_task_id: str = ""  # a running task that accepted no connection
+    killed_task: Task | None = None  # a task that was killed since the port last reached one
+    wait_reported_at: float = float("-inf")  # on trio's clock
     connections: int = 0
-    turn: Iterator[int] = field(default_factory=itertools.count)
+    round_robin: Iterator[int] = field(default_factory=itertools.count)

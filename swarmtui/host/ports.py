@@ -66,7 +66,7 @@ class PublishedPorts:
         spare = descriptors.connection_budget() - slot_limit_for(PeerRole.HOST)
         self._free_slots = min(CONNECTIONS_MAX, spare // 2)  # free connection slots; each takes two descriptors
         self._connection_closed = trio.Event()  # set when a connection has ended
-        self._started: set[str] = set()  # the IDs of the tasks that had a program at the last change
+        self._started_task_ids: set[str] = set()  # the IDs of the tasks that had a program at the last change
         self._forwarder = PortForwarder(view, power, events, proxy)
         self.counter = self._forwarder.counter
 
@@ -78,15 +78,16 @@ class PublishedPorts:
 
     def _port_report(self, published: PortState) -> PublishedPort:
         targets = self._forwarder.usable_targets(published)
-        trouble = published.full if published.listening else published.problem
+        trouble = published.wait_reason if published.is_listening else published.listen_error
         trouble = trouble or next(
-            (not_listening_message(target) for target in targets if target.task.id == published.unresponsive_task), ""
+            (not_listening_message(target) for target in targets if target.task.id == published.unresponsive_task_id),
+            "",
         )
         return PublishedPort(
             published.port,
             published.service.name,
             len(targets),
-            published.listening,
+            published.is_listening,
             trouble,
             published.bind_errno,
             is_killed=self._is_closed(published),
@@ -94,9 +95,9 @@ class PublishedPorts:
 
     def _is_closed(self, published: PortState) -> bool:
         """Whether the kernel should refuse new connections. During a cut it must not: some callers get no answer."""
-        if published.killed is None or published.service.wants_none or published.service.is_job:
+        if published.killed_task is None or published.service.wants_none or published.service.is_job:
             return False
-        if self._forwarder.usable_targets(published) or self._proxy.may_be_cut_off(published.killed):
+        if self._forwarder.usable_targets(published) or self._proxy.may_be_cut_off(published.killed_task):
             return False
         return trio.current_time() < self._forwarder.opens_for_members_at(published)
 
@@ -114,14 +115,14 @@ class PublishedPorts:
         services = {id for id, service in self._view().services.items() if service.spec.endpoint_spec.ports}
         tasks = [task for task in self._view().tasks.values() if task.service_id in services]
         undrained = (task for task in tasks if not self._forwarder.is_drained(task))
-        for task in killed_tasks(undrained, self._started, self._power):
+        for task in killed_tasks(undrained, self._started_task_ids, self._power):
             self._set_killed(task.service_id, task)
-        self._started = started_tasks(tasks, self._power)
+        self._started_task_ids = started_tasks(tasks, self._power)
 
     def _set_killed(self, service_id: str, task: Task | None) -> None:
         for published in self._published.values():
             if published.service.id == service_id:
-                published.killed = task
+                published.killed_task = task
 
     async def drain(self, node_id: str, task_id: str) -> None:
         """Stop forwarding new connections to this task, and wait until its open ones are closed."""
@@ -145,7 +146,7 @@ class PublishedPorts:
                     if published is not None:
                         published.service = service
                         published.config = config
-                        if published.killed:
+                        if published.killed_task:
                             self._proxy.wake()  # the new settings may open the port
                         continue
                     self._published[port] = PortState(port, service, config, trio.CancelScope())
@@ -180,7 +181,7 @@ class PublishedPorts:
                     while not self._is_closed(published):
                         await self._proxy.changed.wait()
                     accepting.cancel_scope.cancel()
-                published.listening = False
+                published.is_listening = False
                 self.counter.set_closed(published.port, is_closed=True)
                 while self._is_closed(published):
                     with trio.move_on_at(self._forwarder.opens_for_members_at(published)):
@@ -212,17 +213,17 @@ class PublishedPorts:
         with trio.move_on_after(WAIT_REPORT_AFTER_S):
             await self._wait_for_slot(published)
             return
-        published.full = (
+        published.wait_reason = (
             f"connection limit reached ({published.connections} open); new connections wait until one closes"
         )
-        if trio.current_time() >= published.full_reported_at + WAIT_REPORT_INTERVAL_S:
-            published.full_reported_at = trio.current_time()
-            text = f"{published.service.name}: port {published.port}: {published.full}"
+        if trio.current_time() >= published.wait_reported_at + WAIT_REPORT_INTERVAL_S:
+            published.wait_reported_at = trio.current_time()
+            text = f"{published.service.name}: port {published.port}: {published.wait_reason}"
             self._events.emit("host", text, about=published.service.id, data={"port": published.port})
         try:
             await self._wait_for_slot(published)
         finally:
-            published.full = ""
+            published.wait_reason = ""
 
     async def _wait_for_slot(self, published: PortState) -> None:
         while not self._has_free_slot(published):
@@ -240,18 +241,18 @@ class PublishedPorts:
                     await trio.sleep(LISTEN_RETRY_S)
                     continue
                 problem = f"{error.strerror or error}; retrying every second"
-                if not published.problem:
+                if not published.listen_error:
                     text = f"{name}: cannot listen on port {port}: {problem}"
                     self._events.emit("host", text, about=published.service.id, data={"port": port})
-                published.problem = problem
+                published.listen_error = problem
                 published.bind_errno = error.errno or 0
                 await trio.sleep(LISTEN_RETRY_S)
                 continue
-            if published.problem or not published.killed:
+            if published.listen_error or not published.killed_task:
                 text = f"{name}: port {port} is published"
                 self._events.emit("host", text, about=published.service.id, data={"port": port})
-            published.listening = True
-            published.problem = ""
+            published.is_listening = True
+            published.listen_error = ""
             published.bind_errno = 0
             self.counter.set_closed(port, is_closed=False)
             return listener
@@ -261,7 +262,7 @@ class PublishedPorts:
     async def forward_from_bridge(self, connection: ProxiedConnection, port: int) -> bool:
         """Forward a container's connection to a published port's tasks. Return False if the port is not served here."""
         published = self._published.get(port)
-        if published is None or not (published.listening or self._is_closed(published)):
+        if published is None or not (published.is_listening or self._is_closed(published)):
             return False
         await self._forwarder.forward(connection, published)
         return True
