@@ -86,7 +86,10 @@ class PortForwarder:
         return (task.node_id, task.id) in self._drained
 
     def opens_for_members_at(self, published: PortState) -> float:
-        """Return when a port that was closed after a kill opens for tasks that may need each other, or infinity."""
+        """Return when a port that a kill has closed must reopen, because unhealthy tasks may need each other to start.
+
+        Without such tasks, return infinity.
+        """
         return self._unhealthy.waiting_since(self._unhealthy_targets(published)) + TARGET_TIMEOUT_S
 
     # ---------------------------------------------------------------------------------------------------------- changes
@@ -103,7 +106,8 @@ class PortForwarder:
         self._listening = set(filter(self._is_task_alive, self._listening))
 
     def _is_task_alive(self, key: _TaskKey) -> bool:
-        task = self._view().tasks.get(key[1])
+        _, task_id = key
+        task = self._view().tasks.get(task_id)
         return task is not None and not task.status.state.is_terminal
 
     async def drain(self, node_id: str, task_id: str) -> None:
@@ -146,7 +150,8 @@ class PortForwarder:
             targets = [target for target in candidates if target.task.id in reachable_ids]
             first = next(published.round_robin)
             for offset in range(len(targets)):
-                if await self._forward_to(targets[(first + offset) % len(targets)], connection, published, visit):
+                target = targets[(first + offset) % len(targets)]
+                if await self._forward_to(target, connection, published, visit):
                     # During a network cut, keep the connection open: the client must not see that the node died.
                     await connection.relay.wait_open()
                     return
@@ -158,7 +163,8 @@ class PortForwarder:
             if published.service.wants_none or published.scope.cancel_called:
                 return
             self._proxy.arrivals.mark_routed(connection.relay.client)
-            with trio.move_on_at(min(deadline, trio.current_time() + TARGET_RETRY_S) if targets else deadline):
+            retry_at = min(deadline, trio.current_time() + TARGET_RETRY_S) if targets else deadline
+            with trio.move_on_at(retry_at):
                 await changed.wait()
         self._report_not_listening(published)
 
@@ -199,9 +205,11 @@ class PortForwarder:
         with trio.CancelScope() as scope:
             self._forwarded.setdefault(key, set()).add(scope)  # before dialling, so that `drain` sees it
             try:
-                if (backend := await _connect_to_local_port(target.port)) is not None:
+                backend = await _connect_to_local_port(target.port)
+                if backend is not None:
                     async with backend:
-                        if is_accepted := await self._is_listening(target, backend):
+                        is_accepted = await self._is_listening(target, backend)
+                        if is_accepted:
                             published.unresponsive_task_id = ""
                             published.killed_task = None
                             self.counter.reach(visit, target.task.id)

@@ -79,10 +79,9 @@ class PublishedPorts:
     def _port_report(self, published: PortState) -> PublishedPort:
         targets = self._forwarder.usable_targets(published)
         trouble = published.wait_reason if published.is_listening else published.listen_error
-        trouble = trouble or next(
-            (not_listening_message(target) for target in targets if target.task.id == published.unresponsive_task_id),
-            "",
-        )
+        for target in targets:
+            if not trouble and target.task.id == published.unresponsive_task_id:
+                trouble = not_listening_message(target)
         return PublishedPort(
             published.port,
             published.service.name,
@@ -154,6 +153,7 @@ class PublishedPorts:
                 await changed.wait()
 
     def _wanted_ports(self) -> dict[int, tuple[Service, PortConfig]]:
+        """Return the ports to listen on, each with its oldest service. Record those that cannot be forwarded."""
         wanted_ports: dict[int, tuple[Service, PortConfig]] = {}
         self._refused = {}
         # Stopped services free their ports.
@@ -230,6 +230,7 @@ class PublishedPorts:
             await self._connection_closed.wait()
 
     async def _listen(self, published: PortState) -> trio.SocketListener:
+        """Open the port's listener, retrying until that succeeds."""
         name = published.service.name
         port = published.port
         while True:
