@@ -153,8 +153,8 @@ def parse_project(
     """
     problems = Problems()
     reader = ProjectReader(environment, read_file, problems)
-    surroundings = ServiceInputs(environment, read_file, for_all)
-    root, services, read = Located({}, SourceFile("")), ProjectServices(), None
+    inputs = ServiceInputs(environment, read_file, for_all)
+    root, services, cluster_file = Located({}, SourceFile("")), ProjectServices(), None
     with problems.collecting():
         root = reader.read(files)
         if name_override:
@@ -162,26 +162,36 @@ def parse_project(
                 cluster=(root.get("cluster") or root.with_value({})).with_entries(name=name_override)
             )
         check_declared_volumes(root, problems)
-        protected, names = protected_volumes(root), volume_names(root)
-        own_name = root.lookup("cluster.name").value
+        protected, names_by_key = protected_volumes(root), volume_names(root)
+        written_name = root.lookup("cluster.name").value
         services = normalize_services(
-            root, own_name if isinstance(own_name, str) else image_prefix or name, profiles, named, reader, is_stack
+            root,
+            written_name if isinstance(written_name, str) else image_prefix or name,
+            profiles,
+            named,
+            reader,
+            is_stack,
         )
         root = with_relative_source_paths(root).with_entries(services=services.table)
         if not services.names and not may_be_empty and not is_cluster_file(root.source):
             raise InvalidClusterFile("", _no_services_message(services.inactive))
         tables = root.without("volumes").plain()  # their settings are now in the mounts
-        read = _read_cluster(tables, name, managers, workers, surroundings, problems, _default_manager_count(root))
-    if read is None or problems.errors:
+        cluster_file = _read_cluster(tables, name, managers, workers, inputs, problems, _default_manager_count(root))
+    if cluster_file is None or problems.errors:
         raise combine_errors(problems.first_per_key(), root, len(reader.names) > 1)
-    notes = [*reader.notes, *surroundings.notes, *shared_port_notes(read.services), *start_first_notes(read.services)]
-    notes += ignored_key_warnings(problems.skipped, read.services)
+    notes = [
+        *reader.notes,
+        *inputs.notes,
+        *shared_port_notes(cluster_file.services),
+        *start_first_notes(cluster_file.services),
+    ]
+    notes += ignored_key_warnings(problems.skipped, cluster_file.services)
     return attrs.evolve(
-        read,
-        sources=tuple(_with_variable_value(source, root) for source in read.sources),
+        cluster_file,
+        sources=tuple(_with_variable_value(source, root) for source in cluster_file.sources),
         others=services.inactive,
         protected_volumes=protected,
-        volume_names=names,
+        volume_names=names_by_key,
         builds=services.builds,
         service_profiles=services.profiles,
         notes=tuple(notes),
@@ -193,8 +203,8 @@ def _with_variable_value(source: ValueSource, root: Located) -> ValueSource:
     """Fill in the value of a secret or config that comes from a variable, using the declaring file's environment."""
     if not source.variable:
         return source
-    known = root.lookup(f"{source.kind}s.{source.key}.environment").source.environment
-    return attrs.evolve(source, content=known.get(source.variable))
+    environment = root.lookup(f"{source.kind}s.{source.key}.environment").source.environment
+    return attrs.evolve(source, content=environment.get(source.variable))
 
 
 def _no_services_message(inactive: Sequence[str]) -> str:
@@ -210,12 +220,12 @@ def _default_manager_count(root: Located) -> int:
 
 def combine_errors(errors: list[InvalidClusterFile], root: Located, show_files: bool) -> InvalidClusterFile:
     """Combine errors into one, sorted by file and line. With `show_files`, each names its file."""
-    every = [one for error in errors for one in (error, *error.others)]
-    located = (_with_location(error, root, show_files) for error in every)
-    placed = sorted(located, key=lambda error: (error.file, error.line))
-    first, *others = placed[:ERRORS_MAX]
-    if len(placed) > ERRORS_MAX:
-        omitted = len(placed) - ERRORS_MAX
+    all_errors = [nested for error in errors for nested in (error, *error.others)]
+    located = (_with_location(error, root, show_files) for error in all_errors)
+    sorted_errors = sorted(located, key=lambda error: (error.file, error.line))
+    first, *others = sorted_errors[:ERRORS_MAX]
+    if len(sorted_errors) > ERRORS_MAX:
+        omitted = len(sorted_errors) - ERRORS_MAX
         others.append(InvalidClusterFile("", f"and {omitted} more error{'s' if omitted > 1 else ''}"))
     return InvalidClusterFile(
         first.key, first.message, first.valid, line=first.line, file=first.file, others=tuple(others)
@@ -235,7 +245,7 @@ def _read_cluster(
     name: str,
     managers: int | None,
     workers: int | None,
-    surroundings: ServiceInputs,
+    inputs: ServiceInputs,
     problems: Problems,
     managers_default: int,
 ) -> ClusterFile:
@@ -244,12 +254,12 @@ def _read_cluster(
     cluster = top.table("cluster", CLUSTER_KEYS)
     profile_name = cluster.read("profile", _parse_profile_name, "fast")
     profile = PROFILES[profile_name]
-    sources = read_sources(top, surroundings.environment)
-    services = _read_services(top, attrs.evolve(surroundings, sources=sources))
-    counted = managers is not None or workers is not None or "managers" in cluster or "workers" in cluster
+    sources = read_sources(top, inputs.environment)
+    services = _read_services(top, attrs.evolve(inputs, sources=sources))
+    has_counts = managers is not None or workers is not None or "managers" in cluster or "workers" in cluster
     nodes: tuple[NodeDefinition, ...] = ()
     with problems.collecting():
-        nodes = read_nodes(cluster, top, managers, workers, counted, managers_default)
+        nodes = read_nodes(cluster, top, managers, workers, has_counts, managers_default)
     heartbeat_s, timeout_s = _read_agent_timers(cluster, profile)
     return ClusterFile(
         name=cluster.read("name", _parse_cluster_name, _parse_cluster_name(name)),
@@ -268,16 +278,16 @@ def _read_cluster(
         nodes=nodes,
         services=services,
         sources=sources,
-        nodes_named=counted or "nodes" in top,
+        nodes_named=has_counts or "nodes" in top,
     )
 
 
-def _read_services(top: FileTable, surroundings: ServiceInputs) -> dict[str, ServiceSpec]:
+def _read_services(top: FileTable, inputs: ServiceInputs) -> dict[str, ServiceSpec]:
     services: dict[str, ServiceSpec] = {}
     for key, value in named_tables(top, "services"):
         with top.problems.collecting():
-            services[key] = read_service(key, value, f"services.{key}", surroundings, top.problems)
-    services = with_networks(services, top, surroundings.notes)
+            services[key] = read_service(key, value, f"services.{key}", inputs, top.problems)
+    services = with_networks(services, top, inputs.notes)
     check_dependencies(services, top.problems)
     return convert_awaited_to_jobs(with_inherited_files(services))
 

@@ -60,10 +60,10 @@ def read_nodes(
         nodes = _generate_nodes(cluster, tables, managers, workers, managers_default)
     if top.problems.errors:
         return tuple(nodes)  # further errors would only be consequences of the first
-    count = sum(node.role is NodeRole.MANAGER for node in nodes)
-    if not 1 <= count <= MANAGERS_MAX:
-        how = '; set cluster.managers = 3, or role = "manager" under [nodes.NAME]' if not count else ""
-        raise InvalidClusterFile("nodes", f"{count} managers", f"a cluster must have 1 to {MANAGERS_MAX}{how}")
+    manager_count = sum(node.role is NodeRole.MANAGER for node in nodes)
+    if not 1 <= manager_count <= MANAGERS_MAX:
+        how = '; set cluster.managers = 3, or role = "manager" under [nodes.NAME]' if not manager_count else ""
+        raise InvalidClusterFile("nodes", f"{manager_count} managers", f"a cluster must have 1 to {MANAGERS_MAX}{how}")
     if len(nodes) > NODES_MAX:
         raise InvalidClusterFile("nodes", f"{len(nodes)} nodes", f"a cluster can have at most {NODES_MAX}")
     addresses = [node.address for node in nodes if node.address is not None]
@@ -103,12 +103,12 @@ def _generate_nodes(
     return nodes
 
 
-def _count_with_override(option: str, given: int | None, of_file: int) -> int:
-    if given is None:
-        return of_file
+def _count_with_override(option: str, option_value: int | None, file_value: int) -> int:
+    if option_value is None:
+        return file_value
     try:
         lowest, highest = (1, MANAGERS_MAX) if option == "--managers" else (0, NODES_MAX)
-        return as_integer(given, lowest, highest)
+        return as_integer(option_value, lowest, highest)
     except ValueError as error:
         raise InvalidClusterFile(option, str(error)) from None
 
@@ -120,12 +120,12 @@ def _read_node(name: str, table: FileTable, role: NodeRole, labels: Mapping[str,
         raise InvalidClusterFile(table.path, str(error)) from None
     if name in RESERVED_NAMES:
         raise InvalidClusterFile(table.path, f"{name!r} is reserved and cannot be a node name")
-    own_labels = table.pairs("labels")
+    written_labels = table.pairs("labels")
     return NodeDefinition(
         name=name,
         role=table.choice("role", NodeRole, role),
         address=table.read("address", lambda value: check_address(str(value)), None),
         availability=table.choice("availability", Availability, Availability.ACTIVE),
-        labels={**labels, **own_labels},
-        written=frozenset((*(key for key in NODE_KEYS if key in table), *(f"labels.{key}" for key in own_labels))),
+        labels={**labels, **written_labels},
+        written=frozenset((*(key for key in NODE_KEYS if key in table), *(f"labels.{key}" for key in written_labels))),
     )

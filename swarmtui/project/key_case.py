@@ -27,10 +27,10 @@ def with_lowercase_keys(entry: Located, path: KeyPath = (), *, at_top: bool = Fa
         return entry.with_value([with_lowercase_keys(item, path) for item in entry.value])
     if not isinstance(entry.value, dict):
         return entry
-    is_of_format = at_top or find_by_path(_TABLES, path)
+    has_format_keys = at_top or find_by_path(_TABLES, path)
     table: dict[str, Located] = {}
     for written, item in entry.value.items():
-        key = written.lower() if is_of_format else written
+        key = written.lower() if has_format_keys else written
         if key != written and (key in entry.value or key in table):
             key = written  # validation reports that it is defined twice
         table[key] = with_lowercase_keys(item, (*path, key))

@@ -91,8 +91,8 @@ class ProjectReader:
             for document in self._parse_documents(file, directory, environment):
                 self.documents.append(document)
                 included = self._included_definitions(document, (*including, file.name))
-                own = self._resolve_all_extends(merged(included, document.without("include")), document, root)
-                root = own if root is None else merged(without_overridden(root, document), own)
+                resolved = self._resolve_all_extends(merged(included, document.without("include")), document, root)
+                root = resolved if root is None else merged(without_overridden(root, document), resolved)
         assert root is not None
         return root
 
@@ -119,13 +119,15 @@ class ProjectReader:
         for key, item in root.table().items():
             if key not in _COMPOSE_KEYS and not key.startswith("x-"):
                 self.refuse(item, key, "unknown key", typo_hint(key, sorted(_COMPOSE_KEYS)))
-        own = root.get(OWN_KEY) or locate({}, root.source)
-        if not isinstance(own.value, dict):
-            self.refuse(own, OWN_KEY, f"must be a table such as {{managers: 3}}, not {describe_value(own.plain())}")
-        cluster = own.without("raft", "nodes")
+        extension = root.get(OWN_KEY) or locate({}, root.source)
+        if not isinstance(extension.value, dict):
+            self.refuse(
+                extension, OWN_KEY, f"must be a table such as {{managers: 3}}, not {describe_value(extension.plain())}"
+            )
+        cluster = extension.without("raft", "nodes")
         if name := root.get("name"):
             cluster = cluster.with_value({"name": name, **cluster.table()})
-        tables = {"cluster": cluster, "raft": own.get("raft"), "nodes": own.get("nodes")}
+        tables = {"cluster": cluster, "raft": extension.get("raft"), "nodes": extension.get("nodes")}
         tables |= {key: root.get(key) for key in ("include", *_SECTIONS)}
         return root.with_value({key: item for key, item in tables.items() if item is not None})
 
@@ -146,8 +148,8 @@ class ProjectReader:
         """Interpolate a string value. Any other value is returned unchanged."""
         if not isinstance(entry.value, str):
             return entry
-        if foreign := invalid_utf8_message(entry.value):
-            self.refuse(entry, key, f"contains invalid UTF-8 {foreign[foreign.rindex('(') :]}")
+        if message := invalid_utf8_message(entry.value):
+            self.refuse(entry, key, f"contains invalid UTF-8 {message[message.rindex('(') :]}")
             return entry
         try:
             return entry.with_value(interpolate(entry.value, environment, self.missing))
@@ -200,9 +202,9 @@ class ProjectReader:
         sections: dict[str, dict[str, Located]] = {key: {} for key in _SECTIONS}
         for reference in _include_entries(document):
             with self._unresolved.collecting():
-                other = self._read_include(reference, including)
+                included = self._read_include(reference, including)
                 for key, section in sections.items():
-                    for name, item in _section(other, key).items():
+                    for name, item in _section(included, key).items():
                         first = section.setdefault(name, item)
                         if not _is_same_definition(first, item):
                             section[name] = merged(item, first, (key, name))
@@ -224,8 +226,8 @@ class ProjectReader:
             raise error_at(reference, "include", "circular reference")
         if len(including) > INCLUDE_DEPTH_MAX:
             raise error_at(reference, "include", f"is nested more than {INCLUDE_DEPTH_MAX} deep")
-        given = fields.get("project_directory")
-        directory = _project_path(source, str(given)) if given else posixpath.dirname(paths[0])
+        project_directory = fields.get("project_directory")
+        directory = _project_path(source, str(project_directory)) if project_directory else posixpath.dirname(paths[0])
         variables = self._include_variables(reference, list(_as_strings(fields.get("env_file"))), directory)
         files = [self._load_file(path, reference, "include") for path in paths]
         return self._merge_files(files, directory, {**variables, **source.environment}, including)

@@ -44,8 +44,8 @@ def choose_project_name(
         return Naming()
     name = _valid_name(stated.name, directory)
     # Without an override, `name: ${COMPOSE_PROJECT_NAME:-shop}-dev` would be expanded twice, to `shop-dev-dev`.
-    overrides = name != stated.name or any(NAME_VARIABLE in file.text for file in files)
-    return Naming(name if overrides else "", compose_name(name or directory))
+    needs_override = name != stated.name or any(NAME_VARIABLE in file.text for file in files)
+    return Naming(name if needs_override else "", compose_name(name or directory))
 
 
 def cluster_name_for(directory: str) -> str:

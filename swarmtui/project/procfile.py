@@ -41,10 +41,10 @@ def is_procfile(file: FileText) -> bool:
 def read_procfile(text: str, source: SourceFile) -> Located:
     """Convert a Procfile to services. Raises InvalidClusterFile, listing every invalid line."""
     services: dict[str, Located] = {}
-    wrong: list[InvalidClusterFile] = []
+    errors: list[InvalidClusterFile] = []
 
     def refuse(line: int, why: str) -> None:
-        wrong.append(InvalidClusterFile("", why, line=line, file=source.name))
+        errors.append(InvalidClusterFile("", why, line=line, file=source.name))
 
     lines = text.split("\n")
     if len(lines) > LINES_MAX:
@@ -52,22 +52,22 @@ def read_procfile(text: str, source: SourceFile) -> Located:
     for number, line in enumerate(lines, 1):
         if not line.strip() or line.lstrip().startswith("#"):
             continue
-        found = _LINE.fullmatch(line.strip())
-        if found is None:
+        match = _LINE.fullmatch(line.strip())
+        if match is None:
             refuse(number, _invalid_line_message(line.strip()))
-        elif found[1] in services:
-            refuse(number, f"{found[1]!r} is defined twice; keep one")
+        elif match[1] in services:
+            refuse(number, f"{match[1]!r} is defined twice; keep one")
         else:
             port = _first_port(source) + PORT_STEP * len(services)
-            line = as_plain_text(found[2]).replace("$", "$$")  # the shell must receive the command unchanged
+            line = as_plain_text(match[2]).replace("$", "$$")  # the shell must receive the command unchanged
             service = {
                 "command": ["sh", "-c", line],
-                "environment": {"PORT": f"{{{{add {port - 1} .Task.Slot}}}}", "PS": f"{found[1]}.{{{{.Task.Slot}}}}"},
+                "environment": {"PORT": f"{{{{add {port - 1} .Task.Slot}}}}", "PS": f"{match[1]}.{{{{.Task.Slot}}}}"},
                 "stdin_open": True,  # asset watchers such as `esbuild --watch` exit at the end of their input
             }
-            services[found[1]] = locate(service, source, number)
-    if wrong:
-        raise InvalidClusterFile("", wrong[0].message, line=wrong[0].line, file=source.name, others=tuple(wrong[1:]))
+            services[match[1]] = locate(service, source, number)
+    if errors:
+        raise InvalidClusterFile("", errors[0].message, line=errors[0].line, file=source.name, others=tuple(errors[1:]))
     return Located({"services": Located(services, source, 1)}, source, 1)
 
 

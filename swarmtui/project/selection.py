@@ -15,11 +15,11 @@ def select_services(
     if no_deps:
         return {name: spec for name, spec in services.items() if name in names}
     depends_on = dependency_graph(services.values())
-    wanted: set[str] = set()
-    reached = list(names)
-    while reached:
-        name = reached.pop()
-        if name in services and name not in wanted:
-            wanted.add(name)
-            reached += depends_on[name]
-    return {name: spec for name, spec in services.items() if name in wanted}
+    selected: set[str] = set()
+    pending = list(names)
+    while pending:
+        name = pending.pop()
+        if name in services and name not in selected:
+            selected.add(name)
+            pending += depends_on[name]
+    return {name: spec for name, spec in services.items() if name in selected}

@@ -72,13 +72,14 @@ def read_build(service: Located, key: str, image: str, reader: ProjectReader, ro
             args = as_table(item, "environment").table()
             try:
                 values[name] = {
-                    arg: None if one.value is None else as_scalar_text(one.plain()) for arg, one in args.items()
+                    arg: None if argument.value is None else as_scalar_text(argument.plain())
+                    for arg, argument in args.items()
                 }
             except ValueError as error:
                 reader.refuse(item, f"{key}.{name}", str(error))
-            for arg, one in args.items():
-                if one.value is None and arg in one.source.environment:
-                    references.variables[arg] = one.source.environment[arg]
+            for arg, argument in args.items():
+                if argument.value is None and arg in argument.source.environment:
+                    references.variables[arg] = argument.source.environment[arg]
         elif isinstance(item.value, str):
             values[name] = item.value
         elif item.value is not None:

@@ -49,7 +49,7 @@ BUILD_FLAGS: Mapping[str, tuple[Callable[[Any], list[str]], str]] = {
     "shm_size": (lambda value: [str(engine_values.read_size(value))], "--shm-size"),
     "tags": (texts, "--tag"),
     "ulimits": (
-        lambda value: ["{Name}={Soft}:{Hard}".format(**one) for one in engine_values.read_ulimits(value)],
+        lambda value: ["{Name}={Soft}:{Hard}".format(**ulimit) for ulimit in engine_values.read_ulimits(value)],
         "--ulimit",
     ),
 }
@@ -94,10 +94,10 @@ def read_flags(name: str, item: Located, key: str, reader: ProjectReader, refere
             read, flag = BUILD_FLAGS[name]
             return [BuildFlag(flag, read_text(value)) for value in read(item.plain())]
         if name == "secrets":
-            for one in as_list(item.plain()):
-                for ignored in one.keys() & {"uid", "gid", "mode"} if isinstance(one, dict) else ():
+            for secret in as_list(item.plain()):
+                for ignored in secret.keys() & {"uid", "gid", "mode"} if isinstance(secret, dict) else ():
                     reader.record_ignored_key(f"{key}.{ignored}")
-            return [_secret_flag(one, references) for one in as_list(item.plain())]
+            return [_secret_flag(secret, references) for secret in as_list(item.plain())]
         if name == "additional_contexts":
             return list(_context_flags(item, references))
         if name == "ssh":
@@ -125,9 +125,9 @@ def _project_path(path: str, written_at: Located) -> str:
 
 
 def _secret_flag(value: Any, references: References) -> BuildFlag:
-    long = value if isinstance(value, dict) else {"source": value}
-    name = read_text(check_table(long, ("source", "target", "uid", "gid", "mode"), ["source"])["source"])
-    secret, id = references.find("secret", name), read_text(long.get("target", name))
+    long_syntax = value if isinstance(value, dict) else {"source": value}
+    name = read_text(check_table(long_syntax, ("source", "target", "uid", "gid", "mode"), ["source"])["source"])
+    secret, id = references.find("secret", name), read_text(long_syntax.get("target", name))
     if file := secret.get("file"):
         return BuildFlag("--secret", f"id={id},src=", _project_path(read_text(file.plain()), file))
     if not (environment := secret.get("environment")):

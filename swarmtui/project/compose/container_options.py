@@ -104,19 +104,19 @@ def _security_fields(options: list[str], read: Callable[[str], str]) -> dict[str
 def _read_label_files(files: list[str], read: Callable[[str], str], environment: Mapping[str, str]) -> dict[str, str]:
     labels: dict[str, str] = {}
     for name in files:
-        found = read_env_file(read(name), {**environment, **labels})
-        if found.faults:
-            raise ValueError(f"{name!r}: {'; '.join(found.faults)}")
-        labels |= found.variables
+        label_file = read_env_file(read(name), {**environment, **labels})
+        if label_file.faults:
+            raise ValueError(f"{name!r}: {'; '.join(label_file.faults)}")
+        labels |= label_file.variables
     return labels
 
 
 def _read_hooks(service: FileTable, key: str) -> tuple[Hook, ...]:
     hooks = []
-    known = ("command", "user", "privileged", "working_dir", "environment")
+    known_keys = ("command", "user", "privileged", "working_dir", "environment")
     for position, item in enumerate(as_list(service.raw(key, []))):
         with service.problems.collecting():
-            table = FileTable(item, f"{service.at(key)}[{position}]", known, service.problems)
+            table = FileTable(item, f"{service.at(key)}[{position}]", known_keys, service.problems)
             hook = Hook(
                 command=table.read("command", read_container_argv),
                 user=table.read("user", read_text, ""),

@@ -51,9 +51,9 @@ def _read_name(item: Any, table: FileTable) -> str:
 
 
 def _read_dependency(name: str, value: Any, table: FileTable) -> Dependency:
-    one = FileTable(value, f"{table.at('depends_on')}.{name}", ("condition", "required", "restart"), table.problems)
-    condition = one.read("condition", _parse_condition, DependencyCondition.STARTED)
-    return Dependency(name, condition, one.flag("required", True), one.flag("restart", False))
+    options = FileTable(value, f"{table.at('depends_on')}.{name}", ("condition", "required", "restart"), table.problems)
+    condition = options.read("condition", _parse_condition, DependencyCondition.STARTED)
+    return Dependency(name, condition, options.flag("required", True), options.flag("restart", False))
 
 
 def _parse_condition(value: Any) -> DependencyCondition:
@@ -69,13 +69,15 @@ def check_dependencies(services: Mapping[str, ServiceSpec], problems: Problems) 
     for name, spec in services.items():
         key = f"services.{name}.depends_on"
         shared = shared_services(spec.task_template.container_spec)
-        for one in spec.depends_on:
-            place = f"services.{name}.{shared[one.service]}" if one.service in shared else key
-            if one.service not in services:
-                if one.required:
-                    problems.add(place, f"no such service: {one.service}", typo_hint(one.service, services))
-            elif one.service in shared and not services[one.service].task_template.is_container:
-                problems.add(place, f"{one.service} is a process, not a container")
+        for dependency in spec.depends_on:
+            place = f"services.{name}.{shared[dependency.service]}" if dependency.service in shared else key
+            if dependency.service not in services:
+                if dependency.required:
+                    problems.add(
+                        place, f"no such service: {dependency.service}", typo_hint(dependency.service, services)
+                    )
+            elif dependency.service in shared and not services[dependency.service].task_template.is_container:
+                problems.add(place, f"{dependency.service} is a process, not a container")
         cycle = find_cycle(name, depends_on)
         if cycle and reported.isdisjoint(cycle):
             problems.add(key, f"dependency cycle: {' -> '.join(cycle)}")
@@ -95,17 +97,19 @@ def with_inherited_files(services: Mapping[str, ServiceSpec]) -> dict[str, Servi
     return result
 
 
-def _with_files_of(owner: ContainerSpec, heir: ContainerSpec) -> ContainerSpec:
-    taken = {target_path(*one) for one in references_of(heir)} | {posixpath.normpath(one.target) for one in heir.mounts}
-    secrets = tuple(one for one in owner.secrets if target_path(SECRET, one) not in taken)
-    configs = tuple(one for one in owner.configs if target_path(CONFIG, one) not in taken)
-    return attrs.evolve(heir, secrets=heir.secrets + secrets, configs=heir.configs + configs)
+def _with_files_of(owner: ContainerSpec, container: ContainerSpec) -> ContainerSpec:
+    taken_paths = {target_path(*one) for one in references_of(container)} | {
+        posixpath.normpath(one.target) for one in container.mounts
+    }
+    secrets = tuple(reference for reference in owner.secrets if target_path(SECRET, reference) not in taken_paths)
+    configs = tuple(reference for reference in owner.configs if target_path(CONFIG, reference) not in taken_paths)
+    return attrs.evolve(container, secrets=container.secrets + secrets, configs=container.configs + configs)
 
 
 def convert_awaited_to_jobs(services: Mapping[str, ServiceSpec]) -> dict[str, ServiceSpec]:
     """Turn each service that others wait for to complete into a job, so that it is not restarted after success."""
-    dependencies = (one for spec in services.values() for one in spec.depends_on)
-    jobs = {one.service for one in dependencies if one.condition is DependencyCondition.COMPLETED}
+    dependencies = (dependency for spec in services.values() for dependency in spec.depends_on)
+    jobs = {dependency.service for dependency in dependencies if dependency.condition is DependencyCondition.COMPLETED}
     return {name: _as_job(spec) if name in jobs else spec for name, spec in services.items()}
 
 

@@ -25,9 +25,9 @@ _CONSTRAINT_KEYS = ("node.id", "node.hostname", "node.ip", "node.role", "node.pl
 
 def read_restart_policy(service: FileTable, deploy: FileTable) -> RestartPolicy:
     """Read the restart policy. `deploy.restart_policy` takes precedence over the short form `restart`."""
-    plain = service.read("restart", read_restart, RestartPolicy())
+    short_form = service.read("restart", read_restart, RestartPolicy())
     if "restart_policy" not in deploy:
-        return plain
+        return short_form
     table = deploy.table("restart_policy", ("condition", "delay", "max_attempts", "window"))
     return RestartPolicy(
         condition=table.read("condition", read_condition, RestartCondition.ANY),

@@ -110,7 +110,7 @@ def value_at(table: FileTable, key: str) -> Any:
 
 def read_engine_fields(table: FileTable, rows: Sequence[EngineKey]) -> dict[str, Any]:
     """Return the engine fields that the table sets, and report invalid values."""
-    found: dict[str, Any] = {}
+    fields: dict[str, Any] = {}
     for key, read, field in rows:
         if (written := value_at(table, key)) in (None, ""):
             continue
@@ -120,5 +120,5 @@ def read_engine_fields(table: FileTable, rows: Sequence[EngineKey]) -> dict[str,
             table.refuse(key, str(error))
             continue
         if value not in (None, [], {}):
-            found[field] = found[field] + value if isinstance(found.get(field), list) else value
-    return found
+            fields[field] = fields[field] + value if isinstance(fields.get(field), list) else value
+    return fields

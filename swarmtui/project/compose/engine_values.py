@@ -26,9 +26,9 @@ _CDI_NAME = re.compile(r"[\w.-]+/[\w.-]+=.+")  # Container Device Interface: nvi
 def read_text(value: Any) -> str:
     if isinstance(value, dict | list | bool):
         raise ValueError(f"must be a string, not {describe_value(value)}")
-    if "\0" in (found := as_scalar_text(value)):
+    if "\0" in (text := as_scalar_text(value)):
         raise ValueError("contains a NUL character")
-    return found
+    return text
 
 
 def as_list(value: Any) -> list[Any]:
@@ -47,9 +47,9 @@ def integer_reader(low: int = 0, high: int = INTEGER_MAX) -> Callable[[Any], int
 
 def pattern_reader(pattern: str, expected: str) -> Callable[[Any], str]:
     def read(value: Any) -> str:
-        if (found := read_text(value)) and not re.fullmatch(pattern, found, re.DOTALL):
+        if (text := read_text(value)) and not re.fullmatch(pattern, text, re.DOTALL):
             raise ValueError(f"invalid value {describe_value(value)}: expected {expected}")
-        return found
+        return text
 
     return read
 
@@ -58,12 +58,12 @@ def one_of(*words: str) -> Callable[[Any], str]:
     return pattern_reader("|".join(words), " or ".join(words))
 
 
-def check_table(value: Any, known: Collection[str], required: Collection[str] = ()) -> Json:
+def check_table(value: Any, known_keys: Collection[str], required: Collection[str] = ()) -> Json:
     if not isinstance(value, dict):
         raise ValueError(f"must be a table, not {describe_value(value)}")
     for key in value:
-        if key not in known and not key.startswith("x-"):
-            raise ValueError(f"unknown key {describe_value(key)}; {typo_hint(key, known)}")
+        if key not in known_keys and not key.startswith("x-"):
+            raise ValueError(f"unknown key {describe_value(key)}; {typo_hint(key, known_keys)}")
     for key in required:
         if key not in value:
             raise ValueError(f"{key} is missing")
@@ -97,12 +97,12 @@ def read_microseconds(value: Any) -> int:
 
 
 def read_address(value: Any) -> str:
-    found = read_text(value).strip("[]")
+    address = read_text(value).strip("[]")
     try:
-        ipaddress.ip_address(found)
+        ipaddress.ip_address(address)
     except ValueError:
         raise ValueError(f"invalid IP address {describe_value(value)}") from None
-    return found
+    return address
 
 
 def read_hosts(value: Any) -> list[str]:
@@ -136,8 +136,8 @@ def read_ulimits(value: Any) -> list[Json]:
     limits = []
     for name, limit in sorted(check_table(value, _ULIMITS.split()).items()):
         sides = ("soft", "hard")
-        both = check_table(limit, sides, sides) if isinstance(limit, dict) else dict.fromkeys(sides, limit)
-        soft, hard = (integer_reader(-1)(both[side]) for side in sides)
+        limit_by_side = check_table(limit, sides, sides) if isinstance(limit, dict) else dict.fromkeys(sides, limit)
+        soft, hard = (integer_reader(-1)(limit_by_side[side]) for side in sides)
         if hard != -1 and not 0 <= soft <= hard:
             raise ValueError(f"the soft limit of {name} ({soft}) exceeds its hard limit ({hard})")
         limits.append({"Name": name, "Soft": soft, "Hard": hard})
@@ -160,12 +160,16 @@ def _read_device(value: Any) -> Json:
 
 
 def read_devices(value: Any) -> list[Json]:
-    by_target = {one["PathInContainer"]: one for one in map(_read_device, as_list(value))}
-    return [one for one in by_target.values() if not _CDI_NAME.fullmatch(one["PathOnHost"])]
+    by_target = {device["PathInContainer"]: device for device in map(_read_device, as_list(value))}
+    return [device for device in by_target.values() if not _CDI_NAME.fullmatch(device["PathOnHost"])]
 
 
 def read_cdi_devices(value: Any) -> list[Json]:
-    names = [one["PathOnHost"] for one in map(_read_device, as_list(value)) if _CDI_NAME.fullmatch(one["PathOnHost"])]
+    names = [
+        device["PathOnHost"]
+        for device in map(_read_device, as_list(value))
+        if _CDI_NAME.fullmatch(device["PathOnHost"])
+    ]
     return [{"Driver": "cdi", "DeviceIDs": names}] if names else []
 
 
@@ -186,7 +190,7 @@ def read_device_requests(value: Any, implied: Collection[str] = ()) -> list[Json
             "Capabilities": [[*texts(item.get("capabilities", [])), *implied]],
             "Options": as_pairs(item.get("options", {})),
         }
-        requests.append({key: one for key, one in request.items() if one})
+        requests.append({key: setting for key, setting in request.items() if setting})
     return requests
 
 

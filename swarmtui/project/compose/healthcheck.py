@@ -89,18 +89,18 @@ def parse_retries(value: str | int) -> int:
 def _parse_http(value: Any) -> tuple[str, ...]:
     address = as_text(value)
     example = _fill_with_samples(address)
-    valid = 'expected a path such as "/health", or a local HTTP URL such as "http://localhost:9200/"'
+    hint = 'expected a path such as "/health", or a local HTTP URL such as "http://localhost:9200/"'
     if not example.isprintable() or " " in example:
-        raise ValueError(f"invalid URL {address!r}: {valid}")
+        raise ValueError(f"invalid URL {address!r}: {hint}")
     if address.startswith("/"):
         return (CheckKind.HTTP, address)
     try:
         parts = urlsplit(example)
         port = parts.port
     except ValueError:
-        raise ValueError(f"invalid URL {address!r}: {valid}") from None
+        raise ValueError(f"invalid URL {address!r}: {hint}") from None
     if parts.scheme != "http" or parts.hostname not in _LOOPBACK or port == 0:
-        raise ValueError(f"unsupported URL {address!r}: {valid}")
+        raise ValueError(f"unsupported URL {address!r}: {hint}")
     return (CheckKind.HTTP, address)
 
 

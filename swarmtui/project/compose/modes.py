@@ -47,18 +47,18 @@ def read_mode(service: FileTable, deploy: FileTable) -> ServiceMode:
     if "scale" in service and replicas != scale:
         service.refuse("scale", f"is {scale} but deploy.replicas is {replicas}; keep one")
     schedule = service.read("schedule", _parse_schedule, "@daily")  # the default is a placeholder for an invalid value
-    for holder, key, name, value in (
+    for table, key, name, value in (
         (service, "scale", "replicas", scale),
         (deploy, "replicas", "replicas", replicas),
         (service, "max_concurrent", "max_concurrent", service.integer("max_concurrent", 0, high=REPLICAS_MAX)),
         (service, "schedule", "schedule", schedule),
         (service, "timezone", "timezone", service.read("timezone", check_timezone, "")),
     ):
-        if key in holder:
+        if key in table:
             try:
                 mode = with_setting(mode, name, value)
             except ValueError as error:
-                holder.refuse(key, str(error))
+                table.refuse(key, str(error))
     return mode
 
 

@@ -60,10 +60,10 @@ def to_long_options(options: str, kind: MountType) -> dict[str, Any]:
 
 
 def with_mount_options(mount: Mount, table: FileTable) -> Mount:
-    own = mount.type.value
-    ignored = {key for key in OPTION_KEYS if key != own and table.raw(key)}
-    table.table(own, keys_below(MOUNT_KEYS, f"{own}."))  # called only to reject unknown keys
-    fields = read_engine_fields(table, [row for row in MOUNT_KEYS if row.key.startswith(f"{own}.")])
+    mount_type = mount.type.value
+    ignored = {key for key in OPTION_KEYS if key != mount_type and table.raw(key)}
+    table.table(mount_type, keys_below(MOUNT_KEYS, f"{mount_type}."))  # called only to reject unknown keys
+    fields = read_engine_fields(table, [row for row in MOUNT_KEYS if row.key.startswith(f"{mount_type}.")])
     flags, create_source = tuple(fields.pop("flags", ())), fields.pop("create_source", True)
     if flags and "BindOptions" in fields:
         table.refuse("bind.selinux", "cannot be combined with bind.recursive")

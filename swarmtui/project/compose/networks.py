@@ -48,18 +48,18 @@ def with_networks(
     result = dict(services)
     owners: dict[tuple[str, str], str] = {}
     for name, spec in services.items():
-        own = {key: value for key, value in top.raw("services")[name].items() if key.lower() in NETWORK_KEYS}
-        table, warnings = FileTable(own, f"services.{name}", NETWORK_KEYS, top.problems), list[str]()
+        network_keys = {key: value for key, value in top.raw("services")[name].items() if key.lower() in NETWORK_KEYS}
+        table, warnings = FileTable(network_keys, f"services.{name}", NETWORK_KEYS, top.problems), list[str]()
         if not spec.task_template.is_container:
-            top.problems.skipped.update(map(table.at, own))
+            top.problems.skipped.update(map(table.at, network_keys))
             continue
         with top.problems.collecting():
             result[name] = _with_network_settings(spec, table, declared, services, warnings)
         notes.update(dict.fromkeys(f"{name}: {text}" for text in warnings))
-        for one in result[name].task_template.container_spec.networks:
-            for address in one.addresses:
-                if (owner := owners.setdefault((one.network.key, address), name)) != name:
-                    table.refuse(f"networks.{one.network.key}", f"address {address} is already used by {owner}")
+        for attachment in result[name].task_template.container_spec.networks:
+            for address in attachment.addresses:
+                if (owner := owners.setdefault((attachment.network.key, address), name)) != name:
+                    table.refuse(f"networks.{attachment.network.key}", f"address {address} is already used by {owner}")
     return result
 
 
@@ -79,9 +79,9 @@ def _with_network_settings(
     if mode and (links or external_links):
         warnings.append(f"links only set the start order with network_mode {mode}; their names do not resolve")
 
-    depends_on = {one.service: one for one in spec.depends_on}
-    needed = {link.partition(":")[0]: "links" for link in links} | ({peer: "network_mode"} if peer else {})
-    for other, key in needed.items():
+    depends_on = {dependency.service: dependency for dependency in spec.depends_on}
+    keys_by_service = {link.partition(":")[0]: "links" for link in links} | ({peer: "network_mode"} if peer else {})
+    for other, key in keys_by_service.items():
         if other not in services:
             table.refuse(key, f"no such service: {other}", typo_hint(other, services))
             continue
@@ -105,7 +105,7 @@ def _why_no_ports(container: ContainerSpec) -> str:
     mode = container.network_mode
     if mode in ("host", "none") or mode.startswith((SERVICE_MODE, CONTAINER_MODE)):
         return f"its network_mode is {mode}"
-    if container.networks and all(one.network.internal for one in container.networks):
+    if container.networks and all(attachment.network.internal for attachment in container.networks):
         return "all its networks are internal"
     return ""
 
@@ -130,9 +130,9 @@ def _read_attachments(table: FileTable, declared: Mapping[str, NetworkSpec]) -> 
     """Return a service's networks by priority and then name, or () if it just uses the default network."""
     ranked = {}
     for key, value in (table.read("networks", _as_table_by_name, None) or {DEFAULT_NETWORK: {}}).items():
-        one = FileTable(value, table.at(f"networks.{key}"), _ATTACHMENT_KEYS, table.problems)
-        rank = -one.integer("priority", 0, low=_PRIORITY_MIN), key
-        ranked[rank] = _read_attachment(one, declared.get(key, NetworkSpec(key)))
+        options = FileTable(value, table.at(f"networks.{key}"), _ATTACHMENT_KEYS, table.problems)
+        rank = -options.integer("priority", 0, low=_PRIORITY_MIN), key
+        ranked[rank] = _read_attachment(options, declared.get(key, NetworkSpec(key)))
     attachments = tuple(ranked[rank] for rank in sorted(ranked))
     return () if attachments == (NetworkAttachment(),) else attachments
 
@@ -208,7 +208,7 @@ def _as_strings(value: Any) -> tuple[str, ...]:
     return (value,) if isinstance(value, str) else tuple(map(as_scalar_text, _as_list(value)))
 
 
-def _validating_reader(parse: Callable[[str], object], what: str) -> Callable[[Any], str]:
+def _validating_reader(parse: Callable[[str], object], description: str) -> Callable[[Any], str]:
     """Return a reader for text that `parse` accepts. Empty text, as left by an unset variable, means no value."""
 
     def read(value: Any) -> str:
@@ -217,7 +217,7 @@ def _validating_reader(parse: Callable[[str], object], what: str) -> Callable[[A
                 return str(value)
         except ValueError:
             pass
-        raise ValueError(f"invalid {what} {describe_value(value)}")
+        raise ValueError(f"invalid {description} {describe_value(value)}")
 
     return read
 

@@ -90,13 +90,13 @@ def parse_port(text: str | int) -> PortConfig:
 
 def _parse_process_port(text: str | int) -> PortConfig:
     """Parse a process's port in a file, where `0:auto`, `127.0.0.1::auto` and `8000-8009:auto` let `up` pick one."""
-    found = _FLEXIBLE_PORT.fullmatch(str(text).strip())
-    if found is None or not (found["published"] or found["address"]):
+    match = _FLEXIBLE_PORT.fullmatch(str(text).strip())
+    if match is None or not (match["published"] or match["address"]):
         return parse_port(text)
-    port = parse_port(f"{found['address'] or ''}{EPHEMERAL_PORTS[0]}:{found['target']}")
-    if found["published"] in ("", "0"):
+    port = parse_port(f"{match['address'] or ''}{EPHEMERAL_PORTS[0]}:{match['target']}")
+    if match["published"] in ("", "0"):
         return attrs.evolve(port, published_range=EPHEMERAL_PORTS)
-    first, choices = _parse_port_range(found["published"], text, _PROCESS_PORT_HINT)
+    first, choices = _parse_port_range(match["published"], text, _PROCESS_PORT_HINT)
     return attrs.evolve(port, published_port=first, published_range=choices)
 
 
@@ -180,11 +180,11 @@ def normalize_ports(ports: Located, key: str, is_container: bool, reader: Projec
     In a Compose file, `8000` is the port on which the program listens. A process's ports lose any wildcard address, and
     its UDP ports are dropped because they need no forwarding.
     """
-    found: list[Located] = []
+    normalized: list[Located] = []
     for port in ports.value if isinstance(ports.value, list) else [ports]:
         if isinstance(port.value, dict):
             is_complete = is_container or port.get("published")
-            found.append(port if is_complete else port.with_entries(published=port.get("target")))
+            normalized.append(port if is_complete else port.with_entries(published=port.get("target")))
             continue
         written = str(port.value)
         text = completed = with_published_port(written)
@@ -197,9 +197,9 @@ def normalize_ports(ports: Located, key: str, is_container: bool, reader: Projec
         if completed != written and not _is_port(expanded[-1].partition("/")[0].rpartition(":")[2]):
             expanded = [written]  # keep the original, so that the error quotes it
         elif completed != written and is_container:
-            expanded = [_without_published_port(one) for one in expanded]
-        found += [port.with_value(one) for one in expanded]
-    return list({_port_identity(port.plain()): port for port in found}.values())
+            expanded = [_without_published_port(short_form) for short_form in expanded]
+        normalized += [port.with_value(short_form) for short_form in expanded]
+    return list({_port_identity(port.plain()): port for port in normalized}.values())
 
 
 def _port_identity(port: Any) -> tuple[str, ...]:
@@ -228,14 +228,14 @@ def with_published_port(text: str) -> str:
 
 def _expand_range(text: str) -> list[str]:
     """Expand `8000-8002:80-82` into three ports. Any other text is returned unchanged."""
-    found = _RANGES.fullmatch(text)
-    if found is None:
+    match = _RANGES.fullmatch(text)
+    if match is None:
         return [text]
-    address, *numbers, protocol = found.groups("")
-    first, last, inner, inner_last = map(int, numbers)
-    if last - first != inner_last - inner or not 0 <= last - first < RANGE_PORTS_MAX:
+    address, *numbers, protocol = match.groups("")
+    first, last, first_target, last_target = map(int, numbers)
+    if last - first != last_target - first_target or not 0 <= last - first < RANGE_PORTS_MAX:
         return [text]
-    return [f"{address}{first + step}:{inner + step}{protocol}" for step in range(last - first + 1)]
+    return [f"{address}{first + step}:{first_target + step}{protocol}" for step in range(last - first + 1)]
 
 
 def port_conflicts(services: Mapping[str, ServiceSpec]) -> list[str]:

@@ -58,7 +58,7 @@ def read_sources(top: FileTable, environment: Mapping[str, str]) -> tuple[ValueS
             source = read_source(kind, key, table, environment)
             if sum(map(bool, (source.file, source.variable, source.external, "content" in table))) != 1:
                 top.problems.add(table.path, f"needs exactly one of {', '.join(origins)}")
-            if any((one.kind, one.name.lower()) == (kind, source.name.lower()) for one in sources):
+            if any((other.kind, other.name.lower()) == (kind, source.name.lower()) for other in sources):
                 top.problems.add(table.path, f"another {kind} is already named {source.name}")
             sources.append(source)
     return tuple(sources)
@@ -89,16 +89,16 @@ def read_references(service: FileTable, kind: str, sources: Sequence[ValueSource
     """Read a service's secrets or configs, each a name or `{source, target}`. Raises InvalidClusterFile."""
     names = {source.key: source.name for source in sources if source.kind == kind}
     items = service.raw(f"{kind}s") or []
-    found: dict[tuple[str, str], FileReference] = {}  # a later duplicate wins, for example to change the mode
+    references: dict[tuple[str, str], FileReference] = {}  # a later duplicate wins, for example to change the mode
     for item in items if isinstance(items, list) else [items]:
-        long = item if isinstance(item, dict) else {"source": item}
-        reference = read_reference(FileTable(long, service.at(f"{kind}s"), REFERENCE_KEYS, service.problems))
+        long_syntax = item if isinstance(item, dict) else {"source": item}
+        reference = read_reference(FileTable(long_syntax, service.at(f"{kind}s"), REFERENCE_KEYS, service.problems))
         if reference.name in names:
-            found[reference.name, reference.target] = _rename_reference(reference, names[reference.name])
+            references[reference.name, reference.target] = _rename_reference(reference, names[reference.name])
         else:
-            valid = typo_hint(reference.name, names) if names else f"declare it under the top-level {kind}s key"
-            service.refuse(f"{kind}s", f"undefined {kind} {reference.name!r}", valid)
-    return tuple(found.values())
+            hint = typo_hint(reference.name, names) if names else f"declare it under the top-level {kind}s key"
+            service.refuse(f"{kind}s", f"undefined {kind} {reference.name!r}", hint)
+    return tuple(references.values())
 
 
 def _rename_reference(reference: FileReference, name: str) -> FileReference:

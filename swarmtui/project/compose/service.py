@@ -74,7 +74,7 @@ class ServiceInputs:
     sources: tuple[ValueSource, ...] = ()
 
 
-def read_service(name: str, value: object, path: str, surroundings: ServiceInputs, problems: Problems) -> ServiceSpec:
+def read_service(name: str, value: object, path: str, inputs: ServiceInputs, problems: Problems) -> ServiceSpec:
     """Parse the service at `path` into a spec, adding errors to `problems`.
 
     Raises InvalidClusterFile if an invalid value has no default with which parsing could continue.
@@ -87,12 +87,12 @@ def read_service(name: str, value: object, path: str, surroundings: ServiceInput
     deploy = table.table("deploy", DEPLOY_KEYS, ("endpoint_mode",))
     runtime = table.choice("runtime", Runtime, Runtime.PROCESS)
     is_container = runtime is Runtime.CONTAINER
-    program = _read_container(table, surroundings) if is_container else _read_process(table, surroundings)
+    program = _read_container(table, inputs) if is_container else _read_process(table, inputs)
     task = TaskSpec(
-        container_spec=_with_secrets_and_configs(program, table, surroundings),
+        container_spec=_with_secrets_and_configs(program, table, inputs),
         resources=read_resources(table, deploy),
         restart_policy=read_restart_policy(table, deploy),
-        placement=read_placement(deploy, lambda warning: surroundings.notes.setdefault(f"{name}: {warning}")),
+        placement=read_placement(deploy, lambda warning: inputs.notes.setdefault(f"{name}: {warning}")),
         runtime=runtime,
     )
     ports = read_ports(table, is_container)
@@ -119,25 +119,27 @@ def read_service(name: str, value: object, path: str, surroundings: ServiceInput
     return spec
 
 
-def _read_process(table: FileTable, surroundings: ServiceInputs) -> ContainerSpec:
-    none: tuple[str, ...] = ()
-    args = table.read("entrypoint", read_program, none)
-    args += table.read("command", read_argv if args else read_program, none)
+def _read_process(table: FileTable, inputs: ServiceInputs) -> ContainerSpec:
+    no_args: tuple[str, ...] = ()
+    args = table.read("entrypoint", read_program, no_args)
+    args += table.read("command", read_argv if args else read_program, no_args)
     if not args and "command" not in table and "entrypoint" not in table:
         table.refuse("command", "is missing", 'specify the program to run, such as ["python", "app.py"]')
-    from_files = _as_env_entries(without_reserved_variables(read_env_files(table, surroundings)))
-    env = merge_env(from_files, _read_environment(table, surroundings))
+    from_files = _as_env_entries(without_reserved_variables(read_env_files(table, inputs)))
+    env = merge_env(from_files, _read_environment(table, inputs))
     process = ContainerSpec(image=table.text("image", ""), args=args, env=env)
     spec = _with_common_keys(table, process, is_container=False)
-    named = tuple(one for one in spec.mounts if one.type is MountType.VOLUME and one.source and not one.external)
-    if named != spec.mounts:  # a process uses the machine's files directly, so other mounts are ignored
+    named_volumes = tuple(
+        mount for mount in spec.mounts if mount.type is MountType.VOLUME and mount.source and not mount.external
+    )
+    if named_volumes != spec.mounts:  # a process uses the machine's files directly, so other mounts are ignored
         table.problems.skipped.update(table.at(key) for key in ("volumes", "tmpfs") if key in table)
-    if any(not one.read_only for one in named) and not _mentions_a_volume(spec):
+    if any(not mount.read_only for mount in named_volumes) and not _mentions_a_volume(spec):
         table.problems.skipped.add(table.at("volumes") + ".target")
     skip_container_options(table)
-    if surroundings.for_all is not None:
+    if inputs.for_all is not None:
         spec = attrs.evolve(spec, labels={**spec.labels, NO_DOT_ENV_LABEL: "true"})
-    return attrs.evolve(spec, mounts=named)
+    return attrs.evolve(spec, mounts=named_volumes)
 
 
 def written_entrypoint(tables: Mapping[str, Any], name: str) -> tuple[str, ...]:
@@ -150,21 +152,21 @@ def _mentions_a_volume(spec: ContainerSpec) -> bool:
     return any(volumes_in(text) or VOLUME_VARIABLE_PREFIX in text for text in (*spec.args, *spec.env, spec.dir))
 
 
-def _read_container(table: FileTable, surroundings: ServiceInputs) -> ContainerSpec:
+def _read_container(table: FileTable, inputs: ServiceInputs) -> ContainerSpec:
     """Read a container's spec. Unlike a process, it gets no `for_all` variables and needs no command."""
     if not table.text("image", ""):
         table.refuse("image", "is missing", 'a container needs an image, such as "redis:7"')
-    from_files = read_env_files(table, attrs.evolve(surroundings, for_all={}))
-    unset = _unset_variable_names(table, surroundings)  # as in Compose, a name without a value unsets the variable
+    from_files = read_env_files(table, attrs.evolve(inputs, for_all={}))
+    unset = _unset_variable_names(table, inputs)  # as in Compose, a name without a value unsets the variable
     spec = ContainerSpec(
         image=table.text("image", ""),
         command=table.read("entrypoint", lambda value: read_container_argv(value) or NO_ENTRYPOINT, ()),
         stop_signal="",  # use the image's signal
         args=table.read("command", read_container_argv, ()),
-        env=merge_env(_as_env_entries(from_files), unset, _read_environment(table, surroundings)),
+        env=merge_env(_as_env_entries(from_files), unset, _read_environment(table, inputs)),
     )
     spec = _with_common_keys(table, spec, is_container=True)
-    return with_container_options(spec, table, surroundings.read_file, surroundings.environment)
+    return with_container_options(spec, table, inputs.read_file, inputs.environment)
 
 
 def _with_common_keys(table: FileTable, spec: ContainerSpec, *, is_container: bool) -> ContainerSpec:
@@ -197,21 +199,21 @@ def _with_common_keys(table: FileTable, spec: ContainerSpec, *, is_container: bo
     )
 
 
-def _with_secrets_and_configs(spec: ContainerSpec, table: FileTable, surroundings: ServiceInputs) -> ContainerSpec:
-    secrets, configs = (read_references(table, kind, surroundings.sources) for kind in (SECRET, CONFIG))
+def _with_secrets_and_configs(spec: ContainerSpec, table: FileTable, inputs: ServiceInputs) -> ContainerSpec:
+    secrets, configs = (read_references(table, kind, inputs.sources) for kind in (SECRET, CONFIG))
     spec = attrs.evolve(spec, secrets=secrets, configs=configs)
     for fault in reference_errors(spec):
         table.refuse("secrets" if secrets else "configs", fault)
     return spec
 
 
-def _read_environment(table: FileTable, surroundings: ServiceInputs) -> tuple[str, ...]:
+def _read_environment(table: FileTable, inputs: ServiceInputs) -> tuple[str, ...]:
     """Read `environment` as `KEY=value` entries. A bare `KEY` takes its value from the shell, or is dropped."""
     value = table.raw("environment", {})
     if isinstance(value, list):
         entries: list[str] = table.read("environment", as_entries, [])
-        known = (entry for entry in entries if "=" in entry or entry in surroundings.environment)
-        filled = [entry if "=" in entry else f"{entry}={surroundings.environment[entry]}" for entry in known]
+        entries_with_value = (entry for entry in entries if "=" in entry or entry in inputs.environment)
+        filled = [entry if "=" in entry else f"{entry}={inputs.environment[entry]}" for entry in entries_with_value]
     else:
         filled = [f"{key}={text}" for key, text in table.pairs("environment").items()]
     for entry in filled:
@@ -223,57 +225,55 @@ def _read_environment(table: FileTable, surroundings: ServiceInputs) -> tuple[st
     return tuple(filled)
 
 
-def _unset_variable_names(table: FileTable, surroundings: ServiceInputs) -> list[str]:
+def _unset_variable_names(table: FileTable, inputs: ServiceInputs) -> list[str]:
     """Return the names in `environment` that have no value, either in the file or in the shell."""
     entries = table.read("environment", as_entries, list[str]()) if isinstance(table.raw("environment"), list) else []
-    return [entry for entry in entries if entry and "=" not in entry and entry not in surroundings.environment]
+    return [entry for entry in entries if entry and "=" not in entry and entry not in inputs.environment]
 
 
 def _as_env_entries(variables: Mapping[str, str]) -> tuple[str, ...]:
     return tuple(f"{key}={as_template(text)}" for key, text in variables.items())
 
 
-def read_env_files(table: FileTable, surroundings: ServiceInputs) -> dict[str, str]:
+def read_env_files(table: FileTable, inputs: ServiceInputs) -> dict[str, str]:
     """Read a service's env files. As in Compose, a value may refer to its `environment` and to earlier files."""
     value = table.raw("env_file", [])
-    variables = dict(surroundings.for_all or {})
-    own = as_pairs(list(_read_environment(table, surroundings))) if value else {}
-    surroundings = attrs.evolve(surroundings, environment={**own, **surroundings.environment})
+    variables = dict(inputs.for_all or {})
+    service_environment = as_pairs(list(_read_environment(table, inputs))) if value else {}
+    inputs = attrs.evolve(inputs, environment={**service_environment, **inputs.environment})
     for item in value if isinstance(value, list) else [value]:
         name, may_lack = (item.get("path"), is_false(item.get("required"))) if isinstance(item, dict) else (item, False)
         try:
             syntax = item.get("format") if isinstance(item, dict) else None
-            variables |= _load_env_file(name, syntax, surroundings, variables)
+            variables |= _load_env_file(name, syntax, inputs, variables)
         except OSError as error:
             if not (may_lack and isinstance(error, FileNotFoundError)):
                 table.refuse("env_file", f"{name!r} cannot be read: {error.strerror or error}")
         except ValueError as error:
             table.refuse("env_file", str(error))
-    secret = secret_variables(surroundings.sources)  # must not enter a spec, which is stored unencrypted
-    return {key: text for key, text in variables.items() if key not in secret}
+    secret_names = secret_variables(inputs.sources)  # must not enter a spec, which is stored unencrypted
+    return {key: text for key, text in variables.items() if key not in secret_names}
 
 
-def _load_env_file(
-    name: object, syntax: object, surroundings: ServiceInputs, earlier: Mapping[str, str]
-) -> dict[str, str]:
+def _load_env_file(name: object, syntax: object, inputs: ServiceInputs, earlier: Mapping[str, str]) -> dict[str, str]:
     if not isinstance(name, str):
         raise ValueError(f"must be a file name or a list of file names, not {describe_value(name)}")
-    if surroundings.read_file is None:
+    if inputs.read_file is None:
         raise ValueError(f"{name!r} cannot be read here")
     if syntax not in (None, "", "raw"):
         raise ValueError(f"unknown format {describe_value(syntax)}: expected raw")
-    text, shell = surroundings.read_file(name), surroundings.environment
-    read = read_raw_env_file(text, shell) if syntax else read_env_file(text, shell, earlier)
-    if read.faults:
-        raise ValueError(f"{name!r}: {'; '.join(read.faults)}")
-    for key, text in read.variables.items():
+    text, shell = inputs.read_file(name), inputs.environment
+    env_file = read_raw_env_file(text, shell) if syntax else read_env_file(text, shell, earlier)
+    if env_file.faults:
+        raise ValueError(f"{name!r}: {'; '.join(env_file.faults)}")
+    for key, text in env_file.variables.items():
         if invalid_utf8_message(text):
             raise ValueError(f"{name!r}: {key} contains invalid UTF-8; save the file as UTF-8")
-    surroundings.notes.update(dict.fromkeys(f"{name}: {note}" for note in read.notes))
-    return read.variables
+    inputs.notes.update(dict.fromkeys(f"{name}: {note}" for note in env_file.notes))
+    return env_file.variables
 
 
 def without_reserved_variables(variables: dict[str, str]) -> dict[str, str]:
     """Drop the variables that swarmtui sets for each task, because an env file may not override them."""
-    own = {key for key in variables if key in OWN_VARIABLES or key.startswith(OWN_VARIABLE_PREFIX)}
-    return {key: value for key, value in variables.items() if key not in own}
+    reserved = {key for key in variables if key in OWN_VARIABLES or key.startswith(OWN_VARIABLE_PREFIX)}
+    return {key: value for key, value in variables.items() if key not in reserved}

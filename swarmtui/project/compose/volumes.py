@@ -44,24 +44,24 @@ def read_mounts(table: FileTable) -> tuple[Mount, ...]:
 
 def check_declared_volumes(root: Located, problems: Problems) -> None:
     """Warn of a top-level volume's unknown keys, but refuse a misspelt one, which could lead to an empty volume."""
-    known = (*VOLUME_KEYS, "labels")
+    known_keys = (*VOLUME_KEYS, "labels")
     for name, volume in (root.get("volumes") or root.with_value({})).table().items():
         if volume.value is not None:
             keys = map(str.lower, volume.table())
-            harmless = [key for key in keys if not did_you_mean(key, known, cutoff=MISSPELT)]
+            harmless = [key for key in keys if not did_you_mean(key, known_keys, cutoff=MISSPELT)]
             with problems.collecting():
-                FileTable(volume.plain(), f"volumes.{name}", known, problems, skipped=harmless)
+                FileTable(volume.plain(), f"volumes.{name}", known_keys, problems, skipped=harmless)
 
 
 def protected_volumes(root: Located) -> frozenset[str]:
     """Return the key and the name of every volume that is `external` or has a `name`, in any profile or unused."""
-    found = list((root.get("volumes") or root.with_value({})).table().items())
+    volumes = list((root.get("volumes") or root.with_value({})).table().items())
     for service in (root.get("services") or root.with_value({})).table().values():
         mounts = service.get("volumes")
         items = mounts.value if mounts is not None and isinstance(mounts.value, list) else []
-        found += [(str(source.value), mount) for mount in items if (source := mount.get("source"))]
+        volumes += [(str(source.value), mount) for mount in items if (source := mount.get("source"))]
     names: set[str] = set()
-    for key, volume in found:
+    for key, volume in volumes:
         external, name = volume.get("external"), volume.get("name")
         name = name or (external.get("name") if external is not None else None)  # the older `external: {name: NAME}`
         if (name is not None and name.value) or (external is not None and not is_false(external.value or False)):
@@ -96,8 +96,8 @@ def _to_long_syntax(value: Any, path: str) -> dict[str, Any]:
 
 
 def _read_long_mount(value: object, path: str, problems: Problems) -> Mount:
-    known = ("type", "source", "target", "read_only", "labels", *VOLUME_KEYS, *OPTION_KEYS)
-    table = FileTable(value, path, known, problems, skipped=("consistency", "options"))
+    known_keys = ("type", "source", "target", "read_only", "labels", *VOLUME_KEYS, *OPTION_KEYS)
+    table = FileTable(value, path, known_keys, problems, skipped=("consistency", "options"))
     kind, source = table.choice("type", MountType, MountType.VOLUME), table.text("source", "")
     if kind in (MountType.BIND, MountType.IMAGE) and not source:
         table.refuse("source", "is missing", _VOLUME_HINT)

@@ -45,7 +45,7 @@ class WatchRule:
 def watch_rules(tables: Mapping[str, Any]) -> dict[str, tuple[WatchRule, ...]]:
     """Return the watch rules by service, from a project's `tables`. Raises InvalidClusterFile."""
     problems = Problems()
-    found: dict[str, tuple[WatchRule, ...]] = {}
+    rules: dict[str, tuple[WatchRule, ...]] = {}
     services = tables.get("services")
     for name, service in services.items() if isinstance(services, dict) else ():
         develop = service.get("develop") if isinstance(service, dict) else None
@@ -53,11 +53,11 @@ def watch_rules(tables: Mapping[str, Any]) -> dict[str, tuple[WatchRule, ...]]:
         if watch is not None:
             key = f"services.{name}.develop.watch"
             with problems.collecting():
-                found[name] = _read_rules(watch, key, problems)
+                rules[name] = _read_rules(watch, key, problems)
     if problems.errors:
         first, *others = problems.first_per_key()
         raise InvalidClusterFile(first.key, first.message, first.valid, others=tuple(others))
-    return found
+    return rules
 
 
 def _read_rules(value: Any, key: str, problems: Problems) -> tuple[WatchRule, ...]:

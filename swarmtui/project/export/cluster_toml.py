@@ -35,11 +35,15 @@ def effective_tables(file: ClusterFile) -> dict[str, Any]:
         if not spec.task_template.is_container:
             services[name] = {key: item for key, item in services[name].items() if key not in NETWORK_KEYS}
         # Write out the implied dependencies.
-        if any(one.service not in services[name].get("depends_on", ()) for one in spec.depends_on):
+        if any(dependency.service not in services[name].get("depends_on", ()) for dependency in spec.depends_on):
             services[name] = {key: item for key, item in services[name].items() if key.lower() != "depends_on"}
             services[name]["depends_on"] = {
-                one.service: {"condition": one.condition.value, "required": one.required, "restart": one.restart}
-                for one in spec.depends_on
+                dependency.service: {
+                    "condition": dependency.condition.value,
+                    "required": dependency.required,
+                    "restart": dependency.restart,
+                }
+                for dependency in spec.depends_on
             }
     sections = ("raft", "nodes", "networks", "secrets", "configs")
     others = {key: _keep_float_spelling(file.tables[key]) for key in sections if file.tables.get(key)}
@@ -67,7 +71,9 @@ def _build_comment(name: str, build: Build) -> str:
     file = "-" if build.dockerfile_inline else build.file_argument
     file_option = ("--file", file) if file else ()
     words = [*build.options, *(flag.as_argument("") for flag in build.flags), *(file_option), build.context]
-    command = "".join(one if one.isprintable() else ascii(one)[1:-1] for one in shlex.join(words))
+    command = "".join(
+        character if character.isprintable() else ascii(character)[1:-1] for character in shlex.join(words)
+    )
     return f"\n# {name}: docker build {command}\n"
 
 
@@ -90,11 +96,15 @@ def _replace_in_strings(value: Any, old: str, new: str) -> Any:
 
 def with_declared_volumes(services: Mapping[str, Any]) -> tuple[dict[str, Any], dict[str, Any]]:
     """Move settings that all mounts of a volume share to a top-level volume. Return (services, volumes)."""
-    found = defaultdict(list)
+    settings_by_volume = defaultdict(list)
     for service in services.values():
         for mount in _mounts(service):
-            found[_volume_name(mount)].append(_volume_settings(mount))
-    volumes = {name: first for name, (first, *rest) in found.items() if first and all(one == first for one in rest)}
+            settings_by_volume[_volume_name(mount)].append(_volume_settings(mount))
+    volumes = {
+        name: first
+        for name, (first, *rest) in settings_by_volume.items()
+        if first and all(one == first for one in rest)
+    }
     volumes.pop("", None)
 
     def without_volume_settings(mount: Any) -> Any:

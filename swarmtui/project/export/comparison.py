@@ -48,16 +48,16 @@ def with_docker_merge_order(tables: dict[str, Any], root: Located, translation: 
         translation, problems=problems, reader=ProjectReader(translation.reader.environment, None, problems)
     )
     services = dict(tables["services"])
-    for name, ours in tables["services"].items():
+    for name, our_service in tables["services"].items():
         if len(parts := _definitions_per_file(documents, "services", name)) > 1:
             with suppress(InvalidClusterFile):
                 dockers = merge_services(
                     [drop_unsupported(translate_service(name, one, scratch), SERVICE, "", scratch) for one in parts]
                 )
                 translation.conversions.extend(
-                    Conversion(name, key, ConversionReason.MERGE) for key in changed_keys(dockers, ours)
+                    Conversion(name, key, ConversionReason.MERGE) for key in changed_keys(dockers, our_service)
                 )
-                services[name] = in_dockers_order(dockers, ours)
+                services[name] = in_dockers_order(dockers, our_service)
     for kind, shape in DECLARED.items():
         for name in tables.get(kind, ()):
             if len(parts := _definitions_per_file(documents, kind, name)) > 1:  # Docker uses only the last definition
@@ -74,8 +74,8 @@ def with_docker_merge_order(tables: dict[str, Any], root: Located, translation: 
 
 def _docker_can_load(document: Located) -> bool:
     services = (document.get("services") or document.with_value({})).table().values()
-    extends = any(one.get("extends") for one in services)
-    return is_yaml(document.source.name) and not document.get("include") and not extends
+    uses_extends = any(service.get("extends") for service in services)
+    return is_yaml(document.source.name) and not document.get("include") and not uses_extends
 
 
 def _definitions_per_file(documents: Sequence[Located], kind: str, name: str) -> list[Located]:

@@ -41,28 +41,32 @@ def merge_services(definitions: list[Table]) -> Table:
     return merged
 
 
-def changed_keys(docker_result: Table, ours: Table, path: str = "") -> Iterator[str]:
+def changed_keys(docker_result: Table, our_result: Table, path: str = "") -> Iterator[str]:
     """Yield the path of each value that differs. The order of a list matters only in a command."""
-    docker_result, ours = (docker_result, ours) if path else (_normalize_syntax(docker_result), _normalize_syntax(ours))
-    for key in dict.fromkeys([*ours, *docker_result]):
-        one, other = docker_result.get(key), ours.get(key)
-        if isinstance(one, dict) and isinstance(other, dict):
-            yield from changed_keys(one, other, f"{path}{key}.")
-        elif one != other and not _have_same_items(key, one, other):
+    docker_result, our_result = (
+        (docker_result, our_result) if path else (_normalize_syntax(docker_result), _normalize_syntax(our_result))
+    )
+    for key in dict.fromkeys([*our_result, *docker_result]):
+        docker_value, our_value = docker_result.get(key), our_result.get(key)
+        if isinstance(docker_value, dict) and isinstance(our_value, dict):
+            yield from changed_keys(docker_value, our_value, f"{path}{key}.")
+        elif docker_value != our_value and not _have_same_items(key, docker_value, our_value):
             yield f"{path}{key}"
 
 
-def in_dockers_order(docker_result: Table, ours: Table) -> Table:
+def in_dockers_order(docker_result: Table, our_result: Table) -> Table:
     """Order our mounts and hosts as Docker does, because a different order would replace the tasks."""
-    same = _normalize_syntax(ours)
-    keys = [key for key in ("volumes", "extra_hosts") if _have_same_items(key, docker_result.get(key), same.get(key))]
-    return ours | {key: docker_result[key] for key in keys}
+    normalized = _normalize_syntax(our_result)
+    keys = [
+        key for key in ("volumes", "extra_hosts") if _have_same_items(key, docker_result.get(key), normalized.get(key))
+    ]
+    return our_result | {key: docker_result[key] for key in keys}
 
 
-def _have_same_items(key: str, one: Any, other: Any) -> bool:
-    if key in (*_REPLACED, "test") or not (isinstance(one, list) and isinstance(other, list)):
+def _have_same_items(key: str, first: Any, second: Any) -> bool:
+    if key in (*_REPLACED, "test") or not (isinstance(first, list) and isinstance(second, list)):
         return False
-    return set(map(repr, one)) == set(map(repr, other))
+    return set(map(repr, first)) == set(map(repr, second))
 
 
 def _normalize_syntax(table: Table) -> Table:
@@ -92,7 +96,9 @@ def _merge_tables(base: Table, later: Table, key: str) -> Table:
         return later
     if key == "networks":  # a later attachment replaces only the aliases
         changed = {
-            name: base[name] | {"aliases": one.get("aliases")} for name, one in later.items() if one and base.get(name)
+            name: base[name] | {"aliases": attachment.get("aliases")}
+            for name, attachment in later.items()
+            if attachment and base.get(name)
         }
-        return base | {name: one for name, one in later.items() if not base.get(name)} | changed
+        return base | {name: attachment for name, attachment in later.items() if not base.get(name)} | changed
     return base | {name: _merge(base[name], item, name) if name in base else item for name, item in later.items()}

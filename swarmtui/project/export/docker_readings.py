@@ -86,7 +86,7 @@ def fill_variables(text: str, shell: Mapping[str, str]) -> str:
         body = match[1] or match[2]
         if body is None:
             return "$"
-        operator = next((one for one in (":-", "-", ":?", "?") if one in body), "?")
+        operator = next((candidate for candidate in (":-", "-", ":?", "?") if candidate in body), "?")
         name, _, default = body.partition(operator)
         if operator == ":-":
             return shell.get(name) or default

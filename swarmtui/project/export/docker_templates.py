@@ -55,5 +55,5 @@ def _is_valid_token(word: str, is_nested: bool) -> bool:
         return False
     field = f".{path}."
     if is_nested or len(variable) > 1:
-        return not path or any(field in known for known in _FIELDS) or ".Labels." in field
-    return any(known.startswith(field) for known in _FIELDS) or field.startswith(".Service.Labels.")
+        return not path or any(field in known_field for known_field in _FIELDS) or ".Labels." in field
+    return any(known_field.startswith(field) for known_field in _FIELDS) or field.startswith(".Service.Labels.")

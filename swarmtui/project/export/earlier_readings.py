@@ -38,7 +38,7 @@ def restore_deployed_values(
     """
     for key in deployed.keys() & tables["services"].keys():
         _keep_order_of_mounts(tables["services"][key], deployed[key])
-    kept = []
+    conversions = []
     for reading in readings:
         kind, name, *rest = reading.path
         service = str(name) if kind == "services" else ""
@@ -50,12 +50,12 @@ def restore_deployed_values(
         _restore_reading(tables, reading)
         key = ".".join(map(str, rest if service else reading.path))
         if rest[0] == "ports":
-            kept.append(
+            conversions.append(
                 Conversion(service, "ports", ConversionReason.KEPT, "free port", published_port_text(reading.value))
             )
         else:
-            kept.append(Conversion(service, key, ConversionReason.KEPT))
-    return kept
+            conversions.append(Conversion(service, key, ConversionReason.KEPT))
+    return conversions
 
 
 def _restore_reading(tables: dict[str, Any], reading: EarlierReading) -> None:
@@ -96,7 +96,9 @@ def _spec_has_reading(spec: Spec, reading: EarlierReading) -> bool:
         case "services", _, "ports", _:
             return _has_port(spec, value)
         case "services", _, "volumes", target:
-            return any((one.get("Source"), one["Target"]) == (value, target) for one in container.get("Mounts", ()))
+            return any(
+                (mount.get("Source"), mount["Target"]) == (value, target) for mount in container.get("Mounts", ())
+            )
     return _has_pair(spec, str(reading.path[-1]), value)
 
 
@@ -109,8 +111,12 @@ def _has_port(spec: Spec, port: Any) -> bool:
     protocol = (port.get("protocol") if isinstance(port, dict) else port.partition("/")[2]) or "tcp"
     first = published_port_text(port).partition("-")[0]
     ports = spec.get("EndpointSpec", {}).get("Ports", ())
-    matching = (one for one in ports if (str(one.get("TargetPort")), one.get("Protocol")) == (first, protocol.lower()))
-    published = {str(one.get("PublishedPort", "")) for one in matching}
+    matching = (
+        config
+        for config in ports
+        if (str(config.get("TargetPort")), config.get("Protocol")) == (first, protocol.lower())
+    )
+    published = {str(config.get("PublishedPort", "")) for config in matching}
     return first in published and "" not in published
 
 

@@ -45,5 +45,5 @@ def is_host_path(source: str) -> bool:
 
 
 def _first_mount_field(text: str) -> str:
-    found = _PART.match(text)
-    return found[0] if found else ""
+    match = _PART.match(text)
+    return match[0] if match else ""

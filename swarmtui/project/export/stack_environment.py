@@ -21,11 +21,11 @@ _OWN_TEMPLATE = re.compile(r"\{\{-?\s*(\.Task\.Port|\.Volume|add)\b")
 
 def with_environment(name: str, service: Located, table: FileTable, translation: Translation) -> Located:
     """Merge the service's env files into its `environment`, because Docker would parse them by other rules."""
-    own = as_table(service.get("environment") or service.with_value({}), "environment")
-    if own.value is not None and not isinstance(own.value, dict):
+    environment = as_table(service.get("environment") or service.with_value({}), "environment")
+    if environment.value is not None and not isinstance(environment.value, dict):
         table.refuse("environment", "must be a table, or a list of KEY=value")
-    variables: dict[str, Any] = _env_file_variables(name, table, own, translation)
-    for key, item in own.table().items():
+    variables: dict[str, Any] = _env_file_variables(name, table, environment, translation)
+    for key, item in environment.table().items():
         variables[key] = item.source.environment.get(key) if item.value is None else item.plain()
         if item.value is None and variables[key] != translation.shell.variables.get(key):
             translation.conversions.append(Conversion(name, f"environment.{key}", ConversionReason.VARIABLES))
@@ -49,13 +49,16 @@ def with_environment(name: str, service: Located, table: FileTable, translation:
     return service.without("env_file").with_entries(environment=variables)
 
 
-def _env_file_variables(name: str, table: FileTable, own: Located, translation: Translation) -> dict[str, str]:
-    variables, dockers = read_env_files(table, translation.surroundings), _read_env_files_as_docker(table, translation)
+def _env_file_variables(name: str, table: FileTable, environment: Located, translation: Translation) -> dict[str, str]:
+    variables, docker_variables = (
+        read_env_files(table, translation.surroundings),
+        _read_env_files_as_docker(table, translation),
+    )
     for key, value in list(variables.items()):
         if key in translation.secret_variables:
             translation.notes.append(f"{name}: {key} from env_file is left out: it contains a secret")
             del variables[key]
-        elif key not in own.table() and dockers.get(key) != value:
+        elif key not in environment.table() and docker_variables.get(key) != value:
             for_all = translation.surroundings.for_all or {}
             reason = ConversionReason.VARIABLES if for_all.get(key) == value else ConversionReason.ENV_FILE
             translation.conversions.append(Conversion(name, f"environment.{key}", reason))

@@ -63,7 +63,7 @@ class SwarmFile:
 
 def build_swarm_file(
     files: Sequence[FileText],
-    surroundings: ServiceInputs,
+    inputs: ServiceInputs,
     *,
     name: str,
     directory: str,
@@ -77,21 +77,17 @@ def build_swarm_file(
     `naming` gives built images the names that `build` gives them.
     With `to_deploy`, the caller must store the secrets and configs (`sources`), check the images, and report on both.
     """
-    problems, shell = Problems(), shell or Shell(surroundings.environment, directory)
-    surroundings = attrs.evolve(surroundings, read_file=surroundings.read_file and cache(surroundings.read_file))
-    reader = ComparingReader(
-        surroundings.environment, surroundings.read_file, problems, Unquoted, shell=shell.variables
-    )
+    problems, shell = Problems(), shell or Shell(inputs.environment, directory)
+    inputs = attrs.evolve(inputs, read_file=inputs.read_file and cache(inputs.read_file))
+    reader = ComparingReader(inputs.environment, inputs.read_file, problems, Unquoted, shell=shell.variables)
     root, result = Located({}, SourceFile("")), None
     with problems.collecting():
         root = reader.read(files)
         variables = [one.value for secret in _section(root, "secrets").values() if (one := secret.get("environment"))]
         awaited, secret_variables = set(_awaited_services(root, profiles)), set(map(str, variables))
-        translation = Translation(
-            reader, problems, surroundings, directory, shell, awaited, secret_variables, to_deploy
-        )
-        own_name = root.lookup("cluster.name").value
-        project, services = own_name if isinstance(own_name, str) else name, _section(root, "services")
+        translation = Translation(reader, problems, inputs, directory, shell, awaited, secret_variables, to_deploy)
+        written_name = root.lookup("cluster.name").value
+        project, services = written_name if isinstance(written_name, str) else name, _section(root, "services")
         image_prefix = (naming.override or naming.compose_project) if naming else ""
         tables = _translate_tables(root, image_prefix or project, profiles, translation)
         if to_deploy and not problems.errors:
@@ -100,7 +96,7 @@ def build_swarm_file(
             tables = with_docker_merge_order(tables, root, translation)
         result = SwarmFile(
             escape_dollars(_resolve_unquoted(tables, (), translation)),
-            (*reader.notes, *surroundings.notes, *translation.notes),
+            (*reader.notes, *inputs.notes, *translation.notes),
             project,
             left_out=frozenset(services.keys() - tables["services"].keys()),
             built=frozenset(key for key, service in services.items() if service.get("build")),
@@ -157,9 +153,9 @@ def _translate_tables(
 
 def _required_version(services: Mapping[str, Any]) -> str:
     keys = set[str]()
-    for one in services.values():
-        keys.update(one, one.get("healthcheck", ()), *one.get("networks", {}).values())
-    return next((later for key, later in LATER_VERSIONS.items() if key in keys), VERSION)
+    for service in services.values():
+        keys.update(service, service.get("healthcheck", ()), *service.get("networks", {}).values())
+    return next((version for key, version in LATER_VERSIONS.items() if key in keys), VERSION)
 
 
 def _resolve_unquoted(value: Any, path: Path, translation: Translation) -> Any:
@@ -175,8 +171,8 @@ def _resolve_unquoted(value: Any, path: Path, translation: Translation) -> Any:
 def _unused_secret_conversions(root: Located, tables: Mapping[str, Any]) -> Iterator[Conversion]:
     """Yield a conversion for each unused secret and config, which Docker would store anyway."""
     for kind in ("secrets", "configs"):
-        for name, one in _section(root, kind).items():
-            if name not in tables.get(kind, ()) and not _is_external(one):
+        for name, declaration in _section(root, kind).items():
+            if name not in tables.get(kind, ()) and not _is_external(declaration):
                 yield Conversion("", f"{kind}.{name}", ConversionReason.UNUSED, "stored copy", "left out")
 
 
@@ -210,34 +206,34 @@ def _used_names(kind: str, services: Mapping[str, Any], declared: Collection[str
 
 
 def _translate_declaration(kind: str, name: str, root: Located, translation: Translation) -> Located:
-    one = _section(root, kind).get(name) or root.with_value({})
-    if kind == "networks" and (driver := one.get("driver")) and driver.value == "bridge":
-        translation.problems.errors += network_restriction_errors(one, f"{kind}.{name}")
+    declaration = _section(root, kind).get(name) or root.with_value({})
+    if kind == "networks" and (driver := declaration.get("driver")) and driver.value == "bridge":
+        translation.problems.errors += network_restriction_errors(declaration, f"{kind}.{name}")
         translation.notes.append(
             f"networks.{name}: changed from bridge to overlay, because a bridge network cannot span nodes"
         )
-        return one.without("driver_opts").with_entries(driver="overlay")
-    if kind in ("networks", "volumes") or _is_external(one) or one.get("driver"):
-        return one
-    path, variable = one.get("file"), one.get("environment")
-    if path is None and variable is None and one.get("content") is None:
-        raise error_at(one, f"{kind}.{name}", "needs one of file, environment, external")
+        return declaration.without("driver_opts").with_entries(driver="overlay")
+    if kind in ("networks", "volumes") or _is_external(declaration) or declaration.get("driver"):
+        return declaration
+    path, variable = declaration.get("file"), declaration.get("environment")
+    if path is None and variable is None and declaration.get("content") is None:
+        raise error_at(declaration, f"{kind}.{name}", "needs one of file, environment, external")
     if path:
-        one = one.with_entries(file=translation.absolute_path(str(path.value), path))
+        declaration = declaration.with_entries(file=translation.absolute_path(str(path.value), path))
     if translation.to_deploy:
-        table = FileTable(one.plain(), f"{kind}.{name}", tuple(one.table()), translation.problems)
+        table = FileTable(declaration.plain(), f"{kind}.{name}", tuple(declaration.table()), translation.problems)
         translation.sources.append(
-            read_source(kind.removesuffix("s"), name, table, (variable or one).source.environment)
+            read_source(kind.removesuffix("s"), name, table, (variable or declaration).source.environment)
         )
-        return one.without("environment", "content")
+        return declaration.without("environment", "content")
     if path:
-        return one
-    create = f"docker {kind.removesuffix('s')} create {shlex.quote(str(one.plain().get('name', name)))}"
-    way = f'printf %s "${variable.value}" | {create} -' if variable else f"{create} FILE"
+        return declaration
+    create = f"docker {kind.removesuffix('s')} create {shlex.quote(str(declaration.plain().get('name', name)))}"
+    command = f'printf %s "${variable.value}" | {create} -' if variable else f"{create} FILE"
     translation.notes.append(
-        f"{kind}.{name} is marked external, because Docker Swarm reads only files; create it first: {way}"
+        f"{kind}.{name} is marked external, because Docker Swarm reads only files; create it first: {command}"
     )
-    return one.without("environment", "content", "labels").with_entries(external=True)
+    return declaration.without("environment", "content", "labels").with_entries(external=True)
 
 
 def _is_external(declaration: Located) -> bool:

@@ -80,13 +80,16 @@ def _with_commands(name: str, service: Located, translation: Translation) -> Loc
 def _move_keys_under_deploy(service: Located, table: FileTable, is_awaited: bool, notes: list[str]) -> Located:
     """Move short keys such as `scale` and `mem_limit` under `deploy`, whose own values take precedence."""
     deploy = service.get("deploy") or service.with_value({})
-    short: dict[str, Any] = {"replicas": table.raw("scale", None)}
+    short_keys: dict[str, Any] = {"replicas": table.raw("scale", None)}
     for key, (part, amount) in _RESOURCES.items():
         if item := service.get(key):
-            short.setdefault("resources", {}).setdefault(part, {})[amount] = item.plain()
+            short_keys.setdefault("resources", {}).setdefault(part, {})[amount] = item.plain()
     if not deploy.get("restart_policy") and (policy := table.read("restart", read_restart, None)):
-        short["restart_policy"] = {"condition": policy.condition.value, "max_attempts": policy.max_attempts or None}
-    deploy = merged(locate(short, service.source, service.line), deploy, (*SERVICE, "deploy"))
+        short_keys["restart_policy"] = {
+            "condition": policy.condition.value,
+            "max_attempts": policy.max_attempts or None,
+        }
+    deploy = merged(locate(short_keys, service.source, service.line), deploy, (*SERVICE, "deploy"))
     restart = deploy.get("restart_policy") or deploy.with_value({})
     if condition := restart.get("condition"):
         with suppress(ValueError):  # reported when the result is checked against Docker's schema
@@ -141,10 +144,12 @@ def _with_ports(name: str, service: Located, translation: Translation) -> Locate
     for item in as_items(service.get("ports")):
         address, port, numbered = _split_port(item)
         if address and not _is_wildcard_address(address):
-            shown = published_port_text(numbered)
+            published = published_port_text(numbered)
             why = f"it is bound to {address}, but Docker would publish it on every address"
-            translation.notes.append(f"{name}: port {shown} is left out: {why}")
-            translation.conversions.append(Conversion(name, "ports", ConversionReason.BOUND_PORT, shown, "left out"))
+            translation.notes.append(f"{name}: port {published} is left out: {why}")
+            translation.conversions.append(
+                Conversion(name, "ports", ConversionReason.BOUND_PORT, published, "left out")
+            )
         else:
             translation.record_earlier_reading(("services", name, "ports", len(ports)), port.plain(), numbered)
             ports.append(port)
@@ -161,9 +166,13 @@ def _split_port(item: Located) -> tuple[str, Located, Any]:
         return "", item, item.plain()
     text = as_scalar_text(item.value)
     completed = with_published_port(text)
-    *address, published, inner = completed.rsplit(":", 2)
-    both = inner if published == "0" else f"{published.partition('/')[0]}:{inner}"
-    return "".join(address).strip("[]"), item.with_value(both if completed == text else inner), both
+    *address, published, target = completed.rsplit(":", 2)
+    published_and_target = target if published == "0" else f"{published.partition('/')[0]}:{target}"
+    return (
+        "".join(address).strip("[]"),
+        item.with_value(published_and_target if completed == text else target),
+        published_and_target,
+    )
 
 
 def _is_wildcard_address(address: str) -> bool:

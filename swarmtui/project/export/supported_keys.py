@@ -44,7 +44,7 @@ def _fit_to_shape(entry: Located, shape: Shape, key: str, left_out: list[str]) -
         if "*" in shape:
             fitted[name] = _fit_to_shape(item, shape["*"], f"{key}.{name}", left_out)
         elif name == OWN_KEY:
-            left_out += [f"{key}.{name}.{own}" for own in item.table()]
+            left_out += [f"{key}.{name}.{subkey}" for subkey in item.table()]
         elif name not in shape:
             left_out += [] if name.startswith("x-") else [f"{key}.{name}"]
         elif item.value is not None:

@@ -74,7 +74,7 @@ def _restriction_errors(table: Located, rules: Rules, path: str) -> Iterator[Inv
 def _find_restrictions(table: Located, rules: Rules) -> Iterator[tuple[str, Located]]:
     for key, restricts in rules.items():
         first, _, rest = key.partition(".")
-        found = table.get(first)
-        for item in as_items(found.get(rest) if found and rest else found):
+        value = table.get(first)
+        for item in as_items(value.get(rest) if value and rest else value):
             if restricts(item.plain()):
                 yield key, item

@@ -15,8 +15,8 @@ from swarmtui.project.compose.volumes import VOLUME_KEYS, is_path
 
 def normalize_mounts(service: Located, root: Located) -> Located | None:
     """Return a service's `volumes`, with paths relative to the project and top-level volume settings inlined."""
-    top = (root.get("volumes") or root.with_value({})).table()
-    mounts = [_normalize_mount(item, top) for item in as_items(service.get("volumes"))]
+    declared_volumes = (root.get("volumes") or root.with_value({})).table()
+    mounts = [_normalize_mount(item, declared_volumes) for item in as_items(service.get("volumes"))]
     return service.with_value(mounts) if mounts else None
 
 
@@ -26,7 +26,7 @@ def as_items(located: Located | None) -> list[Located]:
     return located.value if isinstance(located.value, list) else [located]
 
 
-def _normalize_mount(item: Located, top: dict[str, Located]) -> Located:
+def _normalize_mount(item: Located, declared_volumes: dict[str, Located]) -> Located:
     if isinstance(item.value, dict):
         source = item.get("source")
         if source is None or not isinstance(source.value, str):
@@ -34,7 +34,7 @@ def _normalize_mount(item: Located, top: dict[str, Located]) -> Located:
         kind = item.get("type")
         if kind is not None and kind.value == MountType.BIND:
             return item.with_entries(source=_relative_to_project(source.value, source))
-        return item.with_entries(**_volume_settings(top.get(source.value)))
+        return item.with_entries(**_volume_settings(declared_volumes.get(source.value)))
     if not isinstance(item.value, str):
         return item
     source_text, colon, rest = item.value.partition(":")
@@ -42,12 +42,12 @@ def _normalize_mount(item: Located, top: dict[str, Located]) -> Located:
         return item
     if is_path(source_text):
         return item.with_value(f"{_relative_to_project(source_text, item)}:{rest}")
-    declared = _volume_settings(top.get(source_text))
+    declared = _volume_settings(declared_volumes.get(source_text))
     if not declared:
         return item
     target, _, options = rest.partition(":")
-    long: dict[str, Any] = {"type": "volume", "source": source_text, "target": target, **declared}
-    return item.with_value({}).with_entries(**long, **to_long_options(options, MountType.VOLUME))
+    long_syntax: dict[str, Any] = {"type": "volume", "source": source_text, "target": target, **declared}
+    return item.with_value({}).with_entries(**long_syntax, **to_long_options(options, MountType.VOLUME))
 
 
 def _volume_settings(volume: Located | None) -> dict[str, Located]:
@@ -84,7 +84,7 @@ def with_name_aliases(service: Located) -> Located:
     """Turn `container_name` and `hostname` into labels that make them network aliases."""
     none, hostname = service.with_value({}), service.get("hostname")
     declared = [service.get("container_name"), hostname]
-    names = [str(item.value) for some in declared for item in as_items(some)]
+    names = [str(item.value) for value in declared for item in as_items(value)]
     labels = as_table(service.get("labels") or none, "labels")
     if not names or not isinstance(labels.value, dict | None):  # invalid labels are rejected later
         return service
@@ -97,5 +97,7 @@ def normalize_networks(service: Located) -> Located | None:
     networks = service.get("networks")
     if networks is None or not networks.table():
         return networks
-    table = {name: one.with_value({}) if one.value is None else one for name, one in networks.table().items()}
+    table = {
+        name: options.with_value({}) if options.value is None else options for name, options in networks.table().items()
+    }
     return networks.with_value(table)

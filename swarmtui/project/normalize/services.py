@@ -63,7 +63,7 @@ def normalize_services(
     services = root.get("services")
     if services is None or not isinstance(services.value, dict):
         return ProjectServices(services)
-    profiles = {*profiles, *(one for name in named for one in _service_profiles(services.get(name)))}
+    profiles = {*profiles, *(profile for name in named for profile in _service_profiles(services.get(name)))}
     table: dict[str, Located] = {}
     inactive: list[str] = []
     builds: dict[str, Build] = {}
@@ -91,8 +91,8 @@ def normalize_services(
     for name, service in table.items():
         if depends_on := service.get("depends_on"):
             _refuse_inactive_dependencies(depends_on, name, services, inactive, reader)
-    known = frozenset(profile for service in services.table().values() for profile in _service_profiles(service))
-    return ProjectServices(services.with_value(table), tuple(inactive), builds, known)
+    all_profiles = frozenset(profile for service in services.table().values() for profile in _service_profiles(service))
+    return ProjectServices(services.with_value(table), tuple(inactive), builds, all_profiles)
 
 
 def with_relative_source_paths(root: Located) -> Located:
@@ -119,28 +119,28 @@ def _refuse_inactive_dependencies(
 
 
 def is_in_active_profile(service: Located, profiles: Collection[str]) -> bool:
-    own = _service_profiles(service)
-    return not own or any(profile in profiles for profile in (ALL_PROFILES, *own))
+    service_profiles = _service_profiles(service)
+    return not service_profiles or any(profile in profiles for profile in (ALL_PROFILES, *service_profiles))
 
 
 def _service_profiles(service: Located | None) -> list[str]:
     """Return a service's profiles. A service without any is always active."""
-    own = service.get("profiles") if service is not None else None
-    if own is None or own.value is None:
+    profiles = service.get("profiles") if service is not None else None
+    if profiles is None or profiles.value is None:
         return []
-    return [str(name) for name in (own.plain() if isinstance(own.value, list) else [own.value])]
+    return [str(name) for name in (profiles.plain() if isinstance(profiles.value, list) else [profiles.value])]
 
 
 def _merge_x_swarmtui(service: Located) -> Located:
     """Merge a service's `x-swarmtui` table into it. A command there replaces the container with a process."""
-    own = service.get(OWN_KEY)
-    if own is None or not own.table():
+    extension = service.get(OWN_KEY)
+    if extension is None or not extension.table():
         return service
-    if any(key in own.table() for key in _COMMANDS):
+    if any(key in extension.table() for key in _COMMANDS):
         service = service.without(
             *_COMMANDS, "working_dir", *(() if is_cluster_file(service.source) else _CONTAINER_KEYS)
         )
-    return merged(service.without(OWN_KEY), own, SERVICE)
+    return merged(service.without(OWN_KEY), extension, SERVICE)
 
 
 def _with_runtime(service: Located) -> Located:
@@ -233,8 +233,8 @@ def _fill_valueless_variables(environment: Located, shell: Mapping[str, str], *,
 
 
 def _fill_from_include_env(entry: Located, shell: Mapping[str, str]) -> Located:
-    name, known = str(entry.value), entry.source.environment
-    return entry.with_value(f"{name}={known[name]}") if name in known and name not in shell else entry
+    name, environment = str(entry.value), entry.source.environment
+    return entry.with_value(f"{name}={environment[name]}") if name in environment and name not in shell else entry
 
 
 def _as_entry(name: str, item: Located) -> Located:
