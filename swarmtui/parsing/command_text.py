@@ -65,9 +65,9 @@ def _resolve_escapes_for_shlex(part: str) -> str:
 def _split_rejecting_operators(text: str) -> tuple[str, ...]:
     hidden = _TEMPLATE.sub(lambda template: template[0].translate(_HIDE), text)
     words = tuple(word.translate(_RESTORE) for word in shell_split(hidden))
-    found = next((word for word in _QUOTED.sub("_", hidden).split() if word in _SHELL_OPERATORS), None)
-    if found is not None:
-        raise ValueError(_needs_shell_message(found, text))
+    operator = next((word for word in _QUOTED.sub("_", hidden).split() if word in _SHELL_OPERATORS), None)
+    if operator is not None:
+        raise ValueError(_needs_shell_message(operator, text))
     return words
 
 

@@ -61,29 +61,29 @@ def read_raw_env_file(text: str, shell: Mapping[str, str]) -> EnvFile:
 def read_env_file(text: str, shell: Mapping[str, str] | None = None, earlier: Mapping[str, str] = {}) -> EnvFile:
     """Parse an env file. References resolve in `shell` first, then in the lines above, then in `earlier` files."""
     variables: dict[str, str] = {}
-    known = ChainMap(dict(shell or {}), variables, dict(earlier))
+    environment = ChainMap(dict(shell or {}), variables, dict(earlier))
     faults: list[str] = []
     notes: list[str] = []
-    room = CHARACTERS_MAX
+    characters_left = CHARACTERS_MAX
     position = _skip_to_statement(text, 0)
-    line, counted = 1, 0  # `line` is the line number at offset `counted`
+    line, line_offset = 1, 0  # `line` is the line number at offset `counted`
     while position < len(text):
         missing: set[str] = set()
         try:
-            key, value, end = _parse_statement(text, position, known, missing)
+            key, value, end = _parse_statement(text, position, environment, missing)
             if value is not None:
-                room -= len(value)
-                if room < 0:
+                characters_left -= len(value)
+                if characters_left < 0:
                     faults.append(f"{key} and later variables are ignored: the values exceed the total size limit")
                     break
                 variables[key] = value
             if missing:
-                line, counted = line + text.count("\n", counted, position), position
+                line, line_offset = line + text.count("\n", line_offset, position), position
                 problem = f"{key} refers to a variable that is not set and defaults to an empty string"
                 notes.append(f"line {line}: {problem}; to keep a dollar sign, put the value in single quotes")
             position = end
         except _InvalidStatement as fault:
-            line, counted = line + text.count("\n", counted, position), position
+            line, line_offset = line + text.count("\n", line_offset, position), position
             faults.append(f"line {line}: {fault}")
             end = text.find("\n", position)
             position = len(text) if end < 0 else end
@@ -102,7 +102,7 @@ def _skip_to_statement(text: str, position: int) -> int:
 
 
 def _parse_statement(
-    text: str, position: int, known: ChainMap[str, str], missing: set[str]
+    text: str, position: int, environment: ChainMap[str, str], missing: set[str]
 ) -> tuple[str, str | None, int]:
     """Parse one statement into its name, its value (or None) and its end offset.
 
@@ -115,9 +115,9 @@ def _parse_statement(
         # The text is not shown, because it may be the next line of an unquoted value.
         raise _InvalidStatement("this is not a valid variable; expected KEY=value")
     if match[2][:1] not in ("=", ":"):
-        return key, known.maps[0].get(key), match.end()
+        return key, environment.maps[0].get(key), match.end()
     try:
-        value, end = _parse_value(text, match.end(), known, missing)
+        value, end = _parse_value(text, match.end(), environment, missing)
     except ValueError as error:
         raise _InvalidStatement(f"{key}: {error}") from None
     if "\0" in value:
@@ -125,19 +125,19 @@ def _parse_statement(
     return key, value, end
 
 
-def _parse_value(text: str, position: int, known: Mapping[str, str], missing: set[str]) -> tuple[str, int]:
+def _parse_value(text: str, position: int, environment: Mapping[str, str], missing: set[str]) -> tuple[str, int]:
     """Parse a value and return it with its end offset. Raises ValueError, without showing the value."""
     quote = text[position : position + 1]
     if quote not in _QUOTED:
         end = text.find("\n", position)
         end = len(text) if end < 0 else end
-        return interpolate(text[position:end].partition(" #")[0].strip(), known, missing), end
+        return interpolate(text[position:end].partition(" #")[0].strip(), environment, missing), end
     match = _QUOTED[quote].match(text, position)
     if match is None:
         raise ValueError(f"the value is missing its closing {quote}")
     if quote == "'":
         return match[1].replace("\\'", "'"), match.end()
-    return interpolate(_ESCAPE.sub(_unescape, match[1]), known, missing), match.end()
+    return interpolate(_ESCAPE.sub(_unescape, match[1]), environment, missing), match.end()
 
 
 def _unescape(escape: re.Match[str]) -> str:

@@ -85,8 +85,8 @@ class Located(Struct, frozen=True, eq=False):
         if isinstance(self.value, list):
             index = _INDEX.match(key)
             if index is not None and int(index[1]) < len(self.value):
-                found: Located = self.value[int(index[1])]
-                return found.lookup(key[index.end() :].removeprefix("."))
+                element: Located = self.value[int(index[1])]
+                return element.lookup(key[index.end() :].removeprefix("."))
             return self
         for name, item in sorted(self.table().items(), key=lambda one: -len(one[0])):  # try the key `a.b` before `a`
             rest = key[len(name) :]

@@ -37,19 +37,19 @@ def merged(base: Located, later: Located, path: KeyPath = ()) -> Located:
 
 def without_overridden(base: Located, later: Located) -> Located:
     """Remove from `base` the values that `later` tags with `!reset` or `!override`."""
-    kept = dict(base.table())
+    remaining = dict(base.table())
     for key, item in later.table().items():
-        if key not in kept:
+        if key not in remaining:
             continue
         if item.merge is Merge.REMOVE:
-            del kept[key]
+            del remaining[key]
         elif item.merge is Merge.REPLACE:
-            kept[key] = item.with_value(None)  # a placeholder keeps the key's position
-        elif any(one.merge is not Merge.JOIN for one in item.table().values()):
-            kept[key] = without_overridden(as_table(kept[key], key), item)
+            remaining[key] = item.with_value(None)  # a placeholder keeps the key's position
+        elif any(child.merge is not Merge.JOIN for child in item.table().values()):
+            remaining[key] = without_overridden(as_table(remaining[key], key), item)
         else:
-            kept[key] = without_overridden(kept[key], item)
-    return base.with_value(kept) if base.table() else base
+            remaining[key] = without_overridden(remaining[key], item)
+    return base.with_value(remaining) if base.table() else base
 
 
 def without_tags(located: Located) -> Located:
@@ -98,9 +98,9 @@ def _merge(base: Located, later: Located, path: KeyPath) -> Located:
 
 def find_by_path(table: Mapping[str, T], path: KeyPath) -> T | None:
     """Return the table's entry whose pattern matches `path`. A `*` matches any one key."""
-    for pattern, found in table.items():
+    for pattern, entry in table.items():
         if pattern.count(".") + 1 == len(path) and all(map(_matches, pattern.split("."), path)):
-            return found
+            return entry
     return None
 
 
@@ -153,22 +153,24 @@ def _as_host_list(hosts: Located) -> Located:
     """Convert a table of hosts to a list, so that a later file adds addresses instead of replacing them."""
     if not isinstance(hosts.value, dict):
         return hosts
-    pairs = [(name, one) for name, some in hosts.table().items() for one in _as_list(some).value]
-    return hosts.with_value([one.with_value(f"{name}={one.plain()}") for name, one in pairs if one.value is not None])
+    pairs = [(name, address) for name, addresses in hosts.table().items() for address in _as_list(addresses).value]
+    return hosts.with_value(
+        [address.with_value(f"{name}={address.plain()}") for name, address in pairs if address.value is not None]
+    )
 
 
 def _merge_logging(base: Located, later: Located, path: KeyPath) -> Located:
     """Merge `logging`, dropping the earlier options if the driver changes."""
-    before, after = _plain_value_at(base, "driver"), _plain_value_at(later, "driver")
-    return later if before and after and before != after else _merge_by_type(base, later, path)
+    base_driver, later_driver = _plain_value_at(base, "driver"), _plain_value_at(later, "driver")
+    return later if base_driver and later_driver and base_driver != later_driver else _merge_by_type(base, later, path)
 
 
 def _merge_address_pools(base: Located, later: Located, path: KeyPath) -> Located:
     """Return the pools of `later`. A pool whose subnet is also in `base` inherits that pool's settings."""
     if not isinstance(later.value, list):
         return later
-    before = {repr(_plain_value_at(pool, "subnet")): pool for pool in _as_list(base).value}
-    pairs = ((before.get(repr(_plain_value_at(pool, "subnet"))), pool) for pool in later.value)
+    base_pools = {repr(_plain_value_at(pool, "subnet")): pool for pool in _as_list(base).value}
+    pairs = ((base_pools.get(repr(_plain_value_at(pool, "subnet"))), pool) for pool in later.value)
     return later.with_value([_merge_by_type(old, new, (*path, "*")) if old else new for old, new in pairs])
 
 

@@ -98,7 +98,7 @@ class FileTable:
         self,
         value: object,
         path: str,
-        known: Iterable[str],
+        known_keys: Iterable[str],
         problems: Problems,
         rejected: Mapping[str, str] | None = None,
         skipped: Collection[str] = (),
@@ -108,7 +108,7 @@ class FileTable:
         self.path = path
         self.problems = problems
         self._values: dict[str, Any] = {}
-        names = sorted(known)
+        names = sorted(known_keys)
         for written, item in value.items():
             key = written if written in names else written.lower()
             if key in self._values:
@@ -170,13 +170,13 @@ class FileTable:
         """Read a map `{A = "1"}` or a list `["A=1"]`. A list entry without `=` has an empty value."""
         return self.read(key, as_pairs, {})
 
-    def table(self, key: str, known: Iterable[str], skipped: Collection[str] = ()) -> FileTable:
+    def table(self, key: str, known_keys: Iterable[str], skipped: Collection[str] = ()) -> FileTable:
         """Return the table under `key`, which is empty if the key is absent."""
         value = self._values.get(key, {})
         if not isinstance(value, dict):
             self.refuse(key, f"must be a table, not {describe_value(value)}")
             value = {}
-        return FileTable(value, self.at(key), known, self.problems, skipped=skipped)
+        return FileTable(value, self.at(key), known_keys, self.problems, skipped=skipped)
 
 
 def typo_hint(word: str, valid: Iterable[str]) -> str:
@@ -282,7 +282,7 @@ def is_false(value: object) -> bool:
 
 
 def as_flag(value: Any) -> bool:
-    found = _FLAGS.get(value.strip().lower()) if isinstance(value, str) else value
-    if not isinstance(found, bool):
+    flag = _FLAGS.get(value.strip().lower()) if isinstance(value, str) else value
+    if not isinstance(flag, bool):
         raise ValueError(f"must be true or false, not {describe_value(value)}")
-    return found
+    return flag

@@ -38,8 +38,8 @@ def _guess_encoding(data: bytes) -> str:
 
 def invalid_utf8_message(text: str) -> str:
     """Return an error message for the first invalid UTF-8 byte, or "" if there is none."""
-    found = _SURROGATE.search(text)
-    if found is None:
+    match = _SURROGATE.search(text)
+    if match is None:
         return ""
-    line = text.count("\n", 0, found.start()) + 1
-    return f"line {line} contains invalid UTF-8 (0x{ord(found[0]) & 0xFF:02x}); save the file as UTF-8"
+    line = text.count("\n", 0, match.start()) + 1
+    return f"line {line} contains invalid UTF-8 (0x{ord(match[0]) & 0xFF:02x}); save the file as UTF-8"

@@ -125,8 +125,8 @@ def line_of(lines: Mapping[tuple[str, ...], int], key: str) -> int:
 
     `lines` comes from `key_lines`, which scans the whole text and so should be called once.
     """
-    wanted = tuple(_INDEX.sub("", key).lower().split("."))
-    return next((lines[wanted[:depth]] for depth in range(len(wanted), 0, -1) if wanted[:depth] in lines), 0)
+    path = tuple(_INDEX.sub("", key).lower().split("."))
+    return next((lines[path[:depth]] for depth in range(len(path), 0, -1) if path[:depth] in lines), 0)
 
 
 def key_lines(text: str) -> dict[tuple[str, ...], int]:

@@ -34,8 +34,8 @@ def read_yaml(text: str, source: SourceFile, unquoted: Callable[[str], str] | No
 
     if len(text.encode(errors="surrogateescape")) > YAML_BYTES_MAX:
         raise InvalidClusterFile("", f"the file is larger than {YAML_BYTES_MAX} bytes", file=source.name)
-    if foreign := invalid_utf8_message(text):
-        raise InvalidClusterFile("", foreign, file=source.name)
+    if message := invalid_utf8_message(text):
+        raise InvalidClusterFile("", message, file=source.name)
     yaml = YAML(typ="safe", pure=True)
     yaml.composer.warn_double_anchors = False  # an anchor may be redefined, and the last one wins
     try:
@@ -53,7 +53,7 @@ def read_yaml(text: str, source: SourceFile, unquoted: Callable[[str], str] | No
         raise InvalidClusterFile("", "is nested too deeply", file=source.name) from None
     reader = _Reader(source, unquoted)
     documents = (reader.read(root, 1, 0) for root in roots)
-    return [one for one in documents if one.value is not None] or [Located({}, source, 1)]
+    return [document for document in documents if document.value is not None] or [Located({}, source, 1)]
 
 
 def _without_separating_tabs(text: str) -> str:
@@ -126,7 +126,7 @@ class _Reader:
             raise self._error(line, f"its aliases expand to more than {CHARACTERS_MAX} characters")
 
     def _read_mapping(self, node: Any, depth: int) -> dict[str, Located]:
-        own: dict[str, Located] = {}
+        entries: dict[str, Located] = {}
         inherited: dict[str, Located] = {}
         for key, item in node.value:
             line = key.start_mark.line + 1
@@ -136,21 +136,21 @@ class _Reader:
             if key.tag == f"{_TAG}merge":
                 for name, value in self._read_merge_key(item, line, depth).items():
                     inherited.setdefault(name, value)
-            elif key.value in own:
+            elif key.value in entries:
                 raise self._error(line, f"{key.value[:80]!r} is defined twice; keep one")
             else:
-                own[key.value] = self.read(item, line, depth + 1)
-        return {**inherited, **own}
+                entries[key.value] = self.read(item, line, depth + 1)
+        return {**inherited, **entries}
 
     def _read_merge_key(self, node: Any, line: int, depth: int) -> dict[str, Located]:
         """Return the keys inherited through `<<: *one` or `<<: [*one, *two]`. The first table with a key wins."""
-        found: dict[str, Located] = {}
+        inherited: dict[str, Located] = {}
         for item in node.value if node.id == "sequence" else [node]:
             if item.id != "mapping":
                 raise self._error(line, "<< takes a table, or a list of them")
             for name, value in self.read(item, line, depth + 1).table().items():
-                found.setdefault(name, value)
-        return found
+                inherited.setdefault(name, value)
+        return inherited
 
     def _error(self, line: int, why: str) -> InvalidClusterFile:
         return InvalidClusterFile("", why, line=line, file=self._source.name)
