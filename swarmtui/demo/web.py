@@ -29,7 +29,7 @@ def main() -> None:
     while (ready := select.select([listener, stop, *waiting], [], [])[0]) != [stop]:  # finish requests on SIGTERM
         if listener in ready:
             waiting = [*waiting, listener.accept()[0]][-WAITING_MAX:]
-        for connection in [one for one in ready if one in waiting]:
+        for connection in [ready_socket for ready_socket in ready if ready_socket in waiting]:
             waiting.remove(connection)
             with contextlib.suppress(OSError):  # the client disconnected
                 answer(connection)

@@ -97,24 +97,24 @@ class Course:
         lesson, prediction = self.lesson, self.lesson.prediction
         yield Page("start", lesson.goal, lesson.notes, lesson.steps[0].pane)
         predicted = (yield Page("predict", prediction.question, asks="your prediction", leads_to=lesson.steps[0])).typed
-        for number, (step, following) in enumerate(zip_longest(lesson.steps, lesson.steps[1:]), 1):
+        for number, (step, next_step) in enumerate(zip_longest(lesson.steps, lesson.steps[1:]), 1):
             place, asks = f"step {number}/{len(lesson.steps)}", "the number" if step.read else ""
             turn = yield Page(
-                place, step.text, step.notes, step.pane, asks, step, leads_to=following, filter=step.filter
+                place, step.text, step.notes, step.pane, asks, step, leads_to=next_step, filter=step.filter
             )
-            result = Page(place, step.then, step.notes, leads_to=following, filter=step.filter)
+            result = Page(place, step.then, step.notes, leads_to=next_step, filter=step.filter)
             if step.read:
-                found = turn.variables.get(step.read, NONE)
-                yield _with_verdict(result, turn.typed, found, turn.typed == found)
+                actual = turn.variables.get(step.read, NONE)
+                yield _with_verdict(result, turn.typed, actual, turn.typed == actual)
             elif step.then:
                 yield result
         answer = Page("your prediction", prediction.because, plays=lesson.reset)
         yield _with_verdict(answer, predicted, prediction.answers[0], prediction.is_right(predicted))
-        free = (
+        closing_text = (
             f"That was the {lesson.noun}. Now experiment: ← and → select a node, K kills it, X partitions the "
             "network and H heals. - slows everything down. q quits and deletes this cluster."
         )
-        yield Page("end", free, is_last=True)
+        yield Page("end", closing_text, is_last=True)
 
 
 def _failure_page(page_label: str, failure: str) -> Page:

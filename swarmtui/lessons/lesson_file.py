@@ -64,12 +64,12 @@ def parse_lesson(text: str, name: str, check_command: CheckCommand) -> Lesson:
         lesson = _LessonReader(_read_cluster(top), lines, check_command).read_lesson(top, name)
     if lesson is not None and not problems.errors:
         return lesson
-    placed = [
-        InvalidClusterFile(one.key, one.message, one.valid, line=line_of(lines, one.key))
+    errors = [
+        InvalidClusterFile(error.key, error.message, error.valid, line=line_of(lines, error.key))
         for problem in problems.first_per_key()
-        for one in (problem, *problem.others)
+        for error in (problem, *problem.others)
     ]
-    first, *others = sorted(placed, key=lambda problem: problem.line)[:ERRORS_MAX]
+    first, *others = sorted(errors, key=lambda problem: problem.line)[:ERRORS_MAX]
     first.others = tuple(others)
     raise first
 
@@ -77,8 +77,8 @@ def parse_lesson(text: str, name: str, check_command: CheckCommand) -> Lesson:
 def _read_cluster(document: FileTable) -> ClusterFile:
     """Parse the lesson's cluster tables. The profile defaults to `classroom`."""
     tables = {key: document.raw(key) for key in CLUSTER_KEYS if key in document}
-    if isinstance(own := tables.get("cluster", {}), dict):
-        tables["cluster"] = {"profile": "classroom", **own}
+    if isinstance(settings := tables.get("cluster", {}), dict):
+        tables["cluster"] = {"profile": "classroom", **settings}
     return parse_cluster_file(tomli_w.dumps(tables), environment={}, name="lesson")
 
 
@@ -91,9 +91,9 @@ class _LessonReader:
         self._has_grown = False  # whether a `swarm join` has added nodes that the file does not list
 
     def read_lesson(self, document: FileTable, name: str) -> Lesson:
-        asked = document.table("prediction", ("question", "answer", "because"))
+        prediction = document.table("prediction", ("question", "answer", "because"))
         _require_keys(document, "title", "goal")
-        _require_keys(asked, "question", "answer", "because")
+        _require_keys(prediction, "question", "answer", "because")
         return Lesson(  # read the parts in the order they run, because a step can define variables for later ones
             name=name,
             title=document.read("title", self._check_text, ""),
@@ -103,9 +103,9 @@ class _LessonReader:
             cluster=self._read_cluster,
             setup=self._read_commands(document, "setup", ()),
             prediction=Prediction(
-                asked.read("question", self._check_text, ""),
-                asked.read("answer", _list_reader(one_line), ()),
-                asked.read("because", self._check_text, ""),
+                prediction.read("question", self._check_text, ""),
+                prediction.read("answer", _list_reader(one_line), ()),
+                prediction.read("because", self._check_text, ""),
             ),
             steps=self._read_steps(document),
             reset=self._read_commands(document, "reset", ("heal",)),
@@ -121,8 +121,8 @@ class _LessonReader:
         if not isinstance(steps, list) or not 1 <= len(steps) <= STEPS_MAX:
             raise InvalidClusterFile("step", f"expected 1 to {STEPS_MAX} steps, each under [[step]]")
         return tuple(
-            self._read_step(FileTable(one, f"step.{at}", STEP_KEYS, document.problems))
-            for at, one in enumerate(steps, 1)
+            self._read_step(FileTable(step, f"step.{number}", STEP_KEYS, document.problems))
+            for number, step in enumerate(steps, 1)
         )
 
     def _read_step(self, table: FileTable) -> LessonStep:
@@ -147,8 +147,8 @@ class _LessonReader:
     def _check_variable_name(self, value: Any) -> str:
         name = as_text(value)
         if name not in self._names and not name.startswith(KEYS):
-            kin = [known for known in self._names if known.rpartition(".")[0] == name.rpartition(".")[0]]
-            hint = typo_hint(name, kin) if kin else "the lesson has no such node or service"
+            siblings = [other for other in self._names if other.rpartition(".")[0] == name.rpartition(".")[0]]
+            hint = typo_hint(name, siblings) if siblings else "the lesson has no such node or service"
             raise ValueError(f"unknown variable {name!r}; {hint}")
         return name
 

@@ -34,36 +34,36 @@ def variable_names(cluster: ClusterFile) -> list[str]:
     """Return the names of all variables that a lesson can use, except those under `kv.`."""
     return [
         *CLUSTER_VARIABLES,
-        *(f"{node.name}.{what}" for node in cluster.nodes for what in NODE_VARIABLES),
-        *(f"{service}.{what}" for service in cluster.services for what in SERVICE_VARIABLES),
+        *(f"{node.name}.{variable}" for node in cluster.nodes for variable in NODE_VARIABLES),
+        *(f"{service}.{variable}" for service in cluster.services for variable in SERVICE_VARIABLES),
     ]
 
 
 def collect_variables(
     reports: Sequence[NodeReport], records: Sequence[AnyRecord], faults: Sequence[FaultReport]
 ) -> Variables:
-    found: dict[str, object] = {"leaders": sum(report.raft_role == "leader" for report in reports)}
-    found["faults"] = sum(fault.kind != "pace" for fault in faults)
+    variables: dict[str, object] = {"leaders": sum(report.raft_role == "leader" for report in reports)}
+    variables["faults"] = sum(fault.kind != "pace" for fault in faults)
     for report in sorted(reports, key=lambda report: report.term):
-        found |= {f"{report.name}.{what}": getattr(report, what) for what in LOG_VARIABLES}
-        found |= {f"{report.name}.role": report.raft_role, "term": report.term}
+        variables |= {f"{report.name}.{variable}": getattr(report, variable) for variable in LOG_VARIABLES}
+        variables |= {f"{report.name}.role": report.raft_role, "term": report.term}
         if report.holds_quorum:
-            found |= {"leader": report.name, "commit": report.commit}
-            found |= {"raft.voters": len(report.voters), "raft.quorum": majority(len(report.voters))}
+            variables |= {"leader": report.name, "commit": report.commit}
+            variables |= {"raft.voters": len(report.voters), "raft.quorum": majority(len(report.voters))}
     tasks = [record for record in records if isinstance(record, Task)]
     for record in records:
         if isinstance(record, KeyValue):
-            found[KEYS + record.id] = record.value.decode(errors="replace")
+            variables[KEYS + record.id] = record.value.decode(errors="replace")
         elif isinstance(record, Node):
-            found[f"{record.name}.status"] = record.status.state
-            found[f"{record.name}.tasks"] = _count_running(task for task in tasks if task.node_id == record.id)
+            variables[f"{record.name}.status"] = record.status.state
+            variables[f"{record.name}.tasks"] = _count_running(task for task in tasks if task.node_id == record.id)
         elif isinstance(record, Service):
-            own = [task for task in tasks if task.service_id == record.id]
-            found[f"{record.name}.running"] = _count_running(own)
-            found[f"{record.name}.failed"] = sum(task.status.state is TaskState.FAILED for task in own)
-            found[f"{record.name}.version"] = version_label(record.spec.task_template)
-            found[f"{record.name}.update"] = record.update_status.state if record.update_status else NONE
-    return {name: str(value) for name, value in found.items()}
+            service_tasks = [task for task in tasks if task.service_id == record.id]
+            variables[f"{record.name}.running"] = _count_running(service_tasks)
+            variables[f"{record.name}.failed"] = sum(task.status.state is TaskState.FAILED for task in service_tasks)
+            variables[f"{record.name}.version"] = version_label(record.spec.task_template)
+            variables[f"{record.name}.update"] = record.update_status.state if record.update_status else NONE
+    return {name: str(value) for name, value in variables.items()}
 
 
 def _count_running(tasks: Iterable[Task]) -> int:
@@ -71,7 +71,7 @@ def _count_running(tasks: Iterable[Task]) -> int:
 
 
 def fill_placeholders(text: str, variables: Variables) -> str:
-    return PLACEHOLDER.sub(lambda found: variables.get(found[1], NONE), text)
+    return PLACEHOLDER.sub(lambda match: variables.get(match[1], NONE), text)
 
 
 @attrs.frozen
@@ -94,23 +94,25 @@ class LessonCondition:
 
     def holds(self, variables: Variables) -> bool:
         """Whether the condition is true. With no leader, `leader == none` is true, but `leader != n1` is false."""
-        found, wanted = variables.get(self.variable, NONE), fill_placeholders(self.value, variables)
-        if NONE in (found, wanted) and self.value != NONE:
+        actual, expected = variables.get(self.variable, NONE), fill_placeholders(self.value, variables)
+        if NONE in (actual, expected) and self.value != NONE:
             return False
         if self.sign in _COMPARISONS:
-            return found.isdecimal() and wanted.isdecimal() and _COMPARISONS[self.sign](float(found), float(wanted))
-        return (found == wanted) == (self.sign == "==")
+            return (
+                actual.isdecimal() and expected.isdecimal() and _COMPARISONS[self.sign](float(actual), float(expected))
+            )
+        return (actual == expected) == (self.sign == "==")
 
     def describe(self, variables: Variables) -> str:
         """Describe the condition as a phrase that can follow "waiting for" or "expected"."""
-        found, wanted = variables.get(self.variable, NONE), fill_placeholders(self.value, variables)
+        actual, expected = variables.get(self.variable, NONE), fill_placeholders(self.value, variables)
         if (self.variable, self.sign) == ("leader", "!="):
-            return "a leader" if wanted == NONE else f"a leader other than {wanted}"
+            return "a leader" if expected == NONE else f"a leader other than {expected}"
         if (self.variable, self.sign) == ("faults", "=="):
-            return f"{wanted} active {'fault' if wanted == '1' else 'faults'} (found {found})"
+            return f"{expected} active {'fault' if expected == '1' else 'faults'} (found {actual})"
         subject, _, attribute = self.variable.rpartition(".")
         if attribute in ("running", "tasks"):
             place = "of" if attribute == "running" else "on"
-            noun = "task" if wanted == "1" else "tasks"
-            return f"{_SIGN_WORDS[self.sign]}{wanted} running {noun} {place} {subject} (found {found})"
-        return f"{self.variable} to be {_SIGN_WORDS[self.sign]}{wanted} (it is {found})"
+            noun = "task" if expected == "1" else "tasks"
+            return f"{_SIGN_WORDS[self.sign]}{expected} running {noun} {place} {subject} (found {actual})"
+        return f"{self.variable} to be {_SIGN_WORDS[self.sign]}{expected} (it is {actual})"
