@@ -154,24 +154,20 @@ def parse_project(
     problems = Problems()
     reader = ProjectReader(environment, read_file, problems)
     inputs = ServiceInputs(environment, read_file, for_all)
-    root, services, cluster_file = Located({}, SourceFile("")), ProjectServices(), None
+    root = Located({}, SourceFile(""))
+    services = ProjectServices()
+    cluster_file = None
     with problems.collecting():
         root = reader.read(files)
         if name_override:
-            root = root.with_entries(
-                cluster=(root.get("cluster") or root.with_value({})).with_entries(name=name_override)
-            )
+            cluster = root.get("cluster") or root.with_value({})
+            root = root.with_entries(cluster=cluster.with_entries(name=name_override))
         check_declared_volumes(root, problems)
-        protected, names_by_key = protected_volumes(root), volume_names(root)
+        protected = protected_volumes(root)
+        names_by_key = volume_names(root)
         written_name = root.lookup("cluster.name").value
-        services = normalize_services(
-            root,
-            written_name if isinstance(written_name, str) else image_prefix or name,
-            profiles,
-            named,
-            reader,
-            is_stack,
-        )
+        project = written_name if isinstance(written_name, str) else image_prefix or name
+        services = normalize_services(root, project, profiles, named, reader, is_stack)
         root = with_relative_source_paths(root).with_entries(services=services.table)
         if not services.names and not may_be_empty and not is_cluster_file(root.source):
             raise InvalidClusterFile("", _no_services_message(services.inactive))
@@ -226,17 +222,19 @@ def combine_errors(errors: list[InvalidClusterFile], root: Located, show_files: 
     first, *others = sorted_errors[:ERRORS_MAX]
     if len(sorted_errors) > ERRORS_MAX:
         omitted = len(sorted_errors) - ERRORS_MAX
-        others.append(InvalidClusterFile("", f"and {omitted} more error{'s' if omitted > 1 else ''}"))
+        others.append(InvalidClusterFile("", "and 1 more error" if omitted == 1 else f"and {omitted} more errors"))
     return InvalidClusterFile(
         first.key, first.message, first.valid, line=first.line, file=first.file, others=tuple(others)
     )
 
 
 def _with_location(error: InvalidClusterFile, root: Located, show_files: bool) -> InvalidClusterFile:
-    line, file = error.line, error.file
+    line = error.line
+    file = error.file
     if not file and error.key and not error.key.startswith("--"):
         place = root.lookup(error.key)
-        line, file = line or place.line, place.source.name
+        line = line or place.line
+        file = place.source.name
     return InvalidClusterFile(error.key, error.message, error.valid, line=line, file=file if show_files else "")
 
 

@@ -36,6 +36,7 @@ class NodeDefinition:
 
 
 def named_tables(top: FileTable, key: str) -> list[tuple[str, Any]]:
+    """Return the name and value of each table `[key.NAME]`."""
     value = top.raw(key, {})
     if not isinstance(value, dict):
         top.refuse(key, f"must contain tables such as [{key}.NAME], not {describe_value(value)}")
@@ -62,8 +63,10 @@ def read_nodes(
         return tuple(nodes)  # further errors would only be consequences of the first
     manager_count = sum(node.role is NodeRole.MANAGER for node in nodes)
     if not 1 <= manager_count <= MANAGERS_MAX:
-        how = '; set cluster.managers = 3, or role = "manager" under [nodes.NAME]' if not manager_count else ""
-        raise InvalidClusterFile("nodes", f"{manager_count} managers", f"a cluster must have 1 to {MANAGERS_MAX}{how}")
+        hint = f"a cluster must have 1 to {MANAGERS_MAX}"
+        if not manager_count:
+            hint += '; set cluster.managers = 3, or role = "manager" under [nodes.NAME]'
+        raise InvalidClusterFile("nodes", f"{manager_count} managers", hint)
     if len(nodes) > NODES_MAX:
         raise InvalidClusterFile("nodes", f"{len(nodes)} nodes", f"a cluster can have at most {NODES_MAX}")
     addresses = [node.address for node in nodes if node.address is not None]
@@ -104,6 +107,7 @@ def _generate_nodes(
 
 
 def _count_with_override(option: str, option_value: int | None, file_value: int) -> int:
+    """Return the number of nodes that the option gives, or else the file's. Raises InvalidClusterFile."""
     if option_value is None:
         return file_value
     try:

@@ -36,7 +36,8 @@ def resolve_extends(
     reference = service.get("extends")
     if reference is None or reference.value is None:
         return service
-    key, place = f"services.{name}.extends", (reference.source.name, name)
+    key = f"services.{name}.extends"
+    place = (reference.source.name, name)
     fields = {"service": reference.value} if isinstance(reference.value, str) else reference.plain()
     if len(seen) >= EXTENDS_MAX:
         message = f"forms a chain of more than {EXTENDS_MAX} services"
@@ -53,7 +54,8 @@ def resolve_extends(
     if not isinstance(base.value, dict | None):
         raise error_at(reference, key, f"{base_name} must be a table")
     base = resolve_extends(base_name, base_scope, open_scope, (*seen, place))
-    if (build := base.get("build")) and build.table():  # the default context is the extending project's directory
+    build = base.get("build")
+    if build and build.table():  # the default context is the extending project's directory
         base = base.with_entries(build=reference.with_value(build.value))
     base = without_overridden(base, scope.tagged.get(name, service))
     return service.with_value(merged(base, service.without("extends"), SERVICE).value)

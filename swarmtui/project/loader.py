@@ -134,7 +134,8 @@ class ProjectReader:
     # ---- variables ----
 
     def _interpolate_tree(self, entry: Located, path: tuple[str, ...]) -> Located:
-        if entry.merge is Merge.REMOVE or (path[:1] == ("services",) and ".".join(path[2:]) in _COMMAND_PATHS):
+        is_command = path[:1] == ("services",) and ".".join(path[2:]) in _COMMAND_PATHS
+        if entry.merge is Merge.REMOVE or is_command:
             return entry
         if isinstance(entry.value, dict):
             return entry.with_value(
@@ -215,11 +216,9 @@ class ProjectReader:
         """Read one entry of `include`, with its own directory and variables."""
         source = reference.source
         fields = {"path": reference.value} if isinstance(reference.value, str) else reference.plain()
-        paths = (
-            [_project_path(source, path) for path in _as_strings(fields.get("path"))]
-            if isinstance(fields, dict)
-            else []
-        )
+        paths = []
+        if isinstance(fields, dict):
+            paths = [_project_path(source, path) for path in _as_strings(fields.get("path"))]
         if not paths or set(fields) - {"path", "project_directory", "env_file"}:
             raise error_at(reference, "include", "must be a file, or {path: FILE, project_directory: …, env_file: …}")
         if any(path in including for path in paths):
@@ -259,7 +258,8 @@ class ProjectReader:
 
 
 def _section(root: Located, key: str) -> dict[str, Located]:
-    return section.table() if (section := root.get(key)) else {}
+    section = root.get(key)
+    return section.table() if section else {}
 
 
 def _include_entries(document: Located) -> list[Located]:
@@ -276,11 +276,10 @@ def _is_same_definition(first: Located, second: Located) -> bool:
 
 def _mark_profiles_as_override(root: Located) -> Located:
     """Make a TOML file's `profiles` replace the inherited ones, since TOML has no `!override`."""
-    services = {
-        name: service.with_entries(profiles=replace(profiles, merge=Merge.REPLACE))
-        for name, service in _section(root, "services").items()
-        if (profiles := service.get("profiles"))
-    }
+    services = {}
+    for name, service in _section(root, "services").items():
+        if profiles := service.get("profiles"):
+            services[name] = service.with_entries(profiles=replace(profiles, merge=Merge.REPLACE))
     if not services:
         return root
     return root.with_entries(services=root.table()["services"].with_value(_section(root, "services") | services))
@@ -288,7 +287,8 @@ def _mark_profiles_as_override(root: Located) -> Located:
 
 def _as_strings(value: Any) -> Iterator[str]:
     """Yield the non-empty strings of a value that is a string or a list."""
-    for item in value if isinstance(value, list) else [value]:
+    items = value if isinstance(value, list) else [value]
+    for item in items:
         if isinstance(item, str) and item:
             yield item
 

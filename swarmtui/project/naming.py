@@ -1,4 +1,4 @@
-"""Names a project: after its cluster if it has one, otherwise by the name that the command states or its directory."""
+"""Chooses a project's name: that of its cluster, or else the one that the command states, or else its directory's."""
 
 from __future__ import annotations
 
@@ -50,7 +50,8 @@ def choose_project_name(
 
 def cluster_name_for(directory: str) -> str:
     """Derive a cluster name from a directory's name: strip accents and replace non-DNS characters with `-`."""
-    letters = "".join(one for one in unicodedata.normalize("NFKD", directory) if not unicodedata.combining(one))
+    decomposed = unicodedata.normalize("NFKD", directory)
+    letters = "".join(character for character in decomposed if not unicodedata.combining(character))
     return re.sub("[^A-Za-z0-9]+", "-", letters).strip("-")[:NAME_LENGTH_MAX].strip("-") or "swarm"
 
 

@@ -59,13 +59,14 @@ def read_procfile(text: str, source: SourceFile) -> Located:
             refuse(number, f"{match[1]!r} is defined twice; keep one")
         else:
             port = _first_port(source) + PORT_STEP * len(services)
-            line = as_plain_text(match[2]).replace("$", "$$")  # the shell must receive the command unchanged
+            name, command = match.groups()
+            command = as_plain_text(command).replace("$", "$$")  # the shell must receive the command unchanged
             service = {
-                "command": ["sh", "-c", line],
-                "environment": {"PORT": f"{{{{add {port - 1} .Task.Slot}}}}", "PS": f"{match[1]}.{{{{.Task.Slot}}}}"},
+                "command": ["sh", "-c", command],
+                "environment": {"PORT": f"{{{{add {port - 1} .Task.Slot}}}}", "PS": f"{name}.{{{{.Task.Slot}}}}"},
                 "stdin_open": True,  # asset watchers such as `esbuild --watch` exit at the end of their input
             }
-            services[match[1]] = locate(service, source, number)
+            services[name] = locate(service, source, number)
     if errors:
         raise InvalidClusterFile("", errors[0].message, line=errors[0].line, file=source.name, others=tuple(errors[1:]))
     return Located({"services": Located(services, source, 1)}, source, 1)

@@ -18,24 +18,24 @@ from swarmtui.parsing.tables import InvalidClusterFile
 from swarmtui.parsing.yaml import read_yaml
 from swarmtui.project.file_text import FileText, is_yaml
 
-NAME_OPTION, NAME_VARIABLE = "--project-name", "COMPOSE_PROJECT_NAME"
+NAME_OPTION = "--project-name"
+NAME_VARIABLE = "COMPOSE_PROJECT_NAME"
 _MAY_HAVE_NAME = re.compile(r"\bname\W*[:=]", re.IGNORECASE)
 
 
 class StatedName(Struct, frozen=True):
     name: str  # empty if a file's `name` is an unset variable
     source: str  # for messages
-    literal_in: str = ""  # the file that has it, unless a variable is part of it
+    literal_in: str = ""  # the file in which the name is written out; "" if it is from no file, or uses a variable
 
     @property
     def is_from_file(self) -> bool:
         return self.source not in (NAME_OPTION, NAME_VARIABLE)
 
     def is_name_of(self, cluster: Manifest, directory: str) -> bool:
-        """Whether this names the cluster. One that no Compose file created also answers to its directory's name."""
-        return self.name == cluster.name or compose_name(self.name) == (
-            cluster.compose_project or compose_name(directory) or cluster.name
-        )
+        """Whether this names the cluster. If no Compose file created that, its directory's name matches too."""
+        project = cluster.compose_project or compose_name(directory) or cluster.name
+        return self.name == cluster.name or compose_name(self.name) == project
 
 
 def read_stated_name(files: Sequence[FileText], environment: Mapping[str, str], option: str) -> StatedName | None:
@@ -73,7 +73,8 @@ def compose_name(text: str) -> str:
 def _written_names(file: FileText) -> Iterator[str]:
     """Yield the name of each of the file's documents, the last first. Raises InvalidClusterFile."""
     if is_yaml(file.name):
-        names = [name.value for one in read_yaml(file.text, SourceFile(file.name)) if (name := one.get("name"))]
+        entries = (document.get("name") for document in read_yaml(file.text, SourceFile(file.name)))
+        names = [entry.value for entry in entries if entry]
     else:
         from swarmtui.parsing.toml import read_located_toml
 

@@ -36,7 +36,9 @@ class Build:
     @property
     def file_argument(self) -> str:
         """The value of `--file`: the Dockerfile's path, prefixed with the context if that is local. "" if unset."""
-        return self.dockerfile and posixpath.join("" if self.is_remote else self.context, self.dockerfile)
+        if self.is_remote or not self.dockerfile:
+            return self.dockerfile
+        return posixpath.join(self.context, self.dockerfile)
 
     @property
     def options(self) -> tuple[str, ...]:
@@ -52,7 +54,12 @@ class Build:
 def default_image(project: str, service: str) -> str:
     """Return a valid name for a built image: lower case, with only `.`, `_`, `__` or dashes as separators."""
     name = f"{project}-{service}".lower().strip("._-")
-    return re.sub(r"[._-]{2,}", lambda run: run[0] if re.fullmatch("__|-+", run[0]) else "-" * len(run[0]), name)
+    return re.sub(r"[._-]{2,}", _valid_separator, name)
+
+
+def _valid_separator(match: re.Match[str]) -> str:
+    separator = match[0]
+    return separator if re.fullmatch("__|-+", separator) else "-" * len(separator)
 
 
 def read_build(service: Located, key: str, image: str, reader: ProjectReader, root: Located, project: str) -> Build:

@@ -68,7 +68,10 @@ class BuildFlag(Struct, frozen=True):
         return f"{self.name}={self.value}{self.path_in(directory)}"
 
     def path_in(self, directory: str) -> str:
-        return self.path and posixpath.join(directory, posixpath.expanduser(self.path))
+        """Return `path` joined to the project's `directory`, or "" if the flag has no path."""
+        if not self.path:
+            return ""
+        return posixpath.join(directory, posixpath.expanduser(self.path))
 
 
 class References(Struct):
@@ -80,9 +83,12 @@ class References(Struct):
     services: list[str] = field(default_factory=list)
 
     def find(self, kind: str, name: str) -> Located:
-        if (declared := self.root.get(f"{kind}s")) and (found := declared.get(name)):
-            return found
-        raise ValueError(f"no such {kind}: {name}")
+        """Return the definition of the project's secret or service of this name. Raises ValueError."""
+        section = self.root.get(f"{kind}s")
+        definition = section.get(name) if section else None
+        if definition is None:
+            raise ValueError(f"no such {kind}: {name}")
+        return definition
 
 
 def read_flags(name: str, item: Located, key: str, reader: ProjectReader, references: References) -> list[BuildFlag]:
@@ -95,8 +101,9 @@ def read_flags(name: str, item: Located, key: str, reader: ProjectReader, refere
             return [BuildFlag(flag, read_text(value)) for value in read(item.plain())]
         if name == "secrets":
             for secret in as_list(item.plain()):
-                for ignored in secret.keys() & {"uid", "gid", "mode"} if isinstance(secret, dict) else ():
-                    reader.record_ignored_key(f"{key}.{ignored}")
+                if isinstance(secret, dict):
+                    for ignored in secret.keys() & {"uid", "gid", "mode"}:
+                        reader.record_ignored_key(f"{key}.{ignored}")
             return [_secret_flag(secret, references) for secret in as_list(item.plain())]
         if name == "additional_contexts":
             return list(_context_flags(item, references))
@@ -121,13 +128,15 @@ def _located_pairs(item: Located) -> list[tuple[str, str, Located]]:
 
 
 def _project_path(path: str, written_at: Located) -> str:
-    return path and posixpath.normpath(written_at.source.path(path))
+    return posixpath.normpath(written_at.source.path(path)) if path else ""
 
 
 def _secret_flag(value: Any, references: References) -> BuildFlag:
     long_syntax = value if isinstance(value, dict) else {"source": value}
-    name = read_text(check_table(long_syntax, ("source", "target", "uid", "gid", "mode"), ["source"])["source"])
-    secret, id = references.find("secret", name), read_text(long_syntax.get("target", name))
+    check_table(long_syntax, ("source", "target", "uid", "gid", "mode"), ["source"])
+    name = read_text(long_syntax["source"])
+    secret = references.find("secret", name)
+    id = read_text(long_syntax.get("target", name))
     if file := secret.get("file"):
         return BuildFlag("--secret", f"id={id},src=", _project_path(read_text(file.plain()), file))
     if not (environment := secret.get("environment")):

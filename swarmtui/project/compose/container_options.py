@@ -60,6 +60,7 @@ def with_container_options(
 
 
 def skip_container_options(table: FileTable) -> None:
+    """Record the container-only keys that a process service sets as ignored."""
     keys = (*(row.key for row in ENGINE_KEYS), *_OTHER_KEYS)
     table.problems.skipped.update(table.at(key) for key in keys if value_at(table, key) is not None)
 
@@ -74,7 +75,8 @@ def shared_services(spec: ContainerSpec) -> dict[str, str]:
 def with_implied_dependencies(declared: tuple[Dependency, ...], spec: ContainerSpec) -> tuple[Dependency, ...]:
     """Add a dependency on each service whose namespaces or volumes the container shares, as Compose does."""
     implied = {name: Dependency(name, restart=key != "volumes_from") for name, key in shared_services(spec).items()}
-    return (*declared, *(one for name, one in implied.items() if all(own.service != name for own in declared)))
+    declared_names = {dependency.service for dependency in declared}
+    return (*declared, *(dependency for name, dependency in implied.items() if name not in declared_names))
 
 
 def check_container_signal(value: str | int) -> str:

@@ -98,9 +98,9 @@ def with_inherited_files(services: Mapping[str, ServiceSpec]) -> dict[str, Servi
 
 
 def _with_files_of(owner: ContainerSpec, container: ContainerSpec) -> ContainerSpec:
-    taken_paths = {target_path(*one) for one in references_of(container)} | {
-        posixpath.normpath(one.target) for one in container.mounts
-    }
+    """Return `container` with the owner's secrets and configs added, except at the paths that it already uses."""
+    taken_paths = {target_path(kind, reference) for kind, reference in references_of(container)}
+    taken_paths |= {posixpath.normpath(mount.target) for mount in container.mounts}
     secrets = tuple(reference for reference in owner.secrets if target_path(SECRET, reference) not in taken_paths)
     configs = tuple(reference for reference in owner.configs if target_path(CONFIG, reference) not in taken_paths)
     return attrs.evolve(container, secrets=container.secrets + secrets, configs=container.configs + configs)

@@ -44,8 +44,10 @@ def read_condition(value: Any) -> RestartCondition:
 
 def read_restart(value: Any) -> RestartPolicy:
     """Parse the short form `restart`, such as `always` or `on-failure:3` (at most three attempts)."""
-    word, colon, attempts = ("no" if value is False else str(value)).strip().lower().partition(":")
-    if word not in _RESTARTS or (colon and (word != "on-failure" or not attempts.isdecimal())):
+    text = "no" if value is False else str(value)
+    word, colon, attempts = text.strip().lower().partition(":")
+    has_valid_attempts = word == "on-failure" and attempts.isdecimal()
+    if word not in _RESTARTS or (colon and not has_valid_attempts):
         raise ValueError(f"must be one of {', '.join(_RESTARTS)} or on-failure:3, not {describe_value(value)}")
     return RestartPolicy(_RESTARTS[word], max_attempts=as_integer(attempts or 0, 0, ATTEMPTS_MAX))
 
@@ -106,7 +108,8 @@ def parse_preference(text: str) -> str:
 
 
 def read_update_config(deploy: FileTable, key: str) -> UpdateConfig:
-    table, default = deploy.table(key, UPDATE_KEYS), UpdateConfig()
+    table = deploy.table(key, UPDATE_KEYS)
+    default = UpdateConfig()
     action = table.choice("failure_action", FailureAction, default.failure_action)
     if key == "rollback_config" and action is FailureAction.ROLLBACK:
         table.refuse("failure_action", "must be pause or continue: a rollback cannot be rolled back")

@@ -104,7 +104,9 @@ def value_at(table: FileTable, key: str) -> Any:
     first, *rest = key.split(".")
     value = table.raw(first)
     for name in rest:
-        value = {own.lower(): item for own, item in value.items()}.get(name) if isinstance(value, dict) else None
+        if not isinstance(value, dict):
+            return None
+        value = {written.lower(): item for written, item in value.items()}.get(name)
     return value
 
 
@@ -112,13 +114,17 @@ def read_engine_fields(table: FileTable, rows: Sequence[EngineKey]) -> dict[str,
     """Return the engine fields that the table sets, and report invalid values."""
     fields: dict[str, Any] = {}
     for key, read, field in rows:
-        if (written := value_at(table, key)) in (None, ""):
+        written = value_at(table, key)
+        if written in (None, ""):
             continue
         try:
             value = read(written)
         except ValueError as error:
             table.refuse(key, str(error))
             continue
-        if value not in (None, [], {}):
-            fields[field] = fields[field] + value if isinstance(fields.get(field), list) else value
+        if value in (None, [], {}):
+            continue
+        if isinstance(fields.get(field), list):
+            value = fields[field] + value
+        fields[field] = value
     return fields

@@ -26,7 +26,8 @@ _CDI_NAME = re.compile(r"[\w.-]+/[\w.-]+=.+")  # Container Device Interface: nvi
 def read_text(value: Any) -> str:
     if isinstance(value, dict | list | bool):
         raise ValueError(f"must be a string, not {describe_value(value)}")
-    if "\0" in (text := as_scalar_text(value)):
+    text = as_scalar_text(value)
+    if "\0" in text:
         raise ValueError("contains a NUL character")
     return text
 
@@ -46,8 +47,11 @@ def integer_reader(low: int = 0, high: int = INTEGER_MAX) -> Callable[[Any], int
 
 
 def pattern_reader(pattern: str, expected: str) -> Callable[[Any], str]:
+    """Return a reader for text that is empty or matches `pattern`. `expected` describes the pattern in errors."""
+
     def read(value: Any) -> str:
-        if (text := read_text(value)) and not re.fullmatch(pattern, text, re.DOTALL):
+        text = read_text(value)
+        if text and not re.fullmatch(pattern, text, re.DOTALL):
             raise ValueError(f"invalid value {describe_value(value)}: expected {expected}")
         return text
 
@@ -89,11 +93,9 @@ def read_size_or_unlimited(value: Any) -> int:
 
 def read_microseconds(value: Any) -> int:
     """Read a number of microseconds, or a duration such as `400ms`."""
-    return (
-        parse_duration_ns(value) // 1000
-        if isinstance(value, str) and value[-1:].isalpha()
-        else integer_reader(-1)(value)
-    )
+    if isinstance(value, str) and value[-1:].isalpha():
+        return parse_duration_ns(value) // 1000
+    return integer_reader(-1)(value)
 
 
 def read_address(value: Any) -> str:
@@ -108,12 +110,15 @@ def read_address(value: Any) -> str:
 def read_hosts(value: Any) -> list[str]:
     """Convert `name=address`, `name:address` or `{name: addresses}` to a list of `name:address`."""
     if isinstance(value, dict):
-        value = [f"{name}={one}" for name, some in value.items() for one in texts(some)]
+        value = [f"{name}={address}" for name, addresses in value.items() for address in texts(addresses)]
     entries = []
     for entry in texts(value):
         if not (match := re.fullmatch(r"([^\s:=]+)[:=](.+)", entry)):
             raise ValueError(f"invalid host {describe_value(entry)}: expected NAME=ADDRESS")
-        entries.append(f"{match[1]}:{match[2] if match[2] == 'host-gateway' else read_address(match[2])}")
+        name, address = match.groups()
+        if address != "host-gateway":
+            address = read_address(address)
+        entries.append(f"{name}:{address}")
     return entries
 
 
@@ -123,7 +128,10 @@ def read_exposed_ports(value: Any) -> Json:
         match = re.fullmatch(r"(?:\d+:)?(\d{1,5})(?:-(\d{1,5}))?(/tcp|/udp|/sctp)?", entry.lower())
         if not match or not 0 < int(match[1]) <= int(match[2] or match[1]) <= PORT_MAX:
             raise ValueError(f"invalid port {describe_value(entry)}: expected a form such as 80, 53/udp or 8000-8009")
-        ports |= {f"{port}{match[3] or '/tcp'}": {} for port in range(int(match[1]), int(match[2] or match[1]) + 1)}
+        first = int(match[1])
+        last = int(match[2] or match[1])
+        protocol = match[3] or "/tcp"
+        ports |= {f"{port}{protocol}": {} for port in range(first, last + 1)}
     return ports
 
 
@@ -149,7 +157,9 @@ def _read_device(value: Any) -> Json:
         keys = ("source", "target", "permissions")
         source, target, permissions = (read_text(check_table(value, keys, ["source"]).get(key, "")) for key in keys)
     elif _CDI_NAME.fullmatch(read_text(value)):
-        source, target, permissions = value, "", ""
+        source = value
+        target = ""
+        permissions = ""
     else:
         source, target, permissions, *_ = *read_text(value).split(":", 2), "", ""
     if not source or not set(permissions) <= set("rwm"):
@@ -177,9 +187,8 @@ def read_device_requests(value: Any, implied: Collection[str] = ()) -> list[Json
     """Read device reservations, adding the `implied` capabilities to each."""
     requests = []
     for item in as_list(value):
-        check_table(
-            item, ("capabilities", "count", "device_ids", "driver", "options"), () if implied else ["capabilities"]
-        )
+        required_keys = () if implied else ["capabilities"]
+        check_table(item, ("capabilities", "count", "device_ids", "driver", "options"), required_keys)
         if "count" in item and "device_ids" in item:
             raise ValueError("count and device_ids cannot both be set")
         count = item.get("count", 0 if "device_ids" in item else "all")

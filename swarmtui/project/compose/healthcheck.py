@@ -45,12 +45,14 @@ def read_health(table: FileTable, has_image: bool) -> HealthConfig | None:
     if health.flag("disable", False):
         return HealthConfig((CheckKind.NONE,))
     tests = [key for key in _TESTS if key in health]
-    if len(tests) > 1 or not (tests or has_image):
-        message = f"has {' and '.join(tests)}; keep one" if tests else f"has no test; {_TEST_HINT}"
-        table.refuse("healthcheck", message)
-    none: tuple[str, ...] = ()
+    if len(tests) > 1:
+        table.refuse("healthcheck", f"has {' and '.join(tests)}; keep one")
+    elif not tests and not has_image:
+        table.refuse("healthcheck", f"has no test; {_TEST_HINT}")
     readers = {"test": parse_test, "http": _parse_http, "tcp": _parse_tcp, "output": _parse_output}
-    test = health.read(tests[0], readers[tests[0]], none) if tests else none
+    test: tuple[str, ...] = ()
+    if tests:
+        test = health.read(tests[0], readers[tests[0]], test)
     return HealthConfig(
         test,
         health.read("interval", parse_duration_ns, 0),
@@ -72,7 +74,7 @@ def parse_test(value: Any) -> tuple[str, ...]:
         return (kind,)
     if kind not in (CheckKind.COMMAND, CheckKind.SHELL):
         raise ValueError(f"must begin with CMD, CMD-SHELL or NONE, not {kind!r}; {_TEST_HINT}")
-    if not any(word.strip() for word in words[:1]):
+    if not words or not words[0].strip():
         raise ValueError(f"has no command; {_TEST_HINT}")
     if any("\0" in word for word in words):
         raise ValueError("must not contain a NUL character")
@@ -109,9 +111,11 @@ def _parse_tcp(value: Any) -> tuple[str, ...]:
         return (CheckKind.TCP,)
     if value is False:
         raise ValueError("must be true (the task's own port) or a port number; omit it for no health check")
-    if isinstance(value, str) and "{{" in value and (example := _fill_with_samples(value)).isdecimal():
-        as_integer(example, 1, PORT_MAX)
-        return (CheckKind.TCP, value)
+    if isinstance(value, str) and "{{" in value:
+        example = _fill_with_samples(value)
+        if example.isdecimal():
+            as_integer(example, 1, PORT_MAX)  # called only to check the range
+            return (CheckKind.TCP, value)
     return (CheckKind.TCP, str(as_integer(value, 1, PORT_MAX)))
 
 

@@ -46,9 +46,10 @@ def ignored_key_warnings(paths: Iterable[str], services: Mapping[str, ServiceSpe
     for path in sorted(paths):
         name = max((name for name in services if path.startswith(f"services.{name}.")), key=len, default="")
         key = path.removeprefix(f"services.{name}.")
-        if (general := re.sub(r"\[\d+\]", "", key)) not in HARMLESS:
+        general_key = re.sub(r"\[\d+\]", "", key)
+        if general_key not in HARMLESS:
             default = RUNS_AS_PROCESS if name and not services[name].task_template.is_container else UNSUPPORTED
-            grouped.setdefault((name, CONSEQUENCES.get(general, default)), []).append(key)
+            grouped.setdefault((name, CONSEQUENCES.get(general_key, default)), []).append(key)
     return [
         f"{name}: ignored {', '.join(keys)}: {consequence}".removeprefix(": ")
         for (name, consequence), keys in grouped.items()

@@ -29,7 +29,9 @@ def check_mode(value: object) -> str:
 
 def new_mode(word: str, *, has_schedule: bool) -> ServiceMode:
     """Create the named mode. A service with a schedule always becomes a job."""
-    return MODES[f"{word.removesuffix('-job')}-job" if has_schedule else word]()
+    if has_schedule and not word.endswith("-job"):
+        word += "-job"
+    return MODES[word]()
 
 
 def with_setting(mode: ServiceMode, name: str, value: Any) -> ServiceMode:

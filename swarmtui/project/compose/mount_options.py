@@ -53,7 +53,8 @@ def to_long_options(options: str, kind: MountType) -> dict[str, Any]:
         elif word == "nocopy":
             keys["volume"] = {"nocopy": True}
         elif word == "Z" or (kind is MountType.BIND and word in ("z", *_PROPAGATIONS)):
-            keys.setdefault("bind", {})["propagation" if word in _PROPAGATIONS else "selinux"] = word
+            key = "propagation" if word in _PROPAGATIONS else "selinux"
+            keys.setdefault("bind", {})[key] = word
         elif word not in (*_WITHOUT_EFFECT, "z"):  # the engine treats every volume as `z` anyway
             keys.setdefault("options", []).append(word)
     return keys
@@ -64,13 +65,17 @@ def with_mount_options(mount: Mount, table: FileTable) -> Mount:
     ignored = {key for key in OPTION_KEYS if key != mount_type and table.raw(key)}
     table.table(mount_type, keys_below(MOUNT_KEYS, f"{mount_type}."))  # called only to reject unknown keys
     fields = read_engine_fields(table, [row for row in MOUNT_KEYS if row.key.startswith(f"{mount_type}.")])
-    flags, create_source = tuple(fields.pop("flags", ())), fields.pop("create_source", True)
+    flags = tuple(fields.pop("flags", ()))
+    create_source = fields.pop("create_source", True)
     if flags and "BindOptions" in fields:
         table.refuse("bind.selinux", "cannot be combined with bind.recursive")
     # As in Compose, a named volume accepts `Z` unless it has options that need `HostConfig.Mounts`.
     if mount.type is MountType.VOLUME and mount.source and not fields and table.raw("bind") == {"selinux": "Z"}:
-        flags, ignored = ("Z",), ignored - {"bind"}
+        flags = ("Z",)
+        ignored = ignored - {"bind"}
     table.problems.skipped.update(map(table.at, ignored))
-    if mount.type is MountType.VOLUME and (labels := table.pairs("labels")):
-        fields["VolumeOptions.Labels"] = labels | fields.get("VolumeOptions.Labels", {})
+    if mount.type is MountType.VOLUME:
+        labels = table.pairs("labels")
+        if labels:
+            fields["VolumeOptions.Labels"] = labels | fields.get("VolumeOptions.Labels", {})
     return attrs.evolve(mount, flags=flags, create_source=create_source, engine_options=fields)

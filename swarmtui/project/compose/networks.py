@@ -49,7 +49,8 @@ def with_networks(
     owners: dict[tuple[str, str], str] = {}
     for name, spec in services.items():
         network_keys = {key: value for key, value in top.raw("services")[name].items() if key.lower() in NETWORK_KEYS}
-        table, warnings = FileTable(network_keys, f"services.{name}", NETWORK_KEYS, top.problems), list[str]()
+        table = FileTable(network_keys, f"services.{name}", NETWORK_KEYS, top.problems)
+        warnings: list[str] = []
         if not spec.task_template.is_container:
             top.problems.skipped.update(map(table.at, network_keys))
             continue
@@ -58,7 +59,8 @@ def with_networks(
         notes.update(dict.fromkeys(f"{name}: {text}" for text in warnings))
         for attachment in result[name].task_template.container_spec.networks:
             for address in attachment.addresses:
-                if (owner := owners.setdefault((attachment.network.key, address), name)) != name:
+                owner = owners.setdefault((attachment.network.key, address), name)
+                if owner != name:
                     table.refuse(f"networks.{attachment.network.key}", f"address {address} is already used by {owner}")
     return result
 
@@ -74,13 +76,18 @@ def _with_network_settings(
     peer = network_owner(mode)
     if peer in services and not services[peer].task_template.is_container:
         warnings.append(f"network_mode is ignored because {peer} is a process; connect to it by name, not at localhost")
-        mode, peer, attachments = "", "", _read_attachments(table, declared)
-    links, external_links = (table.read(key, _as_strings, tuple[str, ...]()) for key in ("links", "external_links"))
+        mode = ""
+        peer = ""
+        attachments = _read_attachments(table, declared)
+    links: tuple[str, ...] = table.read("links", _as_strings, ())
+    external_links: tuple[str, ...] = table.read("external_links", _as_strings, ())
     if mode and (links or external_links):
         warnings.append(f"links only set the start order with network_mode {mode}; their names do not resolve")
 
     depends_on = {dependency.service: dependency for dependency in spec.depends_on}
-    keys_by_service = {link.partition(":")[0]: "links" for link in links} | ({peer: "network_mode"} if peer else {})
+    keys_by_service = {link.partition(":")[0]: "links" for link in links}  # the key that names each needed service
+    if peer:
+        keys_by_service[peer] = "network_mode"
     for other, key in keys_by_service.items():
         if other not in services:
             table.refuse(key, f"no such service: {other}", typo_hint(other, services))
@@ -93,10 +100,12 @@ def _with_network_settings(
     container = attrs.evolve(spec.task_template.container_spec, network_mode=mode, networks=attachments, links=aliased)
     template = attrs.evolve(spec.task_template, container_spec=container)
     connected = attrs.evolve(spec, task_template=template, depends_on=tuple(depends_on.values()))
-    if spec.endpoint_spec.ports and (why := _why_no_ports(container)):
+    why = _why_no_ports(container)
+    if spec.endpoint_spec.ports and why:
         warnings.append(f"ports are not published because {why}")
         connected = attrs.evolve(connected, endpoint_spec=EndpointSpec())
-    if not why_limited_to_one_task(spec) and (why := why_limited_to_one_task(connected)):
+    why = why_limited_to_one_task(connected)
+    if why and not why_limited_to_one_task(spec):
         table.refuse("networks", why)
     return connected
 
@@ -129,7 +138,8 @@ def _read_mode_and_networks(
 def _read_attachments(table: FileTable, declared: Mapping[str, NetworkSpec]) -> tuple[NetworkAttachment, ...]:
     """Return a service's networks by priority and then name, or () if it just uses the default network."""
     ranked = {}
-    for key, value in (table.read("networks", _as_table_by_name, None) or {DEFAULT_NETWORK: {}}).items():
+    networks = table.read("networks", _as_table_by_name, None) or {DEFAULT_NETWORK: {}}
+    for key, value in networks.items():
         options = FileTable(value, table.at(f"networks.{key}"), _ATTACHMENT_KEYS, table.problems)
         rank = -options.integer("priority", 0, low=_PRIORITY_MIN), key
         ranked[rank] = _read_attachment(options, declared.get(key, NetworkSpec(key)))
@@ -150,7 +160,9 @@ def _read_attachment(table: FileTable, network: NetworkSpec) -> NetworkAttachmen
         gw_priority=table.integer("gw_priority", 0, low=_PRIORITY_MIN),
     )
     subnets = [ipaddress.ip_network(pool.subnet, strict=False) for pool in network.pools if pool.subnet]
-    for key in _ADDRESS_KEYS if subnets else ():
+    if not subnets:
+        return attachment
+    for key in _ADDRESS_KEYS:
         address = getattr(attachment, key)
         if address and not any(ipaddress.ip_address(address) in subnet for subnet in subnets):
             table.refuse(key, f"{address} is outside the network's subnets ({', '.join(map(str, subnets))})")
@@ -168,9 +180,11 @@ def _read_network(key: str, table: FileTable) -> NetworkSpec:
         FileTable(value, ipam.at(f"config[{position}]"), attrs.fields_dict(AddressPool), table.problems)
         for position, value in enumerate(ipam.read("config", _as_list, list[Any]()))
     ]
-    driver, options = table.text("driver", "") or "bridge", table.pairs("driver_opts")
+    driver = table.text("driver", "") or "bridge"
+    options = table.pairs("driver_opts")
     if driver == "overlay":  # use a bridge: all nodes share one engine, which need not be in swarm mode
-        driver, options = "bridge", {}
+        driver = "bridge"
+        options = {}
     flags: dict[str, Any] = {flag: table.flag(flag, default) for flag, default in _FLAGS.items()}
     return NetworkSpec(
         key,

@@ -44,7 +44,9 @@ def read_ports(table: FileTable, is_container: bool) -> tuple[PortConfig, ...]:
         value = [value]
     ports: list[PortConfig] = []
     for position, item in enumerate(value):
-        path = table.at("ports") + (f"[{position}]" if len(value) > 1 or isinstance(item, dict) else "")
+        path = table.at("ports")
+        if len(value) > 1 or isinstance(item, dict):
+            path += f"[{position}]"
         with table.problems.collecting():
             if isinstance(item, dict):
                 read_long_port = _read_long_container_port if is_container else _read_long_port
@@ -55,8 +57,10 @@ def read_ports(table: FileTable, is_container: bool) -> tuple[PortConfig, ...]:
     if is_container:
         ports = list(dict.fromkeys(ports))  # the same port may be given in two notations
     published = Counter(port.binding for port in ports if not port.published_range)
+    # A port on all addresses also takes that port on the default address.
     published.update((number, protocol, "") for number, protocol, address in list(published) if address == "0.0.0.0")
-    for port, _, _ in sorted(binding for binding, count in published.items() if count > 1):
+    duplicates = sorted(binding for binding, count in published.items() if count > 1)
+    for port, _, _ in duplicates:
         table.refuse("ports", f"port {port} is published twice")
     return tuple(ports)
 
@@ -85,7 +89,9 @@ def parse_port(text: str | int) -> PortConfig:
     if isinstance(text, bool) or not 1 <= len(parts) <= 2:
         raise ValueError(f"invalid port {text!r}: expected {_PROCESS_PORT_HINT}")
     target = parts[1] if len(parts) == 2 else "auto"
-    return PortConfig(_parse_port_number(parts[0], text), 0 if target == "auto" else _parse_port_number(target, text))
+    published_port = _parse_port_number(parts[0], text)
+    target_port = 0 if target == "auto" else _parse_port_number(target, text)
+    return PortConfig(published_port, target_port)
 
 
 def _parse_process_port(text: str | int) -> PortConfig:
@@ -134,10 +140,12 @@ def _container_port(published: str, target: int, text: object) -> PortConfig:
 def _parse_port_range(published: str, text: object, hint: str) -> tuple[int, tuple[int, ...]]:
     """Parse `8000-8009` into its first port and the range, or a single port into that port and ()."""
     numbers = [_parse_port_number(word, text, hint) for word in published.split("-", 1)]
-    first, last = numbers[0], numbers[-1]
+    first = numbers[0]
+    last = numbers[-1]
     if first > last:
         raise ValueError(f"invalid port {text!r}: the range ends before it starts")
-    return first, (first, last) if first < last else ()
+    choices = (first, last) if first < last else ()
+    return first, choices
 
 
 def _read_long_container_port(value: object, path: str, problems: Problems) -> PortConfig:
@@ -181,22 +189,25 @@ def normalize_ports(ports: Located, key: str, is_container: bool, reader: Projec
     its UDP ports are dropped because they need no forwarding.
     """
     normalized: list[Located] = []
-    for port in ports.value if isinstance(ports.value, list) else [ports]:
+    items = ports.value if isinstance(ports.value, list) else [ports]
+    for port in items:
         if isinstance(port.value, dict):
             is_complete = is_container or port.get("published")
             normalized.append(port if is_complete else port.with_entries(published=port.get("target")))
             continue
         written = str(port.value)
-        text = completed = with_published_port(written)
+        text = with_published_port(written)
+        is_completed = text != written
         if not is_container:
             text = _ANY_ADDRESS.sub("", text)
             if text.endswith("/udp"):
                 reader.record_ignored_key(f"{key} (UDP)")
                 continue
         expanded = _expand_range(text)
-        if completed != written and not _is_port(expanded[-1].partition("/")[0].rpartition(":")[2]):
+        last_target = expanded[-1].partition("/")[0].rpartition(":")[2]
+        if is_completed and not _is_port(last_target):
             expanded = [written]  # keep the original, so that the error quotes it
-        elif completed != written and is_container:
+        elif is_completed and is_container:
             expanded = [_without_published_port(short_form) for short_form in expanded]
         normalized += [port.with_value(short_form) for short_form in expanded]
     return list({_port_identity(port.plain()): port for port in normalized}.values())
@@ -244,8 +255,10 @@ def port_conflicts(services: Mapping[str, ServiceSpec]) -> list[str]:
     conflicts: dict[tuple[str, str], str] = {}
     for name, service in services.items():
         for port in service.endpoint_spec.ports:
-            for number in filter(None, (0 if port.published_range else port.published_port, fixed_target_port(port))):
-                if (owner := owners.setdefault((number, port.protocol), name)) != name:
+            fixed_published_port = 0 if port.published_range else port.published_port
+            for number in filter(None, (fixed_published_port, fixed_target_port(port))):
+                owner = owners.setdefault((number, port.protocol), name)
+                if owner != name:
                     advice = _CONFLICT_HINT if number == port.published_port else auto_port_hint(port)
                     conflicts.setdefault((owner, name), f"both need port {number}; {advice}")
     return [f"{first} and {second} cannot run together: {why}" for (first, second), why in conflicts.items()]
@@ -253,22 +266,24 @@ def port_conflicts(services: Mapping[str, ServiceSpec]) -> list[str]:
 
 def shared_port_notes(services: Mapping[str, ServiceSpec]) -> list[str]:
     """Return a warning for each service whose tasks would all listen on one port. Few programs can share a port."""
-    return [
-        (
+    notes = []
+    for name, spec in services.items():
+        if has_one_task(spec):
+            continue
+        notes += [
             f"{name}: all its tasks listen on port {port.target_port}, which most programs cannot share; "
             f"{auto_port_hint(port)}"
-        )
-        for name, spec in services.items()
-        if not has_one_task(spec)
-        for port in spec.endpoint_spec.ports
-        if fixed_target_port(port)
-    ]
+            for port in filter(fixed_target_port, spec.endpoint_spec.ports)
+        ]
+    return notes
 
 
 def start_first_notes(services: Mapping[str, ServiceSpec]) -> list[str]:
     """Return a warning for each service that requests start-first updates but cannot use them."""
-    return [
-        f"{name}: updates use stop-first instead of start-first, because two tasks cannot {why}"
-        for name, spec in services.items()
-        if spec.update_config.order is UpdateOrder.START_FIRST and (why := why_tasks_cannot_overlap(spec))
-    ]
+    notes = []
+    for name, spec in services.items():
+        if spec.update_config.order is not UpdateOrder.START_FIRST:
+            continue
+        if why := why_tasks_cannot_overlap(spec):
+            notes.append(f"{name}: updates use stop-first instead of start-first, because two tasks cannot {why}")
+    return notes

@@ -23,7 +23,8 @@ def read_resources(service: FileTable, deploy: FileTable) -> ResourceRequirement
     reservations = resources.table("reservations", ("cpus", "memory", "devices"), ("pids", "generic_resources"))
 
     def read_limit(key: str, service_key: str, parse: Callable[[Any], int]) -> int:
-        amount, short_amount = limits.read(key, parse, 0), service.read(service_key, parse, 0)
+        amount = limits.read(key, parse, 0)
+        short_amount = service.read(service_key, parse, 0)
         if amount and short_amount and amount != short_amount:
             service.refuse(service_key, f"differs from deploy.resources.limits.{key}", "keep one")
         return amount or short_amount

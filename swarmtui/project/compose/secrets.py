@@ -50,7 +50,9 @@ def read_sources(top: FileTable, environment: Mapping[str, str]) -> tuple[ValueS
     """Read the top-level `secrets` and `configs`. Errors are added to `top.problems`."""
     sources: list[ValueSource] = []
     for kind in KINDS:
-        origins = ("file", "environment", "external", *(("content",) if kind == CONFIG else ()))
+        origins = ["file", "environment", "external"]
+        if kind == CONFIG:
+            origins.append("content")
         for key, value in named_tables(top, f"{kind}s"):
             if not isinstance(value, dict):  # the value may be the secret itself, so no error may quote it
                 value = {}
@@ -66,7 +68,8 @@ def read_sources(top: FileTable, environment: Mapping[str, str]) -> tuple[ValueS
 
 def read_source(kind: str, key: str, table: FileTable, environment: Mapping[str, str]) -> ValueSource:
     is_old_form = isinstance(table.raw("external"), dict)  # the older `external: {name: NAME}`
-    name = (table.table("external", ("name",)) if is_old_form else table).text("name", "")
+    table_with_name = table.table("external", ("name",)) if is_old_form else table
+    name = table_with_name.text("name", "")
     try:
         check_secret_or_config_name(name or key)
     except ValueError as error:
@@ -90,7 +93,9 @@ def read_references(service: FileTable, kind: str, sources: Sequence[ValueSource
     names = {source.key: source.name for source in sources if source.kind == kind}
     items = service.raw(f"{kind}s") or []
     references: dict[tuple[str, str], FileReference] = {}  # a later duplicate wins, for example to change the mode
-    for item in items if isinstance(items, list) else [items]:
+    if not isinstance(items, list):
+        items = [items]
+    for item in items:
         long_syntax = item if isinstance(item, dict) else {"source": item}
         reference = read_reference(FileTable(long_syntax, service.at(f"{kind}s"), REFERENCE_KEYS, service.problems))
         if reference.name in names:

@@ -42,6 +42,7 @@ from swarmtui.project.compose.container_options import (
 )
 from swarmtui.project.compose.depends_on import read_dependencies
 from swarmtui.project.compose.deploy import read_placement, read_restart_policy, read_update_config
+from swarmtui.project.compose.engine_values import as_list
 from swarmtui.project.compose.healthcheck import read_health
 from swarmtui.project.compose.keys import DEPLOY_KEYS, IGNORED_KEYS, MISPLACED_KEYS, SERVICE_KEYS
 from swarmtui.project.compose.modes import read_mode
@@ -122,7 +123,8 @@ def read_service(name: str, value: object, path: str, inputs: ServiceInputs, pro
 def _read_process(table: FileTable, inputs: ServiceInputs) -> ContainerSpec:
     no_args: tuple[str, ...] = ()
     args = table.read("entrypoint", read_program, no_args)
-    args += table.read("command", read_argv if args else read_program, no_args)
+    read_command = read_argv if args else read_program
+    args += table.read("command", read_command, no_args)
     if not args and "command" not in table and "entrypoint" not in table:
         table.refuse("command", "is missing", 'specify the program to run, such as ["python", "app.py"]')
     from_files = _as_env_entries(without_reserved_variables(read_env_files(table, inputs)))
@@ -227,7 +229,9 @@ def _read_environment(table: FileTable, inputs: ServiceInputs) -> tuple[str, ...
 
 def _unset_variable_names(table: FileTable, inputs: ServiceInputs) -> list[str]:
     """Return the names in `environment` that have no value, either in the file or in the shell."""
-    entries = table.read("environment", as_entries, list[str]()) if isinstance(table.raw("environment"), list) else []
+    if not isinstance(table.raw("environment"), list):
+        return []
+    entries: list[str] = table.read("environment", as_entries, [])
     return [entry for entry in entries if entry and "=" not in entry and entry not in inputs.environment]
 
 
@@ -241,13 +245,15 @@ def read_env_files(table: FileTable, inputs: ServiceInputs) -> dict[str, str]:
     variables = dict(inputs.for_all or {})
     service_environment = as_pairs(list(_read_environment(table, inputs))) if value else {}
     inputs = attrs.evolve(inputs, environment={**service_environment, **inputs.environment})
-    for item in value if isinstance(value, list) else [value]:
-        name, may_lack = (item.get("path"), is_false(item.get("required"))) if isinstance(item, dict) else (item, False)
+    for item in as_list(value):
+        options = item if isinstance(item, dict) else {"path": item}
+        name = options.get("path")
+        is_optional = is_false(options.get("required"))
         try:
-            syntax = item.get("format") if isinstance(item, dict) else None
+            syntax = options.get("format")
             variables |= _load_env_file(name, syntax, inputs, variables)
         except OSError as error:
-            if not (may_lack and isinstance(error, FileNotFoundError)):
+            if not (is_optional and isinstance(error, FileNotFoundError)):
                 table.refuse("env_file", f"{name!r} cannot be read: {error.strerror or error}")
         except ValueError as error:
             table.refuse("env_file", str(error))
@@ -262,7 +268,8 @@ def _load_env_file(name: object, syntax: object, inputs: ServiceInputs, earlier:
         raise ValueError(f"{name!r} cannot be read here")
     if syntax not in (None, "", "raw"):
         raise ValueError(f"unknown format {describe_value(syntax)}: expected raw")
-    text, shell = inputs.read_file(name), inputs.environment
+    text = inputs.read_file(name)
+    shell = inputs.environment
     env_file = read_raw_env_file(text, shell) if syntax else read_env_file(text, shell, earlier)
     if env_file.faults:
         raise ValueError(f"{name!r}: {'; '.join(env_file.faults)}")

@@ -26,9 +26,8 @@ def read_mounts(table: FileTable) -> tuple[Mount, ...]:
     for position, item in enumerate(table.read("volumes", _as_list, list[Any]())):
         path = f"{table.at('volumes')}[{position}]"
         with table.problems.collecting():
-            mounts.append(
-                _read_long_mount(item if isinstance(item, dict) else _to_long_syntax(item, path), path, table.problems)
-            )
+            long_syntax = item if isinstance(item, dict) else _to_long_syntax(item, path)
+            mounts.append(_read_long_mount(long_syntax, path, table.problems))
     mounts = list({mount.target.rstrip("/"): mount for mount in mounts}.values())
     for entry in table.read("tmpfs", texts, list[str]()):
         target, _, options = entry.partition(":")
@@ -59,20 +58,28 @@ def protected_volumes(root: Located) -> frozenset[str]:
     for service in (root.get("services") or root.with_value({})).table().values():
         mounts = service.get("volumes")
         items = mounts.value if mounts is not None and isinstance(mounts.value, list) else []
-        volumes += [(str(source.value), mount) for mount in items if (source := mount.get("source"))]
+        for mount in items:
+            source = mount.get("source")
+            if source:
+                volumes.append((str(source.value), mount))
     names: set[str] = set()
     for key, volume in volumes:
-        external, name = volume.get("external"), volume.get("name")
-        name = name or (external.get("name") if external is not None else None)  # the older `external: {name: NAME}`
-        if (name is not None and name.value) or (external is not None and not is_false(external.value or False)):
-            names |= {key, str(name.value) if name is not None and name.value else key}
+        external = volume.get("external")
+        name = volume.get("name")
+        if name is None and external is not None:
+            name = external.get("name")  # the older `external: {name: NAME}`
+        if name is not None and name.value:
+            names |= {key, str(name.value)}
+        elif external is not None and external.value and not is_false(external.value):
+            names.add(key)
     return frozenset(names)
 
 
 def volume_names(root: Located) -> dict[str, str]:
     """Return the `name` of each top-level volume that has one, by its key."""
     volumes = (root.get("volumes") or root.with_value({})).table()
-    return {key: str(name.value) for key, volume in volumes.items() if (name := volume.get("name")) and name.value}
+    names = {key: volume.get("name") for key, volume in volumes.items()}
+    return {key: str(name.value) for key, name in names.items() if name and name.value}
 
 
 def is_path(source: str) -> bool:
@@ -98,11 +105,14 @@ def _to_long_syntax(value: Any, path: str) -> dict[str, Any]:
 def _read_long_mount(value: object, path: str, problems: Problems) -> Mount:
     known_keys = ("type", "source", "target", "read_only", "labels", *VOLUME_KEYS, *OPTION_KEYS)
     table = FileTable(value, path, known_keys, problems, skipped=("consistency", "options"))
-    kind, source = table.choice("type", MountType, MountType.VOLUME), table.text("source", "")
+    kind = table.choice("type", MountType, MountType.VOLUME)
+    source = table.text("source", "")
     if kind in (MountType.BIND, MountType.IMAGE) and not source:
         table.refuse("source", "is missing", _VOLUME_HINT)
-    name, external = table.text("name", ""), table.flag("external", False)
-    driver, options = table.text("driver", ""), table.pairs("driver_opts")
+    name = table.text("name", "")
+    external = table.flag("external", False)
+    driver = table.text("driver", "")
+    options = table.pairs("driver_opts")
     if external and options:
         table.refuse("driver_opts", "cannot be set for an external volume")
     if kind is MountType.VOLUME and source and not (external or name):
@@ -122,6 +132,7 @@ def _read_long_mount(value: object, path: str, problems: Problems) -> Mount:
 
 def _check_volume_name(name: str, path: str) -> str:
     try:
-        return check_name(name.replace(".", "-"), "volume name") and name
+        check_name(name.replace(".", "-"), "volume name")
     except ValueError as error:
         raise InvalidClusterFile(path, str(error)) from None
+    return name

@@ -47,7 +47,9 @@ def watch_rules(tables: Mapping[str, Any]) -> dict[str, tuple[WatchRule, ...]]:
     problems = Problems()
     rules: dict[str, tuple[WatchRule, ...]] = {}
     services = tables.get("services")
-    for name, service in services.items() if isinstance(services, dict) else ():
+    if not isinstance(services, dict):
+        return {}
+    for name, service in services.items():
         develop = service.get("develop") if isinstance(service, dict) else None
         watch = develop.get("watch") if isinstance(develop, dict) else None
         if watch is not None:
@@ -85,7 +87,8 @@ def _read_rule(value: Any, key: str, problems: Problems) -> WatchRule:
 
 def _exec_flags(hook: FileTable) -> tuple[str, ...]:
     flags = [("--user", hook.read("user", as_scalar_text, "")), ("--workdir", hook.text("working_dir", ""))]
-    flags += [("--privileged", "true")] if hook.flag("privileged", False) else []
+    if hook.flag("privileged", False):
+        flags.append(("--privileged", "true"))
     return tuple(f"{flag}={value}" for flag, value in flags if value)
 
 
@@ -96,4 +99,5 @@ def _parse_action(value: Any) -> str:
 
 
 def _parse_patterns(value: Any) -> tuple[str, ...]:
-    return tuple(as_entries([value] if isinstance(value, str) else value if isinstance(value, list) else [value]))
+    patterns = value if isinstance(value, list) else [value]
+    return tuple(as_entries(patterns))

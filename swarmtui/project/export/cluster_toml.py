@@ -100,24 +100,23 @@ def with_declared_volumes(services: Mapping[str, Any]) -> tuple[dict[str, Any], 
     for service in services.values():
         for mount in _mounts(service):
             settings_by_volume[_volume_name(mount)].append(_volume_settings(mount))
-    volumes = {
-        name: first
-        for name, (first, *rest) in settings_by_volume.items()
-        if first and all(one == first for one in rest)
-    }
+    volumes = {}
+    for name, (settings, *other_settings) in settings_by_volume.items():
+        if settings and all(other == settings for other in other_settings):
+            volumes[name] = settings
     volumes.pop("", None)
 
     def without_volume_settings(mount: Any) -> Any:
-        if (name := _volume_name(mount)) not in volumes:
+        name = _volume_name(mount)
+        if name not in volumes:
             return mount
         return {key: item for key, item in mount.items() if key not in DECLARED_KEYS} | {"source": name}
 
-    return {
-        name: {**service, "volumes": list(map(without_volume_settings, _mounts(service)))}
-        if "volumes" in service
-        else service
-        for name, service in services.items()
-    }, volumes
+    new_services = dict(services)
+    for name, service in services.items():
+        if "volumes" in service:
+            new_services[name] = {**service, "volumes": list(map(without_volume_settings, _mounts(service)))}
+    return new_services, volumes
 
 
 def _mounts(service: Mapping[str, Any]) -> list[Any]:

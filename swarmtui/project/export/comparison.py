@@ -49,26 +49,29 @@ def with_docker_merge_order(tables: dict[str, Any], root: Located, translation: 
     )
     services = dict(tables["services"])
     for name, our_service in tables["services"].items():
-        if len(parts := _definitions_per_file(documents, "services", name)) > 1:
-            with suppress(InvalidClusterFile):
-                dockers = merge_services(
-                    [drop_unsupported(translate_service(name, one, scratch), SERVICE, "", scratch) for one in parts]
-                )
-                translation.conversions.extend(
-                    Conversion(name, key, ConversionReason.MERGE) for key in changed_keys(dockers, our_service)
-                )
-                services[name] = in_dockers_order(dockers, our_service)
+        definitions = _definitions_per_file(documents, "services", name)
+        if len(definitions) <= 1:
+            continue
+        with suppress(InvalidClusterFile):
+            translated = [
+                drop_unsupported(translate_service(name, definition, scratch), SERVICE, "", scratch)
+                for definition in definitions
+            ]
+            docker_service = merge_services(translated)
+            for key in changed_keys(docker_service, our_service):
+                translation.conversions.append(Conversion(name, key, ConversionReason.MERGE))
+            services[name] = in_dockers_order(docker_service, our_service)
     for kind, shape in DECLARED.items():
         for name in tables.get(kind, ()):
-            if len(parts := _definitions_per_file(documents, kind, name)) > 1:  # Docker uses only the last definition
-                both = (
-                    drop_unsupported(one, shape, "", scratch) for one in (parts[-1], root.table()[kind].table()[name])
-                )
-                with suppress(InvalidClusterFile):
-                    keys = changed_keys(*both)
-                    translation.conversions.extend(
-                        Conversion("", f"{kind}.{name}.{key}", ConversionReason.MERGE) for key in keys
-                    )
+            definitions = _definitions_per_file(documents, kind, name)
+            if len(definitions) <= 1:
+                continue
+            merged_definition = root.table()[kind].table()[name]
+            with suppress(InvalidClusterFile):
+                docker_result = drop_unsupported(definitions[-1], shape, "", scratch)  # Docker uses only the last one
+                our_result = drop_unsupported(merged_definition, shape, "", scratch)
+                for key in changed_keys(docker_result, our_result):
+                    translation.conversions.append(Conversion("", f"{kind}.{name}.{key}", ConversionReason.MERGE))
     return tables | {"services": services}
 
 
@@ -79,4 +82,5 @@ def _docker_can_load(document: Located) -> bool:
 
 
 def _definitions_per_file(documents: Sequence[Located], kind: str, name: str) -> list[Located]:
-    return [one for document in documents if (section := document.get(kind)) and (one := section.get(name))]
+    sections = filter(None, (document.get(kind) for document in documents))
+    return [section.table()[name] for section in sections if name in section.table()]

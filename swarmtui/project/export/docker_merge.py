@@ -43,11 +43,12 @@ def merge_services(definitions: list[Table]) -> Table:
 
 def changed_keys(docker_result: Table, our_result: Table, path: str = "") -> Iterator[str]:
     """Yield the path of each value that differs. The order of a list matters only in a command."""
-    docker_result, our_result = (
-        (docker_result, our_result) if path else (_normalize_syntax(docker_result), _normalize_syntax(our_result))
-    )
+    if not path:
+        docker_result = _normalize_syntax(docker_result)
+        our_result = _normalize_syntax(our_result)
     for key in dict.fromkeys([*our_result, *docker_result]):
-        docker_value, our_value = docker_result.get(key), our_result.get(key)
+        docker_value = docker_result.get(key)
+        our_value = our_result.get(key)
         if isinstance(docker_value, dict) and isinstance(our_value, dict):
             yield from changed_keys(docker_value, our_value, f"{path}{key}.")
         elif docker_value != our_value and not _have_same_items(key, docker_value, our_value):
@@ -70,13 +71,17 @@ def _have_same_items(key: str, first: Any, second: Any) -> bool:
 
 
 def _normalize_syntax(table: Table) -> Table:
-    result = {key: as_pairs(table[key]) for key in _PAIRS if isinstance(table.get(key), list)}
-    lists: Table = {"deploy": _normalize_syntax(table["deploy"])} if "deploy" in table else {}
-    if isinstance(hosts := table.get("extra_hosts"), dict):
-        lists["extra_hosts"] = sorted(f"{name}:{address}" for name, address in hosts.items())
-    if isinstance(test := table.get("healthcheck", {}).get("test"), str):
-        lists["healthcheck"] = table["healthcheck"] | {"test": ["CMD-SHELL", test]}
-    return table | result | lists
+    """Return a service with one notation for the values that have two, so that they can be merged and compared."""
+    normalized = table | {key: as_pairs(table[key]) for key in _PAIRS if isinstance(table.get(key), list)}
+    if "deploy" in table:
+        normalized["deploy"] = _normalize_syntax(table["deploy"])
+    hosts = table.get("extra_hosts")
+    if isinstance(hosts, dict):
+        normalized["extra_hosts"] = sorted(f"{name}:{address}" for name, address in hosts.items())
+    test = table.get("healthcheck", {}).get("test")
+    if isinstance(test, str):
+        normalized["healthcheck"] = table["healthcheck"] | {"test": ["CMD-SHELL", test]}
+    return normalized
 
 
 def _merge(base: Any, later: Any, key: str = "") -> Any:
@@ -86,7 +91,8 @@ def _merge(base: Any, later: Any, key: str = "") -> Any:
         if identity := _IDENTITIES.get(key):
             return sorted({identity(item): item for item in base + later}.values(), key=identity)
         return base + later
-    return later if key in _OVERRIDDEN_BY_ZERO or (later and later != "0s") else base
+    is_zero = not later or later == "0s"
+    return base if is_zero and key not in _OVERRIDDEN_BY_ZERO else later
 
 
 def _merge_tables(base: Table, later: Table, key: str) -> Table:
@@ -95,10 +101,11 @@ def _merge_tables(base: Table, later: Table, key: str) -> Table:
     if key == "logging" and len({base.get("driver"), later.get("driver")} - {None}) > 1:
         return later
     if key == "networks":  # a later attachment replaces only the aliases
-        changed = {
-            name: base[name] | {"aliases": attachment.get("aliases")}
-            for name, attachment in later.items()
-            if attachment and base.get(name)
-        }
-        return base | {name: attachment for name, attachment in later.items() if not base.get(name)} | changed
+        networks = dict(base)
+        for name, attachment in later.items():
+            if not base.get(name):
+                networks[name] = attachment
+            elif attachment:
+                networks[name] = base[name] | {"aliases": attachment.get("aliases")}
+        return networks
     return base | {name: _merge(base[name], item, name) if name in base else item for name, item in later.items()}

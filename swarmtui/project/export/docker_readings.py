@@ -64,10 +64,11 @@ def split_command(text: str) -> list[str]:
     """
     words = []
     for token in _TOKEN.finditer(text):
-        if token[6]:
+        word, stray_character = token.group(1, 6)
+        if stray_character:
             raise ValueError("a quote is not closed")
-        if token[1]:
-            words.append(re.sub(_WORD_PART, _without_quotes, token[1], flags=re.DOTALL))
+        if word:
+            words.append(re.sub(_WORD_PART, _without_quotes, word, flags=re.DOTALL))
     return words
 
 

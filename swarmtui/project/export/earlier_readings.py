@@ -43,7 +43,8 @@ def restore_deployed_values(
         kind, name, *rest = reading.path
         service = str(name) if kind == "services" else ""
         # A new service also gets a variable's 0.6 value if another service has it, so that shared passwords match.
-        is_shared = not service or (service not in deployed and rest[0] == "environment" and reading.value is not None)
+        is_variable_of_new_service = service not in deployed and rest[0] == "environment" and reading.value is not None
+        is_shared = not service or is_variable_of_new_service
         specs = [spec for key, spec in deployed.items() if is_shared or key == service]
         if not any(_spec_has_reading(spec, reading) for spec in specs):
             continue
@@ -65,8 +66,8 @@ def _restore_reading(tables: dict[str, Any], reading: EarlierReading) -> None:
         table = table[key]
     match reading.path:
         case "services", _, "volumes", target:
-            index, mount = next((index, one) for index, one in enumerate(table) if mount_target(one) == target)
-            table[index] = with_source(mount, reading.value)
+            index = [mount_target(mount) for mount in table].index(str(target))
+            table[index] = with_source(table[index], reading.value)
         case "services", _, "ports", _ if isinstance(reading.value, dict):
             table[last]["published"] = table[last]["target"]
         case _ if reading.value is None:
@@ -84,7 +85,8 @@ def _keep_order_of_mounts(service: dict[str, Any], deployed: Spec) -> None:
 
 
 def _spec_has_reading(spec: Spec, reading: EarlierReading) -> bool:
-    task, value = spec["TaskTemplate"], reading.value
+    task = spec["TaskTemplate"]
+    value = reading.value
     container = task["ContainerSpec"]
     match reading.path:
         case "services", _, "environment", name if value is None:
@@ -92,7 +94,8 @@ def _spec_has_reading(spec: Spec, reading: EarlierReading) -> bool:
         case "services", _, "environment", name:
             return f"{name}={value}" in container.get("Env", ())
         case "services", _, "command" | "entrypoint" as key:
-            return bool(container.get("Args" if key == "command" else "Command", []) == value)
+            field = "Args" if key == "command" else "Command"
+            return bool(container.get(field, []) == value)
         case "services", _, "ports", _:
             return _has_port(spec, value)
         case "services", _, "volumes", target:

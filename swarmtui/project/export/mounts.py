@@ -36,7 +36,9 @@ def volume_key(mount: Any) -> str:
     """Return the mount's key in the top-level `volumes`, or ""."""
     source = mount_source(mount)
     is_volume = mount.get("type") in ("volume", "cluster") if isinstance(mount, dict) else True
-    return source if is_volume and not is_host_path(source) and not source.startswith("group:") else ""
+    if not is_volume or is_host_path(source) or source.startswith("group:"):
+        return ""
+    return source
 
 
 def is_host_path(source: str) -> bool:

@@ -11,6 +11,7 @@ from swarmtui.parsing.env_file import read_raw_env_file
 from swarmtui.parsing.located import Located
 from swarmtui.parsing.merging import as_table
 from swarmtui.parsing.tables import FileTable
+from swarmtui.project.compose.engine_values import as_list
 from swarmtui.project.compose.service import read_env_files
 from swarmtui.project.export.conversions import Conversion, ConversionReason
 from swarmtui.project.export.docker_templates import is_docker_template, mentions_template_field
@@ -50,10 +51,8 @@ def with_environment(name: str, service: Located, table: FileTable, translation:
 
 
 def _env_file_variables(name: str, table: FileTable, environment: Located, translation: Translation) -> dict[str, str]:
-    variables, docker_variables = (
-        read_env_files(table, translation.surroundings),
-        _read_env_files_as_docker(table, translation),
-    )
+    variables = read_env_files(table, translation.surroundings)
+    docker_variables = _read_env_files_as_docker(table, translation)
     for key, value in list(variables.items()):
         if key in translation.secret_variables:
             translation.notes.append(f"{name}: {key} from env_file is left out: it contains a secret")
@@ -66,9 +65,10 @@ def _env_file_variables(name: str, table: FileTable, environment: Located, trans
 
 
 def _read_env_files_as_docker(table: FileTable, translation: Translation) -> dict[str, str]:
-    paths, read_file = table.raw("env_file", []), translation.surroundings.read_file
+    paths = table.raw("env_file", [])
+    read_file = translation.surroundings.read_file
     variables: dict[str, str] = {}
-    for item in paths if isinstance(paths, list) else [paths]:
+    for item in as_list(paths):
         path = item.get("path") if isinstance(item, dict) else item
         if isinstance(path, str) and read_file is not None:
             with suppress(OSError, ValueError):  # `read_env_files` has already reported the error

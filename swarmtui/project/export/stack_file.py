@@ -77,17 +77,22 @@ def build_swarm_file(
     `naming` gives built images the names that `build` gives them.
     With `to_deploy`, the caller must store the secrets and configs (`sources`), check the images, and report on both.
     """
-    problems, shell = Problems(), shell or Shell(inputs.environment, directory)
-    inputs = attrs.evolve(inputs, read_file=inputs.read_file and cache(inputs.read_file))
+    problems = Problems()
+    shell = shell or Shell(inputs.environment, directory)
+    if inputs.read_file is not None:
+        inputs = attrs.evolve(inputs, read_file=cache(inputs.read_file))
     reader = ComparingReader(inputs.environment, inputs.read_file, problems, Unquoted, shell=shell.variables)
-    root, result = Located({}, SourceFile("")), None
+    root = Located({}, SourceFile(""))
+    result = None
     with problems.collecting():
         root = reader.read(files)
-        variables = [one.value for secret in _section(root, "secrets").values() if (one := secret.get("environment"))]
-        awaited, secret_variables = set(_awaited_services(root, profiles)), set(map(str, variables))
+        awaited = set(_awaited_services(root, profiles))
+        variables = (secret.get("environment") for secret in _section(root, "secrets").values())
+        secret_variables = {str(variable.value) for variable in variables if variable}
         translation = Translation(reader, problems, inputs, directory, shell, awaited, secret_variables, to_deploy)
         written_name = root.lookup("cluster.name").value
-        project, services = written_name if isinstance(written_name, str) else name, _section(root, "services")
+        project = written_name if isinstance(written_name, str) else name
+        services = _section(root, "services")
         image_prefix = (naming.override or naming.compose_project) if naming else ""
         tables = _translate_tables(root, image_prefix or project, profiles, translation)
         if to_deploy and not problems.errors:
@@ -115,9 +120,13 @@ def _section(root: Located, key: str) -> dict[str, Located]:
 
 
 def _awaited_services(root: Located, profiles: Collection[str]) -> Iterator[str]:
-    for service in (one for one in _section(root, "services").values() if is_in_active_profile(one, profiles)):
+    """Yield the names of the services that an active service waits for to complete."""
+    for service in _section(root, "services").values():
+        if not is_in_active_profile(service, profiles):
+            continue
         for name, options in _section(service, "depends_on").items():
-            if (condition := options.get("condition")) and "completed_successfully" in str(condition.value):
+            condition = options.get("condition")
+            if condition and "completed_successfully" in str(condition.value):
                 yield name
 
 
@@ -128,30 +137,32 @@ def _translate_tables(
     for name, service in _section(root, "services").items():
         if not is_in_active_profile(service, profiles):
             translation.notes.append(f"{name} is left out: its profile is not active")
-        elif (container := _as_container(service, default_image(project, name))) is None:
+            continue
+        container = _as_container(service, default_image(project, name))
+        if container is None:
             translation.notes.append(f"{name} is left out: it is a process, and Docker needs an image")
-        else:
-            _note_refused_name(name, translation)
-            with translation.problems.collecting():
-                translated = translate_service(name, container, translation)
-                services[name] = drop_unsupported(translated, SERVICE, f"services.{name}", translation)
+            continue
+        _note_refused_name(name, translation)
+        with translation.problems.collecting():
+            translated = translate_service(name, container, translation)
+            services[name] = drop_unsupported(translated, SERVICE, f"services.{name}", translation)
     if not services and not translation.problems.errors:
         raise InvalidClusterFile("", "none of its services is a container, and Docker needs an image for each")
     if any(_section(root, key).keys() - {"name"} for key in ("cluster", "raft", "nodes")):
         translation.notes.append("cluster and node settings are left out: see docker swarm init")
     tables = {"version": _required_version(services), "services": services}
     for kind, shape in DECLARED.items():
-        declared = {
-            name: drop_unsupported(
-                _translate_declaration(kind, name, root, translation), shape, f"{kind}.{name}", translation
-            )
-            for name in dict.fromkeys(_used_names(kind, services, _section(root, kind)))
-        }
-        tables |= {kind: declared} if declared else {}
+        declarations = {}
+        for name in dict.fromkeys(_used_names(kind, services, _section(root, kind))):
+            declaration = _translate_declaration(kind, name, root, translation)
+            declarations[name] = drop_unsupported(declaration, shape, f"{kind}.{name}", translation)
+        if declarations:
+            tables[kind] = declarations
     return tables
 
 
 def _required_version(services: Mapping[str, Any]) -> str:
+    """Return the oldest version of the file format that has all the keys of these services."""
     keys = set[str]()
     for service in services.values():
         keys.update(service, service.get("healthcheck", ()), *service.get("networks", {}).values())
@@ -159,6 +170,7 @@ def _required_version(services: Mapping[str, Any]) -> str:
 
 
 def _resolve_unquoted(value: Any, path: Path, translation: Translation) -> Any:
+    """Replace each `Unquoted` in the value with a string: as written, or for a deploy as Docker rewrites it."""
     if isinstance(value, dict):
         return {str(key): _resolve_unquoted(item, (*path, key), translation) for key, item in value.items()}
     if isinstance(value, list):
@@ -197,7 +209,12 @@ def _used_names(kind: str, services: Mapping[str, Any], declared: Collection[str
         yield "default"
     for service in services.values():
         for item in service.get(kind, ()):
-            name = volume_key(item) if kind == "volumes" else item.get("source") if isinstance(item, dict) else item
+            if kind == "volumes":
+                name = volume_key(item)
+            elif isinstance(item, dict):
+                name = item.get("source", "")
+            else:
+                name = item
             if name:
                 yield name
         credentials = service.get("credential_spec")
@@ -206,16 +223,19 @@ def _used_names(kind: str, services: Mapping[str, Any], declared: Collection[str
 
 
 def _translate_declaration(kind: str, name: str, root: Located, translation: Translation) -> Located:
+    """Translate the top-level definition of a network, volume, secret or config. Raises InvalidClusterFile."""
     declaration = _section(root, kind).get(name) or root.with_value({})
-    if kind == "networks" and (driver := declaration.get("driver")) and driver.value == "bridge":
+    driver = declaration.get("driver")
+    if kind == "networks" and driver and driver.value == "bridge":
         translation.problems.errors += network_restriction_errors(declaration, f"{kind}.{name}")
         translation.notes.append(
             f"networks.{name}: changed from bridge to overlay, because a bridge network cannot span nodes"
         )
         return declaration.without("driver_opts").with_entries(driver="overlay")
-    if kind in ("networks", "volumes") or _is_external(declaration) or declaration.get("driver"):
+    if kind in ("networks", "volumes") or _is_external(declaration) or driver:
         return declaration
-    path, variable = declaration.get("file"), declaration.get("environment")
+    path = declaration.get("file")
+    variable = declaration.get("environment")
     if path is None and variable is None and declaration.get("content") is None:
         raise error_at(declaration, f"{kind}.{name}", "needs one of file, environment, external")
     if path:
@@ -253,7 +273,8 @@ def as_yaml(tables: Mapping[str, Any]) -> str:
             return [quote_strings(item) for item in value]
         return DoubleQuotedScalarString(value) if isinstance(value, str) and not _PLAIN.fullmatch(value) else value
 
-    yaml, text = YAML(), io.StringIO()
+    yaml = YAML()
+    text = io.StringIO()
     yaml.width = 2**20  # never fold lines
     yaml.indent(mapping=2, sequence=4, offset=2)
     yaml.dump(quote_strings(tables), text)

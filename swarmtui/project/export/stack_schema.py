@@ -54,7 +54,8 @@ def read_duration(value: Any) -> str:
 
 
 def read_size(value: Any) -> str:
-    mebibytes, rest = divmod(count := parse_size_bytes(_unquoted_to_number(value)), 2**20)
+    count = parse_size_bytes(_unquoted_to_number(value))
+    mebibytes, rest = divmod(count, 2**20)
     return str(count) if rest else f"{mebibytes}M"
 
 

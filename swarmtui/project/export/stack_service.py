@@ -37,7 +37,8 @@ _COMMAND_ADVICE = "Docker drops comments and backslashes from a command; write i
 
 def translate_service(name: str, service: Located, translation: Translation) -> Located:
     """Translate a service. `drop_unsupported` removes unsupported keys later. Raises InvalidClusterFile."""
-    key, notes = f"services.{name}", list[str]()
+    key = f"services.{name}"
+    notes: list[str] = []
     service = interpolate_service(service, key, translation.reader, has_port=False)
     table = FileTable(service.plain(), key, _KEYS, translation.problems, MISPLACED_KEYS, IGNORED_KEYS)
     translation.problems.errors += service_restriction_errors(service, key)
@@ -49,7 +50,8 @@ def translate_service(name: str, service: Located, translation: Translation) -> 
     service = _with_ports(name, _with_mounts(name, service, translation), translation)
     if networks := service.get("networks"):
         service = service.with_entries(networks=as_table(networks, "networks"))
-    if (health := service.get("healthcheck")) and any(check in health.table() for check in _OWN_CHECKS):
+    health = service.get("healthcheck")
+    if health and any(check in health.table() for check in _OWN_CHECKS):
         notes.append("healthcheck is left out: Docker supports only healthcheck.test")
         service = service.without("healthcheck")
     if any("{{." in str(table.raw(word, "")) for word in ("command", "entrypoint", "working_dir")):
@@ -69,10 +71,11 @@ def _with_commands(name: str, service: Located, translation: Translation) -> Loc
         command = service.get(key)
         if command and isinstance(command.value, str) and is_yaml(command.source.name):
             with suppress(ValueError):  # reported when the result is checked against Docker's schema
-                dockers = as_written = split_command(command.value)
+                as_docker = split_command(command.value)
+                as_written = as_docker
                 with suppress(ValueError):  # fails if a shell comment contains an unmatched quote
                     as_written = list(shell_split(command.value))
-                words = translation.docker_or_written(("services", name, key), dockers, as_written, _COMMAND_ADVICE)
+                words = translation.docker_or_written(("services", name, key), as_docker, as_written, _COMMAND_ADVICE)
                 service = service.with_entries(**{key: words})
     return service
 
@@ -84,7 +87,8 @@ def _move_keys_under_deploy(service: Located, table: FileTable, is_awaited: bool
     for key, (part, amount) in _RESOURCES.items():
         if item := service.get(key):
             short_keys.setdefault("resources", {}).setdefault(part, {})[amount] = item.plain()
-    if not deploy.get("restart_policy") and (policy := table.read("restart", read_restart, None)):
+    policy = None if deploy.get("restart_policy") else table.read("restart", read_restart, None)
+    if policy:
         short_keys["restart_policy"] = {
             "condition": policy.condition.value,
             "max_attempts": policy.max_attempts or None,
@@ -96,12 +100,15 @@ def _move_keys_under_deploy(service: Located, table: FileTable, is_awaited: bool
             restart = restart.with_entries(condition=read_condition(condition.plain()).value)
             deploy = deploy.with_entries(restart_policy=restart)
     has_schedule = service.get("schedule") or (service.get(OWN_KEY) or service).get("schedule")
-    if (is_awaited or has_schedule) and (restart.get("condition") or restart.with_value("any")).value == "any":
+    condition = restart.get("condition")
+    restarts_always = condition is None or condition.value == "any"
+    if (is_awaited or has_schedule) and restarts_always:
         deploy = deploy.with_entries(restart_policy=restart.with_entries(condition="on-failure"))
     if has_schedule:  # use replicated mode: a job deployed with 0 replicas runs no task when scaled up
         notes.append("Docker has no schedules: the job is exported with 0 replicas; scale it to 1 to run it once")
         deploy = deploy.with_entries(mode="replicated", replicas=0)
-    if (mode := deploy.get("mode")) and str(mode.value).endswith("-job") and deploy.get("update_config"):
+    mode = deploy.get("mode")
+    if mode and str(mode.value).endswith("-job") and deploy.get("update_config"):
         notes.append("update_config is left out: Docker does not allow it for a job")
         deploy = deploy.without("update_config")
     return service.without("scale", "restart", *_RESOURCES).with_entries(deploy=deploy)
@@ -120,10 +127,12 @@ def _with_mounts(name: str, service: Located, translation: Translation) -> Locat
 
 
 def _translate_mount(name: str, item: Located, translation: Translation) -> Located:
-    text, place = mount_source(item.plain()), item.get("source") or item
+    text = mount_source(item.plain())
+    place = item.get("source") or item
     if not (text and is_bind(item.plain())):
         return item.with_entries(type="volume") if item.table() and not item.get("type") else item
-    source, target = translation.bind_source(text, place), mount_target(item.plain())
+    source = translation.bind_source(text, place)
+    target = mount_target(item.plain())
     translation.record_earlier_reading(
         ("services", name, "volumes", target), source, translation.absolute_path(text, place)
     )
@@ -145,8 +154,10 @@ def _with_ports(name: str, service: Located, translation: Translation) -> Locate
         address, port, numbered = _split_port(item)
         if address and not _is_wildcard_address(address):
             published = published_port_text(numbered)
-            why = f"it is bound to {address}, but Docker would publish it on every address"
-            translation.notes.append(f"{name}: port {published} is left out: {why}")
+            translation.notes.append(
+                f"{name}: port {published} is left out: "
+                f"it is bound to {address}, but Docker would publish it on every address"
+            )
             translation.conversions.append(
                 Conversion(name, "ports", ConversionReason.BOUND_PORT, published, "left out")
             )
@@ -168,11 +179,8 @@ def _split_port(item: Located) -> tuple[str, Located, Any]:
     completed = with_published_port(text)
     *address, published, target = completed.rsplit(":", 2)
     published_and_target = target if published == "0" else f"{published.partition('/')[0]}:{target}"
-    return (
-        "".join(address).strip("[]"),
-        item.with_value(published_and_target if completed == text else target),
-        published_and_target,
-    )
+    port = item.with_value(published_and_target if completed == text else target)
+    return "".join(address).strip("[]"), port, published_and_target
 
 
 def _is_wildcard_address(address: str) -> bool:

@@ -34,7 +34,8 @@ def _fit_to_shape(entry: Located, shape: Shape, key: str, left_out: list[str]) -
         ]
     if not isinstance(shape, dict):
         try:
-            return shape(_plain_keeping_empty_values(entry) if key.endswith(TEXT_TABLES) else entry.plain())
+            value = _plain_keeping_empty_values(entry) if key.endswith(TEXT_TABLES) else entry.plain()
+            return shape(value)
         except (ValueError, TypeError) as error:
             raise error_at(entry, key, str(error)) from None
     if entry.value is not None and not isinstance(entry.value, dict):
@@ -46,7 +47,8 @@ def _fit_to_shape(entry: Located, shape: Shape, key: str, left_out: list[str]) -
         elif name == OWN_KEY:
             left_out += [f"{key}.{name}.{subkey}" for subkey in item.table()]
         elif name not in shape:
-            left_out += [] if name.startswith("x-") else [f"{key}.{name}"]
+            if not name.startswith("x-"):
+                left_out.append(f"{key}.{name}")
         elif item.value is not None:
             value = _fit_to_shape(item, shape[name], f"{key}.{name}", left_out)
             if value not in ({}, []) or (item.value in ({}, []) and name in KEPT_WHEN_EMPTY):
@@ -55,6 +57,6 @@ def _fit_to_shape(entry: Located, shape: Shape, key: str, left_out: list[str]) -
 
 
 def _plain_keeping_empty_values(entry: Located) -> Any:
-    return (
-        {name: item.plain() for name, item in entry.value.items()} if isinstance(entry.value, dict) else entry.plain()
-    )
+    if isinstance(entry.value, dict):
+        return {name: item.plain() for name, item in entry.value.items()}
+    return entry.plain()

@@ -40,8 +40,9 @@ class ComparingReader(ProjectReader):
         if filled is not located and "$" in located.value and is_yaml(located.source.name):
             is_octal_mode = key.endswith(".mode") and filled.value.startswith("0")  # Docker reads 0440 as decimal
             if is_octal_mode or filled.value != fill_variables(located.value, self.shell):
-                is_entry = key.endswith(".environment")
-                self.unlike_docker.append((f"{key}.{located.value.partition('=')[0]}" if is_entry else key, located))
+                if key.endswith(".environment"):  # an entry of the list form, KEY=value
+                    key += "." + located.value.partition("=")[0]
+                self.unlike_docker.append((key, located))
         return filled
 
 

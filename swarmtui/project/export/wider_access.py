@@ -75,6 +75,8 @@ def _find_restrictions(table: Located, rules: Rules) -> Iterator[tuple[str, Loca
     for key, restricts in rules.items():
         first, _, rest = key.partition(".")
         value = table.get(first)
-        for item in as_items(value.get(rest) if value and rest else value):
+        if value and rest:
+            value = value.get(rest)
+        for item in as_items(value):
             if restricts(item.plain()):
                 yield key, item

@@ -21,6 +21,7 @@ def normalize_mounts(service: Located, root: Located) -> Located | None:
 
 
 def as_items(located: Located | None) -> list[Located]:
+    """Return the items of a list, any other value as a list of one, and [] for a missing or null value."""
     if located is None or located.value is None:
         return []
     return located.value if isinstance(located.value, list) else [located]
@@ -55,9 +56,11 @@ def _volume_settings(volume: Located | None) -> dict[str, Located]:
     if volume is None:
         return {}
     keys = {key: item for key, item in volume.table().items() if key in (*VOLUME_KEYS, "labels")}
-    if (driver := keys.get("driver")) and driver.value == "local":  # omit the default driver
+    driver = keys.get("driver")
+    if driver and driver.value == "local":  # omit the default driver
         del keys["driver"]
-    if (external := keys.get("external")) and isinstance(external.value, dict):  # the older `external: {name: NAME}`
+    external = keys.get("external")
+    if external and isinstance(external.value, dict):  # the older `external: {name: NAME}`
         keys |= {**external.table(), "external": external.with_value(True)}
     if options := keys.get("driver_opts"):
         texts = {key: str(item.value or "") for key, item in options.table().items()}
@@ -82,10 +85,10 @@ def _relative_to_project(path: str, item: Located) -> str:
 
 def with_name_aliases(service: Located) -> Located:
     """Turn `container_name` and `hostname` into labels that make them network aliases."""
-    none, hostname = service.with_value({}), service.get("hostname")
+    hostname = service.get("hostname")
     declared = [service.get("container_name"), hostname]
     names = [str(item.value) for value in declared for item in as_items(value)]
-    labels = as_table(service.get("labels") or none, "labels")
+    labels = as_table(service.get("labels") or service.with_value({}), "labels")
     if not names or not isinstance(labels.value, dict | None):  # invalid labels are rejected later
         return service
     added = {ALIASES_LABEL: " ".join(dict.fromkeys(names)), HOSTNAME_LABEL: hostname}

@@ -22,6 +22,7 @@ from swarmtui.project.compose.build import Build, default_image, read_build
 from swarmtui.project.compose.ports import normalize_ports
 from swarmtui.project.loader import ProjectReader, is_cluster_file
 from swarmtui.project.normalize.containers import (
+    as_items,
     normalize_mounts,
     normalize_networks,
     volume_keys_needing_engine,
@@ -98,12 +99,14 @@ def normalize_services(
 def with_relative_source_paths(root: Located) -> Located:
     """Make the file paths of secrets and configs relative to the project's directory."""
     for key in ("secrets", "configs"):
-        if (sources := root.get(key)) and sources.table():
-            moved = {
-                name: one.with_entries(file=_relative_to_project(path)) if (path := one.get("file")) else one
-                for name, one in sources.table().items()
-            }
-            root = root.with_entries(**{key: sources.with_value(moved)})
+        sources = root.get(key)
+        if not sources or not sources.table():
+            continue
+        new_sources = dict(sources.table())
+        for name, source in sources.table().items():
+            if path := source.get("file"):
+                new_sources[name] = source.with_entries(file=_relative_to_project(path))
+        root = root.with_entries(**{key: sources.with_value(new_sources)})
     return root
 
 
@@ -128,7 +131,8 @@ def _service_profiles(service: Located | None) -> list[str]:
     profiles = service.get("profiles") if service is not None else None
     if profiles is None or profiles.value is None:
         return []
-    return [str(name) for name in (profiles.plain() if isinstance(profiles.value, list) else [profiles.value])]
+    names = profiles.plain() if isinstance(profiles.value, list) else [profiles.value]
+    return [str(name) for name in names]
 
 
 def _merge_x_swarmtui(service: Located) -> Located:
@@ -137,9 +141,9 @@ def _merge_x_swarmtui(service: Located) -> Located:
     if extension is None or not extension.table():
         return service
     if any(key in extension.table() for key in _COMMANDS):
-        service = service.without(
-            *_COMMANDS, "working_dir", *(() if is_cluster_file(service.source) else _CONTAINER_KEYS)
-        )
+        service = service.without(*_COMMANDS, "working_dir")
+        if not is_cluster_file(service.source):
+            service = service.without(*_CONTAINER_KEYS)
     return merged(service.without(OWN_KEY), extension, SERVICE)
 
 
@@ -156,15 +160,19 @@ def _to_cluster_file_form(service: Located, key: str, root: Located, reader: Pro
     has_port = bool(service.get("ports")) and not is_container
     service = interpolate_service(service, key, reader, has_port=has_port)
     if environment := service.get("environment"):
-        if (port := environment.get("PORT")) and port.source.is_procfile and _has_auto_port(service):
+        port = environment.get("PORT")
+        if port and port.source.is_procfile and _has_auto_port(service):
             environment = environment.without("PORT")  # a fixed PORT would override the task's own port
         may_unset = is_container or bool(service.get("env_file"))
         changed["environment"] = _fill_valueless_variables(environment, reader.environment, may_unset=may_unset)
-    if (develop := service.get("develop")) and (watch := develop.get("watch")) and isinstance(watch.value, list):
-        relative_rules = [_relative_to_project(rule) for rule in watch.value]
-        changed["develop"] = develop.with_entries(watch=watch.with_value(relative_rules))
-    for ignored in () if is_container else volume_keys_needing_engine(service, root):
-        reader.record_ignored_key(f"{key}.volumes.{ignored}")
+    if develop := service.get("develop"):
+        watch = develop.get("watch")
+        if watch and isinstance(watch.value, list):
+            relative_rules = [_relative_to_project(rule) for rule in watch.value]
+            changed["develop"] = develop.with_entries(watch=watch.with_value(relative_rules))
+    if not is_container:
+        for ignored in volume_keys_needing_engine(service, root):
+            reader.record_ignored_key(f"{key}.volumes.{ignored}")
     if is_container:
         changed["volumes"] = normalize_mounts(service, root)
         changed["networks"] = normalize_networks(service)
@@ -182,10 +190,10 @@ def _to_cluster_file_form(service: Located, key: str, root: Located, reader: Pro
 
 
 def _has_auto_port(service: Located) -> bool:
-    ports = written.plain() if (written := service.get("ports")) else []
+    """Whether the service has a port whose target is `auto`, so that each task listens on its own $PORT."""
+    ports = (item.plain() for item in as_items(service.get("ports")))
     return any(
-        port.get("target", "auto") == "auto" if isinstance(port, dict) else ":auto" in str(port)
-        for port in (ports if isinstance(ports, list) else [ports])
+        port.get("target", "auto") == "auto" if isinstance(port, dict) else ":auto" in str(port) for port in ports
     )
 
 
@@ -195,7 +203,9 @@ def interpolate_service(service: Located, key: str, reader: ProjectReader, *, ha
     for name in _COMMANDS:
         if command := service.get(name):
             changed[name] = _interpolate_command(command, f"{key}.{name}", has_port, reader)
-    if (health := service.get("healthcheck")) and (test := health.get("test")):
+    health = service.get("healthcheck")
+    test = health.get("test") if health else None
+    if health and test:
         test = _interpolate_command(test, f"{key}.healthcheck.test", has_port, reader)
         changed["healthcheck"] = health.with_entries(test=test)
     for name in ("env_file", "label_file"):
@@ -233,7 +243,9 @@ def _fill_valueless_variables(environment: Located, shell: Mapping[str, str], *,
 
 
 def _fill_from_include_env(entry: Located, shell: Mapping[str, str]) -> Located:
-    name, environment = str(entry.value), entry.source.environment
+    """Turn `NAME` into `NAME=value` if the variable is set only by the env file of an `include`."""
+    name = str(entry.value)
+    environment = entry.source.environment
     return entry.with_value(f"{name}={environment[name]}") if name in environment and name not in shell else entry
 
 
@@ -243,8 +255,8 @@ def _as_entry(name: str, item: Located) -> Located:
 
 def _relative_to_project(path: Located) -> Located:
     """Make a path, or the `path` key of an env file or watch rule, relative to the project's directory."""
-    if isinstance(path.value, dict) and (own := path.get("path")):
-        return path.with_entries(path=_relative_to_project(own))
+    if inner_path := path.get("path"):
+        return path.with_entries(path=_relative_to_project(inner_path))
     return path.with_value(path.source.path(path.value)) if isinstance(path.value, str) else path
 
 
