@@ -46,7 +46,8 @@ class _InvalidStatement(ValueError):
 
 def read_raw_env_file(text: str, shell: Mapping[str, str]) -> EnvFile:
     """Parse an env file with `format: raw`, in which quotes, `$` and `#` are part of a value."""
-    variables, faults = {}, []
+    variables = {}
+    faults = []
     for number, line in enumerate(text.split("\n"), 1):
         key, equals, value = line.removesuffix("\r").lstrip().partition("=")
         if key.startswith("#") or not (key or equals):
@@ -66,7 +67,8 @@ def read_env_file(text: str, shell: Mapping[str, str] | None = None, earlier: Ma
     notes: list[str] = []
     characters_left = CHARACTERS_MAX
     position = _skip_to_statement(text, 0)
-    line, line_offset = 1, 0  # `line` is the line number at offset `counted`
+    line = 1
+    line_offset = 0  # the offset in `text` up to which `line` has been counted
     while position < len(text):
         missing: set[str] = set()
         try:
@@ -78,12 +80,16 @@ def read_env_file(text: str, shell: Mapping[str, str] | None = None, earlier: Ma
                     break
                 variables[key] = value
             if missing:
-                line, line_offset = line + text.count("\n", line_offset, position), position
-                problem = f"{key} refers to a variable that is not set and defaults to an empty string"
-                notes.append(f"line {line}: {problem}; to keep a dollar sign, put the value in single quotes")
+                line += text.count("\n", line_offset, position)
+                line_offset = position
+                notes.append(
+                    f"line {line}: {key} refers to a variable that is not set and defaults to an empty string; "
+                    "to keep a dollar sign, put the value in single quotes"
+                )
             position = end
         except _InvalidStatement as fault:
-            line, line_offset = line + text.count("\n", line_offset, position), position
+            line += text.count("\n", line_offset, position)
+            line_offset = position
             faults.append(f"line {line}: {fault}")
             end = text.find("\n", position)
             position = len(text) if end < 0 else end
@@ -92,8 +98,10 @@ def read_env_file(text: str, shell: Mapping[str, str] | None = None, earlier: Ma
 
 
 def _limit_messages(lines: list[str]) -> tuple[str, ...]:
-    more = len(lines) - FAULTS_MAX
-    return (*lines[:FAULTS_MAX], f"and {more} more line{'' if more == 1 else 's'}") if more > 0 else tuple(lines)
+    omitted = len(lines) - FAULTS_MAX
+    if omitted <= 0:
+        return tuple(lines)
+    return (*lines[:FAULTS_MAX], "and 1 more line" if omitted == 1 else f"and {omitted} more lines")
 
 
 def _skip_to_statement(text: str, position: int) -> int:
@@ -106,7 +114,7 @@ def _parse_statement(
 ) -> tuple[str, str | None, int]:
     """Parse one statement into its name, its value (or None) and its end offset.
 
-    The first map in `known` holds the shell's variables. Unset variables in the value are added to `missing`.
+    The first map in `environment` holds the shell's variables. Unset variables in the value are added to `missing`.
     """
     match = _KEY.match(text, position)
     assert match is not None  # the pattern matches any text

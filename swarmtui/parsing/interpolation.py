@@ -41,7 +41,8 @@ def interpolate(text: str, environment: Mapping[str, str], missing: set[str], de
     # A default may contain an unmatched `{`. The variable then ends at the first `}` outside any nested variable.
     closing = _closing_braces(text, _VARIABLE_BRACES) | _closing_braces(text, _ALL_BRACES)
     parts: list[str] = []
-    position = expanded = 0
+    position = 0
+    expanded = 0  # the total length of the substituted values
     while match := _DOLLAR.search(text, position):
         parts.append(text[position : match.start()])
         position = match.end()
@@ -52,7 +53,8 @@ def interpolate(text: str, environment: Mapping[str, str], missing: set[str], de
         elif (end := closing.get(position)) is None:
             raise InvalidInterpolation(_NOT_CLOSED if _NAME.match(text, position) else _NO_NAME)
         else:
-            value, position = _expand_braced(text[position:end], environment, missing, depth), end + 1
+            value = _expand_braced(text[position:end], environment, missing, depth)
+            position = end + 1
         parts.append(value)
         expanded += len(value)
         if expanded > VALUE_CHARACTERS_MAX:

@@ -88,7 +88,8 @@ class Located(Struct, frozen=True, eq=False):
                 element: Located = self.value[int(index[1])]
                 return element.lookup(key[index.end() :].removeprefix("."))
             return self
-        for name, item in sorted(self.table().items(), key=lambda one: -len(one[0])):  # try the key `a.b` before `a`
+        longest_first = sorted(self.table().items(), key=lambda entry: -len(entry[0]))  # try the key `a.b` before `a`
+        for name, item in longest_first:
             rest = key[len(name) :]
             if key.lower().startswith(name.lower()) and (not rest or rest[0] in ".["):
                 return item.lookup(rest.removeprefix(".")) if rest else item

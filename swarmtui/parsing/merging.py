@@ -70,8 +70,10 @@ def without_duplicates(located: Located, path: KeyPath = ()) -> Located:
     """Keep only the last of equivalent list entries, as a merge does."""
     if isinstance(located.value, dict):
         return located.with_value({key: without_duplicates(item, (*path, key)) for key, item in located.value.items()})
-    if isinstance(located.value, list) and (identity := find_by_path(_IDENTITIES, path)):
-        return located.with_value(list({identity(item): item for item in located.value}.values()))
+    if isinstance(located.value, list):
+        identity = find_by_path(_IDENTITIES, path)
+        if identity:
+            return located.with_value(list({identity(item): item for item in located.value}.values()))
     return located
 
 
@@ -126,7 +128,8 @@ def _replace(base: Located, later: Located, path: KeyPath) -> Located:
 
 def _merge_pairs(base: Located, later: Located, path: KeyPath) -> Located:
     """Merge key-value pairs. A later key replaces the earlier value even if it has no value itself."""
-    base, later = as_table(base, path[-1]), as_table(later, path[-1])
+    base = as_table(base, path[-1])
+    later = as_table(later, path[-1])
     if isinstance(base.value, dict) and isinstance(later.value, dict):
         return base.with_value(base.value | later.value)
     return _merge_by_type(base, later, path)
@@ -161,8 +164,11 @@ def _as_host_list(hosts: Located) -> Located:
 
 def _merge_logging(base: Located, later: Located, path: KeyPath) -> Located:
     """Merge `logging`, dropping the earlier options if the driver changes."""
-    base_driver, later_driver = _plain_value_at(base, "driver"), _plain_value_at(later, "driver")
-    return later if base_driver and later_driver and base_driver != later_driver else _merge_by_type(base, later, path)
+    base_driver = _plain_value_at(base, "driver")
+    later_driver = _plain_value_at(later, "driver")
+    if base_driver and later_driver and base_driver != later_driver:
+        return later
+    return _merge_by_type(base, later, path)
 
 
 def _merge_address_pools(base: Located, later: Located, path: KeyPath) -> Located:
@@ -178,14 +184,18 @@ def _exclusive_keys_rule(*keys: str) -> Rule:
     """Return the rule for a table that may set only one of `keys`: the later choice wins."""
 
     def rule(base: Located, later: Located, path: KeyPath) -> Located:
-        chosen = {key for key in keys if (value := _plain_value_at(later, key)) and not is_false(value)}
-        return _merge_by_type(base.without(*set(keys) - chosen) if chosen else base, later, path)
+        values = {key: _plain_value_at(later, key) for key in keys}
+        chosen = {key for key, value in values.items() if value and not is_false(value)}
+        if chosen:
+            base = base.without(*(set(keys) - chosen))
+        return _merge_by_type(base, later, path)
 
     return rule
 
 
 def _plain_value_at(located: Located, key: str) -> object:
-    return item.plain() if (item := located.get(key)) else None
+    item = located.get(key)
+    return item.plain() if item else None
 
 
 def _rules_for_service_keys(rule: T, *keys: str) -> dict[str, T]:

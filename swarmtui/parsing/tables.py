@@ -76,7 +76,8 @@ class Problems:
 
     def first_per_key(self) -> list[InvalidClusterFile]:
         """Return only the first error of each key, since later ones are its consequences."""
-        return list({problem.key or problem.message: problem for problem in reversed(self.errors)}.values())[::-1]
+        first_errors = {error.key or error.message: error for error in reversed(self.errors)}
+        return list(reversed(first_errors.values()))
 
     @contextmanager
     def collecting(self) -> Iterator[None]:
@@ -90,7 +91,7 @@ class Problems:
 class FileTable:
     """A validated table at `path`, with case-insensitive keys.
 
-    Keys outside `known` are errors, except that `x-` extensions are ignored and `skipped` keys are ignored with a
+    Keys outside `known_keys` are errors, except that `x-` extensions are ignored and `skipped` keys are ignored with a
     warning. `rejected` maps rejected keys to a specific hint.
     """
 
@@ -129,6 +130,7 @@ class FileTable:
         self.problems.add(self.at(key), message, valid)
 
     def at(self, key: str) -> str:
+        """Return the full path of a key in this table."""
         return f"{self.path}.{key}" if self.path else key
 
     def __contains__(self, key: str) -> bool:
@@ -192,7 +194,11 @@ def join_names(names: Sequence[str]) -> str:
 
 def describe_value(value: object) -> str:
     """Format a value for an error message. The content of a table or list is never shown, since it may be secret."""
-    text = "a table" if isinstance(value, dict) else "a list" if isinstance(value, list) else repr(value)
+    if isinstance(value, dict):
+        return "a table"
+    if isinstance(value, list):
+        return "a list"
+    text = repr(value)
     return text if len(text) <= SHOWN_LENGTH_MAX else f"{text[:SHOWN_LENGTH_MAX]}…"
 
 
@@ -205,9 +211,9 @@ def as_text(value: Any) -> str:
 def as_integer(value: Any, low: int, high: int) -> int:
     """Convert a value to an integer within the bounds. Floats such as `3.0` and numeric strings are accepted."""
     number = value
-    if (isinstance(value, str) and len(value) <= DIGITS_MAX and _INTEGER.fullmatch(value.strip())) or (
-        isinstance(value, float) and value.is_integer()
-    ):
+    is_integer_text = isinstance(value, str) and len(value) <= DIGITS_MAX and _INTEGER.fullmatch(value.strip())
+    is_whole_float = isinstance(value, float) and value.is_integer()
+    if is_integer_text or is_whole_float:
         number = int(value)
     if isinstance(number, bool) or not isinstance(number, int) or not low <= number <= high:
         bounds = f"from {low} to {high}" if high < 2**31 - 1 else f"of at least {low}"

@@ -46,7 +46,8 @@ def read_toml(text: str) -> dict[str, Any]:
     except tomllib.TOMLDecodeError as error:
         raise _syntax_error(str(error), text) from None
     except ValueError:
-        line = code.count("\n", 0, found.end()) + 1 if (found := _LONG_NUMBER.search(code)) else 0
+        number = _LONG_NUMBER.search(code)
+        line = code.count("\n", 0, number.end()) + 1 if number else 0
         raise InvalidClusterFile("", "a number is too large; put it in quotes if it is text", line=line) from None
     except RecursionError:
         raise InvalidClusterFile("", "is nested too deeply") from None
@@ -57,7 +58,8 @@ def _check_limits(value: Any, depth: int = 0) -> None:
     if depth > NESTING_MAX:
         raise InvalidClusterFile("", "is nested too deeply")
     if isinstance(value, dict | list):
-        for item in value.values() if isinstance(value, dict) else value:
+        items = value.values() if isinstance(value, dict) else value
+        for item in items:
             _check_limits(item, depth + 1)
     elif isinstance(value, int) and abs(value) >= 10**DIGITS_MAX:
         raise ValueError("number too large")
@@ -86,15 +88,16 @@ def _syntax_error(why: str, text: str) -> InvalidClusterFile:
     """Convert a `tomllib` error to ours, naming the likely cause of common mistakes."""
     place = _POSITION.search(why)
     number = int(place[1]) if place else text.rstrip().count("\n") + 1
-    line = text.split("\n")[number - 1 :][:1]
+    lines = text.split("\n")
+    line = lines[number - 1] if number <= len(lines) else ""
     why = _POSITION.sub("", why).removesuffix(" (at end of document)")
     if "overwrite a value" in why or "twice" in why:
-        why = f"{line[0].partition('=')[0].strip()[:80]!r} is defined twice; keep one"
-    elif "".join(line).startswith("```"):
+        why = f"{line.partition('=')[0].strip()[:80]!r} is defined twice; keep one"
+    elif line.startswith("```"):
         why = "found a Markdown code fence; remove this line"
-    elif any(quote in "".join(line) for quote in "“”„‘’"):
+    elif any(quote in line for quote in "“”„‘’"):
         why = "found typographic quotes; use \" or '"
-    elif "\N{NO-BREAK SPACE}" in "".join(line):
+    elif "\N{NO-BREAK SPACE}" in line:
         why = "found a no-break space, perhaps copied from a web page; use a regular space"
     return InvalidClusterFile("", f"invalid TOML: {why}", line=number)
 
@@ -126,7 +129,10 @@ def line_of(lines: Mapping[tuple[str, ...], int], key: str) -> int:
     `lines` comes from `key_lines`, which scans the whole text and so should be called once.
     """
     path = tuple(_INDEX.sub("", key).lower().split("."))
-    return next((lines[path[:depth]] for depth in range(len(path), 0, -1) if path[:depth] in lines), 0)
+    for depth in range(len(path), 0, -1):
+        if path[:depth] in lines:
+            return lines[path[:depth]]
+    return 0
 
 
 def key_lines(text: str) -> dict[tuple[str, ...], int]:
@@ -136,7 +142,8 @@ def key_lines(text: str) -> dict[tuple[str, ...], int]:
     text = _STRING_OR_COMMENT.sub(lambda match: "\n" * match[0].count("\n") or match[0], text)
     for number, line in enumerate(text.split("\n"), 1):
         if header := _HEADER.match(line):
-            path = table = _split_key(header[1])
+            table = _split_key(header[1])
+            path = table
         elif entry := _KEY.match(line):
             path = (*table, *_split_key(entry[1]))
         else:

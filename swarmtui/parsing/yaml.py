@@ -107,10 +107,10 @@ class _Reader:
     def read(self, node: Any, line: int, depth: int) -> Located:
         """Convert a node whose key is on `line`."""
         self._count += 1
-        if depth > NESTING_MAX or self._count > VALUES_MAX:
-            raise self._error(
-                line, "is nested too deeply" if depth > NESTING_MAX else f"contains more than {VALUES_MAX} values"
-            )
+        if depth > NESTING_MAX:
+            raise self._error(line, "is nested too deeply")
+        if self._count > VALUES_MAX:
+            raise self._error(line, f"contains more than {VALUES_MAX} values")
         merge = _MERGES.get(str(node.tag), Merge.JOIN)
         if node.id == "mapping":
             return Located(self._read_mapping(node, depth), self._source, line, merge)
@@ -145,7 +145,8 @@ class _Reader:
     def _read_merge_key(self, node: Any, line: int, depth: int) -> dict[str, Located]:
         """Return the keys inherited through `<<: *one` or `<<: [*one, *two]`. The first table with a key wins."""
         inherited: dict[str, Located] = {}
-        for item in node.value if node.id == "sequence" else [node]:
+        items = node.value if node.id == "sequence" else [node]
+        for item in items:
             if item.id != "mapping":
                 raise self._error(line, "<< takes a table, or a list of them")
             for name, value in self.read(item, line, depth + 1).table().items():
@@ -167,8 +168,10 @@ def _read_scalar(node: Any, unquoted: Callable[[str], str] | None) -> str | int 
     if kind == "int" and len(text) <= DIGITS_MAX and text.removeprefix("-").isdecimal() and str(int(text)) == text:
         return int(text)
     is_bare = node.end_mark.index - node.start_mark.index == len(text)  # without quotes or a tag
-    if unquoted and (kind in ("int", "float", "timestamp") or (is_bare and _NUMBER_LIKE.fullmatch(text))):
-        return unquoted(text)
+    if unquoted:
+        looks_like_number = is_bare and _NUMBER_LIKE.fullmatch(text)
+        if kind in ("int", "float", "timestamp") or looks_like_number:
+            return unquoted(text)
     if kind == "float":
         try:
             return WrittenFloat(text)
