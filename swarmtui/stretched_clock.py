@@ -25,7 +25,8 @@ class StretchedClock:
     def __init__(self) -> None:
         self.factor = 1.0
         self.is_stopped = False
-        self._real_then = self._own_then = 0.0  # both clocks at the last change
+        self._real_then = 0.0  # trio's clock at the last change
+        self._own_then = 0.0  # this clock at the last change
         self._earlier: deque[tuple[float, float]] = deque(maxlen=CHANGES_KEPT)  # (end time, factor), newest first
         self._watchers: set[Callable[[], None]] = set()
 
@@ -42,17 +43,20 @@ class StretchedClock:
 
     def factor_of_last(self, seconds: float) -> float:
         """Return the average factor over the last `seconds` of this clock."""
-        mean = later = self.factor
+        mean = self.factor
+        later_factor = self.factor
         for until, factor in self._earlier:
-            if (before_s := seconds - (self.now() - until)) > 0:
-                mean += (factor - later) * before_s / seconds
-            later = factor
+            before_s = seconds - (self.now() - until)  # how much of the period lies before this change
+            if before_s > 0:
+                mean += (factor - later_factor) * before_s / seconds
+            later_factor = factor
         return mean
 
     def set(self, factor: float, *, is_stopped: bool = False) -> None:
         self._own_then = self.now()
         self._earlier.appendleft((self._own_then, self.factor))
-        self._real_then, self.factor = trio.current_time(), max(1.0, factor)
+        self._real_then = trio.current_time()
+        self.factor = max(1.0, factor)
         self.is_stopped = is_stopped
         for changed in list(self._watchers):
             changed()

@@ -7,4 +7,5 @@ FIRST_RELEASE = "0.1.0"
 
 def rank(version: str) -> tuple[int, ...]:
     """Return a key that sorts versions by their numbers. "" sorts first."""
-    return tuple(map(int, "".join(one if one.isdecimal() else " " for one in version).split()))
+    digits = "".join(character if character.isdecimal() else " " for character in version)
+    return tuple(map(int, digits.split()))

@@ -14,7 +14,9 @@ RETRY_S = 0.02
 
 async def main() -> None:
     async with swarmtui.connect() as cluster:
-        count, version, attempts, due = 0, -1, 1, trio.current_time()
+        count, version = 0, -1
+        attempts = 1
+        due = trio.current_time()
         while True:
             try:
                 with trio.fail_after(ATTEMPT_S):

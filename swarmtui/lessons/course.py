@@ -55,6 +55,8 @@ class Turn:
 
 
 class Course:
+    """A lesson in progress: the pages seen so far, and the one that is shown."""
+
     def __init__(self, lesson: Lesson, variables: Variables) -> None:
         self.lesson = lesson
         self._variables = variables
@@ -87,18 +89,24 @@ class Course:
         self._at = len(self._seen) - 1
 
     def _fill_in_placeholders(self, page: Page) -> Page:
-        text, notes, words = (fill_placeholders(text, self._variables) for text in (page.text, page.notes, page.filter))
+        text = fill_placeholders(page.text, self._variables)
+        notes = fill_placeholders(page.notes, self._variables)
+        words = fill_placeholders(page.filter, self._variables)
         step = page.plays or LessonStep()
         remembered = {name: self._variables.get(variable, NONE) for name, variable in step.remember}
         commands = fill_placeholders("; ".join(step.run), {**self._variables, **remembered})
         return attrs.evolve(page, text=text, notes=notes, filter=words, commands=commands)
 
     def _generate_pages(self) -> Generator[Page, Turn, None]:
-        lesson, prediction = self.lesson, self.lesson.prediction
+        """Yield the lesson's pages in order. Each `yield` receives the result of turning that page."""
+        lesson = self.lesson
+        prediction = self.lesson.prediction
         yield Page("start", lesson.goal, lesson.notes, lesson.steps[0].pane)
-        predicted = (yield Page("predict", prediction.question, asks="your prediction", leads_to=lesson.steps[0])).typed
+        turn = yield Page("predict", prediction.question, asks="your prediction", leads_to=lesson.steps[0])
+        predicted = turn.typed
         for number, (step, next_step) in enumerate(zip_longest(lesson.steps, lesson.steps[1:]), 1):
-            place, asks = f"step {number}/{len(lesson.steps)}", "the number" if step.read else ""
+            place = f"step {number}/{len(lesson.steps)}"
+            asks = "the number" if step.read else ""
             turn = yield Page(
                 place, step.text, step.notes, step.pane, asks, step, leads_to=next_step, filter=step.filter
             )

@@ -55,7 +55,8 @@ _STEP_HEADER = re.compile(r"^[ \t]*\[\[[ \t]*step[ \t]*\]\]", re.MULTILINE)
 
 def parse_lesson(text: str, name: str, check_command: CheckCommand) -> Lesson:
     """Parse and validate a lesson. Raises InvalidClusterFile."""
-    values, problems = read_toml(text), Problems()
+    values = read_toml(text)
+    problems = Problems()
     numbers = iter(range(1, len(text) + 1))
     lines = key_lines(_STEP_HEADER.sub(lambda _: f"[step.{next(numbers)}]", text))  # each step gets its own key
     lesson = None
@@ -77,7 +78,8 @@ def parse_lesson(text: str, name: str, check_command: CheckCommand) -> Lesson:
 def _read_cluster(document: FileTable) -> ClusterFile:
     """Parse the lesson's cluster tables. The profile defaults to `classroom`."""
     tables = {key: document.raw(key) for key in CLUSTER_KEYS if key in document}
-    if isinstance(settings := tables.get("cluster", {}), dict):
+    settings = tables.get("cluster", {})
+    if isinstance(settings, dict):
         tables["cluster"] = {"profile": "classroom", **settings}
     return parse_cluster_file(tomli_w.dumps(tables), environment={}, name="lesson")
 
@@ -86,7 +88,9 @@ class _LessonReader:
     """Reads a lesson, tracking which names are defined at each step."""
 
     def __init__(self, cluster: ClusterFile, lines: Mapping[tuple[str, ...], int], check_command: CheckCommand) -> None:
-        self._read_cluster, self._lines, self._check_command = cluster, lines, check_command
+        self._read_cluster = cluster
+        self._lines = lines
+        self._check_command = check_command
         self._names = variable_names(cluster)
         self._has_grown = False  # whether a `swarm join` has added nodes that the file does not list
 
@@ -199,7 +203,13 @@ def _require_keys(table: FileTable, *keys: str) -> None:
 
 
 def _list_reader(reader: Callable[[str], T]) -> Callable[[Any], tuple[T, ...]]:
-    return lambda value: tuple(reader(as_scalar_text(one)) for one in (value if isinstance(value, list) else [value]))
+    """Return a reader for one value or a list of them."""
+
+    def read(value: Any) -> tuple[T, ...]:
+        items = value if isinstance(value, list) else [value]
+        return tuple(reader(as_scalar_text(item)) for item in items)
+
+    return read
 
 
 def _parse_timeout_s(value: Any) -> float:
@@ -210,6 +220,7 @@ def _parse_timeout_s(value: Any) -> float:
 
 
 def _parse_pane(value: Any) -> str:
-    if (name := as_text(value).lower()) not in PANES:
+    name = as_text(value).lower()
+    if name not in PANES:
         raise ValueError(f"unknown pane {value!r}; {typo_hint(name, PANES)}")
     return name

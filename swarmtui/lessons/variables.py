@@ -94,7 +94,8 @@ class LessonCondition:
 
     def holds(self, variables: Variables) -> bool:
         """Whether the condition is true. With no leader, `leader == none` is true, but `leader != n1` is false."""
-        actual, expected = variables.get(self.variable, NONE), fill_placeholders(self.value, variables)
+        actual = variables.get(self.variable, NONE)
+        expected = fill_placeholders(self.value, variables)
         if NONE in (actual, expected) and self.value != NONE:
             return False
         if self.sign in _COMPARISONS:
@@ -105,11 +106,13 @@ class LessonCondition:
 
     def describe(self, variables: Variables) -> str:
         """Describe the condition as a phrase that can follow "waiting for" or "expected"."""
-        actual, expected = variables.get(self.variable, NONE), fill_placeholders(self.value, variables)
+        actual = variables.get(self.variable, NONE)
+        expected = fill_placeholders(self.value, variables)
         if (self.variable, self.sign) == ("leader", "!="):
             return "a leader" if expected == NONE else f"a leader other than {expected}"
         if (self.variable, self.sign) == ("faults", "=="):
-            return f"{expected} active {'fault' if expected == '1' else 'faults'} (found {actual})"
+            noun = "fault" if expected == "1" else "faults"
+            return f"{expected} active {noun} (found {actual})"
         subject, _, attribute = self.variable.rpartition(".")
         if attribute in ("running", "tasks"):
             place = "of" if attribute == "running" else "on"
