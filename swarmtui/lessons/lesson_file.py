@@ -10,7 +10,7 @@ from typing import Any, TypeVar
 import tomli_w
 
 from swarmtui.lessons.lesson import PANES, WITHIN_S, Lesson, LessonStep, Prediction
-from swarmtui.lessons.variables import KEYS, PLACEHOLDER, LessonCondition, variable_names
+from swarmtui.lessons.variables import KV_PREFIX, PLACEHOLDER, LessonCondition, variable_names
 from swarmtui.objects.quantities import parse_duration_s
 from swarmtui.parsing.tables import (
     FileTable,
@@ -66,7 +66,7 @@ def parse_lesson(text: str, name: str, check_command: CheckCommand) -> Lesson:
     if lesson is not None and not problems.errors:
         return lesson
     errors = [
-        InvalidClusterFile(error.key, error.message, error.valid, line=line_of(lines, error.key))
+        InvalidClusterFile(error.key, error.message, error.hint, line=line_of(lines, error.key))
         for problem in problems.first_per_key()
         for error in (problem, *problem.others)
     ]
@@ -88,7 +88,7 @@ class _LessonReader:
     """Reads a lesson, tracking which names are defined at each step."""
 
     def __init__(self, cluster: ClusterFile, lines: Mapping[tuple[str, ...], int], check_command: CheckCommand) -> None:
-        self._read_cluster = cluster
+        self._cluster = cluster
         self._lines = lines
         self._check_command = check_command
         self._names = variable_names(cluster)
@@ -104,7 +104,7 @@ class _LessonReader:
             goal=document.read("goal", self._check_text, ""),
             notes=document.read("notes", self._check_text, ""),
             alarms=document.read("alarms", as_flag, True),
-            cluster=self._read_cluster,
+            cluster=self._cluster,
             setup=self._read_commands(document, "setup", ()),
             prediction=Prediction(
                 prediction.read("question", self._check_text, ""),
@@ -150,7 +150,7 @@ class _LessonReader:
 
     def _check_variable_name(self, value: Any) -> str:
         name = as_text(value)
-        if name not in self._names and not name.startswith(KEYS):
+        if name not in self._names and not name.startswith(KV_PREFIX):
             siblings = [other for other in self._names if other.rpartition(".")[0] == name.rpartition(".")[0]]
             hint = typo_hint(name, siblings) if siblings else "the lesson has no such node or service"
             raise ValueError(f"unknown variable {name!r}; {hint}")
@@ -190,9 +190,9 @@ class _LessonReader:
     def _check_nodes(self, words: Sequence[str]) -> None:
         if self._has_grown:
             return
-        nodes = [node.name for node in self._read_cluster.nodes]
+        nodes = [node.name for node in self._cluster.nodes]
         for word in words:
-            if re.fullmatch(r"n\d+", word) and word not in (*nodes, *self._read_cluster.services):
+            if re.fullmatch(r"n\d+", word) and word not in (*nodes, *self._cluster.services):
                 raise ValueError(f"the lesson has no node {word}; {typo_hint(word, nodes)}")
 
 

@@ -17,7 +17,7 @@ from swarmtui.wire.host_calls import FaultReport
 from swarmtui.wire.node_calls import NodeReport
 
 NONE = "none"  # a variable's value if it is missing or its node is not responding
-KEYS = "kv."
+KV_PREFIX = "kv."
 OUTCOME = "client.outcome"
 CLUSTER_VARIABLES = ("leader", "leaders", "term", "commit", "faults", "raft.voters", "raft.quorum", OUTCOME)
 LOG_VARIABLES = ("term", "first", "last", "commit", "snapshot")
@@ -53,7 +53,7 @@ def collect_variables(
     tasks = [record for record in records if isinstance(record, Task)]
     for record in records:
         if isinstance(record, KeyValue):
-            variables[KEYS + record.id] = record.value.decode(errors="replace")
+            variables[KV_PREFIX + record.id] = record.value.decode(errors="replace")
         elif isinstance(record, Node):
             variables[f"{record.name}.status"] = record.status.state
             variables[f"{record.name}.tasks"] = _count_running(task for task in tasks if task.node_id == record.id)

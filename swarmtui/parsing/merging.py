@@ -21,7 +21,7 @@ T = TypeVar("T")
 KeyPath = tuple[str, ...]
 Rule = Callable[[Located, Located, KeyPath], Located]
 
-OWN_KEY = "x-swarmtui"
+EXTENSION_KEY = "x-swarmtui"
 SERVICE: KeyPath = ("services", "*")
 
 _DEFAULTS_BY_NAME: Mapping[str, dict[str, object]] = {
@@ -57,7 +57,7 @@ def without_tags(located: Located) -> Located:
     value = located.value
     if isinstance(value, dict):
         value = {
-            key: Located(item.value, item.source, item.line) if key == OWN_KEY else without_tags(item)
+            key: Located(item.value, item.source, item.line) if key == EXTENSION_KEY else without_tags(item)
             for key, item in value.items()
             if item.merge is not Merge.REMOVE
         }
@@ -215,7 +215,7 @@ _RULES: Mapping[str, Rule] = {
     "services.*.build": _long_syntax_rule(_as_build),
     "services.*.gpus": _long_syntax_rule(_as_gpu_list),
     "services.*.logging": _merge_logging,
-    f"services.*.{OWN_KEY}": lambda base, later, _: merged(base, later, SERVICE),
+    f"services.*.{EXTENSION_KEY}": lambda base, later, _: merged(base, later, SERVICE),
     "*.*.labels": _merge_pairs,  # labels of networks, volumes, secrets, configs and nodes
     "networks": _long_syntax_rule(partial(as_table, key="networks")),
     "networks.*.ipam.config": _merge_address_pools,

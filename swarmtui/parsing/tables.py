@@ -30,7 +30,7 @@ _INTEGER = re.compile(r"[+-]?\d+")
 class InvalidClusterFile(Exception):
     """An error in a user's file, at a `key` such as `services.web.deploy.replicas` ("" for the whole file).
 
-    `valid` is a hint for fixing it. `line` is 0 if unknown, and `file` is "" if the project has only one file. `others`
+    `hint` says how to fix it. `line` is 0 if unknown, and `file` is "" if the project has only one file. `others`
     are further errors to report with this one.
     """
 
@@ -38,16 +38,16 @@ class InvalidClusterFile(Exception):
         self,
         key: str,
         message: str,
-        valid: str = "",
+        hint: str = "",
         *,
         line: int = 0,
         file: str = "",
         others: tuple[InvalidClusterFile, ...] = (),
     ) -> None:
-        super().__init__(key, message, valid)
+        super().__init__(key, message, hint)
         self.key = key
         self.message = message
-        self.valid = valid
+        self.hint = hint
         self.line = line
         self.file = file
         self.others = others
@@ -56,7 +56,7 @@ class InvalidClusterFile(Exception):
         text = f"{self.key}: {self.message}" if self.key else self.message
         text = f"line {self.line}: {text}" if self.line else text
         text = f"{self.file}: {text}" if self.file else text
-        text = f"{text}; {self.valid}" if self.valid else text
+        text = f"{text}; {self.hint}" if self.hint else text
         return "\n".join([text, *map(str, self.others)])
 
 
@@ -71,8 +71,8 @@ class Problems:
         self.errors: list[InvalidClusterFile] = []
         self.skipped: set[str] = set()  # the paths of keys that are accepted but not applied
 
-    def add(self, key: str, message: str, valid: str = "") -> None:
-        self.errors.append(InvalidClusterFile(key, message, valid))
+    def add(self, key: str, message: str, hint: str = "") -> None:
+        self.errors.append(InvalidClusterFile(key, message, hint))
 
     def first_per_key(self) -> list[InvalidClusterFile]:
         """Return only the first error of each key, since later ones are its consequences."""
@@ -125,9 +125,9 @@ class FileTable:
             else:
                 self.refuse(written, "unknown key", typo_hint(written, names))
 
-    def refuse(self, key: str, message: str, valid: str = "") -> None:
+    def refuse(self, key: str, message: str, hint: str = "") -> None:
         """Record an error at `key` without raising it."""
-        self.problems.add(self.at(key), message, valid)
+        self.problems.add(self.at(key), message, hint)
 
     def at(self, key: str) -> str:
         """Return the full path of a key in this table."""

@@ -224,7 +224,7 @@ def combine_errors(errors: list[InvalidClusterFile], root: Located, show_files: 
         omitted = len(sorted_errors) - ERRORS_MAX
         others.append(InvalidClusterFile("", "and 1 more error" if omitted == 1 else f"and {omitted} more errors"))
     return InvalidClusterFile(
-        first.key, first.message, first.valid, line=first.line, file=first.file, others=tuple(others)
+        first.key, first.message, first.hint, line=first.line, file=first.file, others=tuple(others)
     )
 
 
@@ -235,7 +235,7 @@ def _with_location(error: InvalidClusterFile, root: Located, show_files: bool) -
         place = root.lookup(error.key)
         line = line or place.line
         file = place.source.name
-    return InvalidClusterFile(error.key, error.message, error.valid, line=line, file=file if show_files else "")
+    return InvalidClusterFile(error.key, error.message, error.hint, line=line, file=file if show_files else "")
 
 
 def _read_cluster(

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from swarmtui.parsing.located import Located
-from swarmtui.parsing.merging import OWN_KEY, KeyPath, find_by_path
+from swarmtui.parsing.merging import EXTENSION_KEY, KeyPath, find_by_path
 
-_OF_SERVICE = (
+_SERVICE_TABLES = (
     *("", ".build", ".extends", ".healthcheck", ".depends_on.*", ".networks.*", ".develop", ".develop.watch"),
     *(".volumes", ".ports", ".secrets", ".configs", ".env_file"),
     *(".deploy", ".deploy.restart_policy", ".deploy.placement", ".deploy.update_config", ".deploy.rollback_config"),
@@ -14,7 +14,7 @@ _OF_SERVICE = (
 _TABLES = dict.fromkeys(
     (
         *("cluster", "raft", "include", "volumes.*", "volumes.*.external", "networks.*", "secrets.*", "configs.*"),
-        *(service + path for service in ("services.*", f"services.*.{OWN_KEY}") for path in _OF_SERVICE),
+        *(service + path for service in ("services.*", f"services.*.{EXTENSION_KEY}") for path in _SERVICE_TABLES),
     ),
     True,
 )

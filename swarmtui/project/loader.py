@@ -20,7 +20,7 @@ from msgspec.structs import replace
 from swarmtui.parsing.env_file import read_env_file
 from swarmtui.parsing.interpolation import InvalidInterpolation, interpolate
 from swarmtui.parsing.located import Located, Merge, SourceFile, locate
-from swarmtui.parsing.merging import OWN_KEY, merged, without_duplicates, without_overridden, without_tags
+from swarmtui.parsing.merging import EXTENSION_KEY, merged, without_duplicates, without_overridden, without_tags
 from swarmtui.parsing.tables import InvalidClusterFile, Problems, describe_value, error_at, typo_hint
 from swarmtui.parsing.text_files import invalid_utf8_message
 from swarmtui.parsing.toml import read_located_toml
@@ -38,7 +38,7 @@ _COMPOSE_KEYS = ("name", "version", "services", "include", "networks", "volumes"
 _SECTIONS = ("services", "networks", "volumes", "secrets", "configs")  # the sections taken from an included file
 _REMOTE_PREFIXES = ("https://", "http://", "git://", "ssh://", "oci://", "git@")
 _COMMANDS = ("command", "entrypoint", "healthcheck.test")
-_COMMAND_PATHS = {*_COMMANDS, *(f"{OWN_KEY}.{key}" for key in _COMMANDS)}
+_COMMAND_PATHS = {*_COMMANDS, *(f"{EXTENSION_KEY}.{key}" for key in _COMMANDS)}
 """Service keys that are interpolated later, because the meaning of `$PORT` depends on the service's ports."""
 
 ReadFile = Callable[[str], str]
@@ -119,10 +119,12 @@ class ProjectReader:
         for key, item in root.table().items():
             if key not in _COMPOSE_KEYS and not key.startswith("x-"):
                 self.refuse(item, key, "unknown key", typo_hint(key, sorted(_COMPOSE_KEYS)))
-        extension = root.get(OWN_KEY) or locate({}, root.source)
+        extension = root.get(EXTENSION_KEY) or locate({}, root.source)
         if not isinstance(extension.value, dict):
             self.refuse(
-                extension, OWN_KEY, f"must be a table such as {{managers: 3}}, not {describe_value(extension.plain())}"
+                extension,
+                EXTENSION_KEY,
+                f"must be a table such as {{managers: 3}}, not {describe_value(extension.plain())}",
             )
         cluster = extension.without("raft", "nodes")
         if name := root.get("name"):
@@ -166,8 +168,8 @@ class ProjectReader:
         """Return a context that records an InvalidClusterFile and continues after the block."""
         return self._problems.collecting()
 
-    def refuse(self, entry: Located, key: str, message: str, valid: str = "") -> None:
-        self._problems.errors.append(error_at(entry, key, message, valid))
+    def refuse(self, entry: Located, key: str, message: str, hint: str = "") -> None:
+        self._problems.errors.append(error_at(entry, key, message, hint))
 
     # ---- extends and include ----
 

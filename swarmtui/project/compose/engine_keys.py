@@ -21,9 +21,11 @@ class EngineKey(NamedTuple):
     field: str
 
 
-_OTHER = "(service|container):.+"
-_ipc = pattern_reader(f"host|none|private|shareable|{_OTHER}", "host, none, private, shareable or service:NAME")
-_pid = pattern_reader(f"host|private|{_OTHER}", "host, service:NAME or container:NAME")
+_OTHER_CONTAINER = "(service|container):.+"
+_ipc = pattern_reader(
+    f"host|none|private|shareable|{_OTHER_CONTAINER}", "host, none, private, shareable or service:NAME"
+)
+_pid = pattern_reader(f"host|private|{_OTHER_CONTAINER}", "host, service:NAME or container:NAME")
 _capabilities = list_of(values.read_capability)
 _security = list_of(pattern_reader("no-new-privileges|[a-z-]+[:=].+", "an option such as seccomp=unconfined"))
 _cpuset = pattern_reader(r"\d+([,-]\d+)*", "CPU numbers such as 0-3 or 0,1")

@@ -52,8 +52,8 @@ from swarmtui.project.compose.secrets import ValueSource, read_references, secre
 from swarmtui.project.compose.volumes import read_mounts
 
 NO_ENTRYPOINT = ("",)  # tells the engine to ignore the image's entrypoint
-OWN_VARIABLES = ("PORT", "PYTHONUNBUFFERED")
-OWN_VARIABLE_PREFIX = "SWARMTUI_"
+RESERVED_VARIABLES = ("PORT", "PYTHONUNBUFFERED")
+RESERVED_VARIABLE_PREFIX = "SWARMTUI_"
 
 _NO_PORT_HINT = 'publish one with ports, or specify it: tcp = 5432, http = "http://localhost:9200/"'
 ReadFile = Callable[[str], str]
@@ -282,5 +282,5 @@ def _load_env_file(name: object, syntax: object, inputs: ServiceInputs, earlier:
 
 def without_reserved_variables(variables: dict[str, str]) -> dict[str, str]:
     """Drop the variables that swarmtui sets for each task, because an env file may not override them."""
-    reserved = {key for key in variables if key in OWN_VARIABLES or key.startswith(OWN_VARIABLE_PREFIX)}
+    reserved = {key for key in variables if key in RESERVED_VARIABLES or key.startswith(RESERVED_VARIABLE_PREFIX)}
     return {key: value for key, value in variables.items() if key not in reserved}

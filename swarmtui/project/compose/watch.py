@@ -58,7 +58,7 @@ def watch_rules(tables: Mapping[str, Any]) -> dict[str, tuple[WatchRule, ...]]:
                 rules[name] = _read_rules(watch, key, problems)
     if problems.errors:
         first, *others = problems.first_per_key()
-        raise InvalidClusterFile(first.key, first.message, first.valid, others=tuple(others))
+        raise InvalidClusterFile(first.key, first.message, first.hint, others=tuple(others))
     return rules
 
 

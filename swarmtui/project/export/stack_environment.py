@@ -17,7 +17,7 @@ from swarmtui.project.export.conversions import Conversion, ConversionReason
 from swarmtui.project.export.docker_templates import is_docker_template, mentions_template_field
 from swarmtui.project.export.translation import Translation
 
-_OWN_TEMPLATE = re.compile(r"\{\{-?\s*(\.Task\.Port|\.Volume|add)\b")
+_SWARMTUI_TEMPLATE = re.compile(r"\{\{-?\s*(\.Task\.Port|\.Volume|add)\b")
 
 
 def with_environment(name: str, service: Located, table: FileTable, translation: Translation) -> Located:
@@ -36,7 +36,7 @@ def with_environment(name: str, service: Located, table: FileTable, translation:
             translation.record_earlier_reading(path, key, None)
         elif value is None:
             del variables[key]
-        elif isinstance(value, str) and _OWN_TEMPLATE.search(value):
+        elif isinstance(value, str) and _SWARMTUI_TEMPLATE.search(value):
             translation.notes.append(f"{name}: environment {key} is left out: Docker does not support its template")
             del variables[key]
         elif isinstance(value, str) and not is_docker_template(value):
@@ -51,14 +51,14 @@ def with_environment(name: str, service: Located, table: FileTable, translation:
 
 
 def _env_file_variables(name: str, table: FileTable, environment: Located, translation: Translation) -> dict[str, str]:
-    variables = read_env_files(table, translation.surroundings)
+    variables = read_env_files(table, translation.inputs)
     docker_variables = _read_env_files_as_docker(table, translation)
     for key, value in list(variables.items()):
         if key in translation.secret_variables:
             translation.notes.append(f"{name}: {key} from env_file is left out: it contains a secret")
             del variables[key]
         elif key not in environment.table() and docker_variables.get(key) != value:
-            for_all = translation.surroundings.for_all or {}
+            for_all = translation.inputs.for_all or {}
             reason = ConversionReason.VARIABLES if for_all.get(key) == value else ConversionReason.ENV_FILE
             translation.conversions.append(Conversion(name, f"environment.{key}", reason))
     return variables
@@ -66,7 +66,7 @@ def _env_file_variables(name: str, table: FileTable, environment: Located, trans
 
 def _read_env_files_as_docker(table: FileTable, translation: Translation) -> dict[str, str]:
     paths = table.raw("env_file", [])
-    read_file = translation.surroundings.read_file
+    read_file = translation.inputs.read_file
     variables: dict[str, str] = {}
     for item in as_list(paths):
         path = item.get("path") if isinstance(item, dict) else item

@@ -107,7 +107,7 @@ def build_swarm_file(
             built=frozenset(key for key, service in services.items() if service.get("build")),
             sources=tuple(translation.sources),
             conversions=tuple(dict.fromkeys(translation.conversions)),
-            earlier_readings=tuple(translation.earlier),
+            earlier_readings=tuple(translation.earlier_readings),
             ignored_restrictions=tuple(translation.ignored_restrictions),
         )
     if result is None or problems.errors:

@@ -171,17 +171,17 @@ SERVICE: dict[str, Any] = {
 SHORT_FORMS = ("ports", "volumes", "secrets", "configs")
 """Lists whose items may be strings instead of tables."""
 
-_NAMED = {"name": text, "external": _read_external, "labels": read_as_text}
-_DRIVEN = {**_NAMED, "driver": text, "driver_opts": read_as_text}
+_DECLARATION = {"name": text, "external": _read_external, "labels": read_as_text}
+_DECLARATION_WITH_DRIVER = {**_DECLARATION, "driver": text, "driver_opts": read_as_text}
 DECLARED: dict[str, dict[str, Any]] = {
     "networks": {
-        **_DRIVEN,
+        **_DECLARATION_WITH_DRIVER,
         "internal": read_flag,
         "attachable": read_flag,
         "ipam": {"driver": text, "config": [{"subnet": text}]},
     },
-    "volumes": _DRIVEN,
-    "secrets": {**_DRIVEN, "file": text, "template_driver": text},
-    "configs": {**_NAMED, "file": text, "template_driver": text},
+    "volumes": _DECLARATION_WITH_DRIVER,
+    "secrets": {**_DECLARATION_WITH_DRIVER, "file": text, "template_driver": text},
+    "configs": {**_DECLARATION, "file": text, "template_driver": text},
 }
 """The top-level definitions that services refer to by name."""

@@ -8,7 +8,7 @@ from typing import Any
 
 from swarmtui.parsing.command_text import shell_split
 from swarmtui.parsing.located import Located, locate
-from swarmtui.parsing.merging import OWN_KEY, SERVICE, as_table, merged
+from swarmtui.parsing.merging import EXTENSION_KEY, SERVICE, as_table, merged
 from swarmtui.parsing.tables import FileTable, as_scalar_text
 from swarmtui.project.compose.deploy import read_condition, read_restart
 from swarmtui.project.compose.keys import IGNORED_KEYS, MISPLACED_KEYS, SERVICE_KEYS
@@ -31,7 +31,7 @@ _RESOURCES = {
     "pids_limit": ("limits", "pids"),
 }
 _KEYS = (*SERVICE_KEYS, "cgroupns_mode")  # `cgroupns_mode` exists only in Docker's stack files
-_OWN_CHECKS = ("http", "tcp", "output")
+_SWARMTUI_CHECKS = ("http", "tcp", "output")
 _COMMAND_ADVICE = "Docker drops comments and backslashes from a command; write it as a list to keep them"
 
 
@@ -51,7 +51,7 @@ def translate_service(name: str, service: Located, translation: Translation) -> 
     if networks := service.get("networks"):
         service = service.with_entries(networks=as_table(networks, "networks"))
     health = service.get("healthcheck")
-    if health and any(check in health.table() for check in _OWN_CHECKS):
+    if health and any(check in health.table() for check in _SWARMTUI_CHECKS):
         notes.append("healthcheck is left out: Docker supports only healthcheck.test")
         service = service.without("healthcheck")
     if any("{{." in str(table.raw(word, "")) for word in ("command", "entrypoint", "working_dir")):
@@ -99,7 +99,7 @@ def _move_keys_under_deploy(service: Located, table: FileTable, is_awaited: bool
         with suppress(ValueError):  # reported when the result is checked against Docker's schema
             restart = restart.with_entries(condition=read_condition(condition.plain()).value)
             deploy = deploy.with_entries(restart_policy=restart)
-    has_schedule = service.get("schedule") or (service.get(OWN_KEY) or service).get("schedule")
+    has_schedule = service.get("schedule") or (service.get(EXTENSION_KEY) or service).get("schedule")
     condition = restart.get("condition")
     restarts_always = condition is None or condition.value == "any"
     if (is_awaited or has_schedule) and restarts_always:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from swarmtui.parsing.located import Located
-from swarmtui.parsing.merging import OWN_KEY
+from swarmtui.parsing.merging import EXTENSION_KEY
 from swarmtui.parsing.tables import describe_value, error_at
 from swarmtui.project.export.stack_schema import KEPT_WHEN_EMPTY, SHORT_FORMS, TEXT_TABLES, Shape
 from swarmtui.project.export.translation import Translation
@@ -44,7 +44,7 @@ def _fit_to_shape(entry: Located, shape: Shape, key: str, left_out: list[str]) -
     for name, item in entry.table().items():
         if "*" in shape:
             fitted[name] = _fit_to_shape(item, shape["*"], f"{key}.{name}", left_out)
-        elif name == OWN_KEY:
+        elif name == EXTENSION_KEY:
             left_out += [f"{key}.{name}.{subkey}" for subkey in item.table()]
         elif name not in shape:
             if not name.startswith("x-"):

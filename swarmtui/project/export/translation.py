@@ -56,7 +56,7 @@ class Translation:
 
     reader: ProjectReader
     problems: Problems
-    surroundings: ServiceInputs
+    inputs: ServiceInputs
     directory: str
     shell: Shell
     awaited: Collection[str]
@@ -65,7 +65,7 @@ class Translation:
     sources: list[ValueSource] = attrs.field(factory=list, init=False)
     notes: list[str] = attrs.field(factory=list, init=False)
     conversions: list[Conversion] = attrs.field(factory=list, init=False)
-    earlier: list[EarlierReading] = attrs.field(factory=list, init=False)
+    earlier_readings: list[EarlierReading] = attrs.field(factory=list, init=False)
     ignored_restrictions: list[tuple[str, str]] = attrs.field(factory=list, init=False)
 
     def absolute_path(self, text: str, written_at: Located) -> str:
@@ -82,7 +82,7 @@ class Translation:
 
     def record_earlier_reading(self, path: Path, value: Any, earlier: Any) -> None:
         if value != earlier:
-            self.earlier.append(EarlierReading(path, earlier))
+            self.earlier_readings.append(EarlierReading(path, earlier))
 
     def docker_or_written(self, path: Path, as_docker: Any, as_written: Any, advice: str) -> Any:
         """Return `as_written` for an export, or Docker's reading of the value (`as_docker`) for a deploy.

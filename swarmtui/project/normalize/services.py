@@ -16,7 +16,7 @@ from swarmtui.objects.compose_containers import COMPOSE_LABEL, NAME_LABEL
 from swarmtui.objects.states import Runtime
 from swarmtui.parsing.command_text import TASK_PORT
 from swarmtui.parsing.located import Located
-from swarmtui.parsing.merging import OWN_KEY, SERVICE, as_table, merged
+from swarmtui.parsing.merging import EXTENSION_KEY, SERVICE, as_table, merged
 from swarmtui.parsing.tables import as_scalar_text, is_false
 from swarmtui.project.compose.build import Build, default_image, read_build
 from swarmtui.project.compose.ports import normalize_ports
@@ -137,14 +137,14 @@ def _service_profiles(service: Located | None) -> list[str]:
 
 def _merge_x_swarmtui(service: Located) -> Located:
     """Merge a service's `x-swarmtui` table into it. A command there replaces the container with a process."""
-    extension = service.get(OWN_KEY)
+    extension = service.get(EXTENSION_KEY)
     if extension is None or not extension.table():
         return service
     if any(key in extension.table() for key in _COMMANDS):
         service = service.without(*_COMMANDS, "working_dir")
         if not is_cluster_file(service.source):
             service = service.without(*_CONTAINER_KEYS)
-    return merged(service.without(OWN_KEY), extension, SERVICE)
+    return merged(service.without(EXTENSION_KEY), extension, SERVICE)
 
 
 def _with_runtime(service: Located) -> Located:
