@@ -25,27 +25,27 @@ class StretchedClock:
     def __init__(self) -> None:
         self.factor = 1.0
         self.is_stopped = False
-        self._real_then = 0.0  # trio's clock at the last change
-        self._own_then = 0.0  # this clock at the last change
-        self._earlier: deque[tuple[float, float]] = deque(maxlen=CHANGES_KEPT)  # (end time, factor), newest first
+        self._real_time_at_change = 0.0  # on trio's clock
+        self._time_at_change = 0.0  # on this clock
+        self._past_factors: deque[tuple[float, float]] = deque(maxlen=CHANGES_KEPT)  # (end time, factor), newest first
         self._watchers: set[Callable[[], None]] = set()
 
     def now(self) -> float:
         if self.is_stopped:
-            return self._own_then
-        return self._own_then + (trio.current_time() - self._real_then) / self.factor
+            return self._time_at_change
+        return self._time_at_change + (trio.current_time() - self._real_time_at_change) / self.factor
 
     def real(self, moment: float) -> float:
         """Convert a time on this clock to trio's clock, assuming that the factor does not change."""
-        if self.is_stopped and moment > self._own_then:
+        if self.is_stopped and moment > self._time_at_change:
             return math.inf
-        return self._real_then + (moment - self._own_then) * self.factor
+        return self._real_time_at_change + (moment - self._time_at_change) * self.factor
 
     def factor_of_last(self, seconds: float) -> float:
         """Return the average factor over the last `seconds` of this clock."""
         mean = self.factor
         later_factor = self.factor
-        for until, factor in self._earlier:
+        for until, factor in self._past_factors:
             before_s = seconds - (self.now() - until)  # how much of the period lies before this change
             if before_s > 0:
                 mean += (factor - later_factor) * before_s / seconds
@@ -53,9 +53,9 @@ class StretchedClock:
         return mean
 
     def set(self, factor: float, *, is_stopped: bool = False) -> None:
-        self._own_then = self.now()
-        self._earlier.appendleft((self._own_then, self.factor))
-        self._real_then = trio.current_time()
+        self._time_at_change = self.now()
+        self._past_factors.appendleft((self._time_at_change, self.factor))
+        self._real_time_at_change = trio.current_time()
         self.factor = max(1.0, factor)
         self.is_stopped = is_stopped
         for changed in list(self._watchers):

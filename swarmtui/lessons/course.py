@@ -16,7 +16,7 @@ class Page:
     """One page of a lesson.
 
     `asks` is the input prompt, and `verdict` is feedback such as "Right: 3.". `plays` is the step that runs when the
-    page is turned. `leads_to` is the next step; its requirements are checked once `plays` has run.
+    page is turned. The requirements of `next_step` are checked once `plays` has run.
     """
 
     place: str
@@ -28,7 +28,7 @@ class Page:
     verdict: str = ""
     is_good: bool = True
     is_last: bool = False
-    leads_to: LessonStep | None = None
+    next_step: LessonStep | None = None
     filter: str = ""
     commands: str = ""  # the commands that run when the page is turned, with placeholders filled in
 
@@ -40,8 +40,8 @@ class Page:
     def steps(self) -> list[LessonStep]:
         """The steps that must succeed before the next page is shown."""
         steps = [] if self.plays is None else [self.plays]
-        if self.leads_to is not None and self.leads_to.requires:
-            steps.append(LessonStep(requires=self.leads_to.requires, line=self.leads_to.line))
+        if self.next_step is not None and self.next_step.requires:
+            steps.append(LessonStep(requires=self.next_step.requires, line=self.next_step.line))
         return steps
 
 
@@ -64,29 +64,29 @@ class Course:
 
     def rewind(self) -> None:
         self._upcoming = self._generate_pages()
-        self._seen = [self._fill_in_placeholders(next(self._upcoming))]
-        self._at = 0
+        self._seen_pages = [self._fill_in_placeholders(next(self._upcoming))]
+        self._page_index = 0
 
     @property
     def page(self) -> Page:
-        return self._seen[self._at]
+        return self._seen_pages[self._page_index]
 
     @property
     def is_at_newest(self) -> bool:
-        return self._at == len(self._seen) - 1
+        return self._page_index == len(self._seen_pages) - 1
 
     def browse(self, pages: int) -> None:
         """Move forwards or backwards among the pages already seen."""
-        self._at = max(0, min(len(self._seen) - 1, self._at + pages))
+        self._page_index = max(0, min(len(self._seen_pages) - 1, self._page_index + pages))
 
     def turn_page(self, result: Turn) -> None:
         """Add the next page and show it. If a step failed, add a final error page instead."""
         self._variables = result.variables
         if result.failure:
-            self._seen.append(_failure_page(self._seen[-1].place, result.failure))
+            self._seen_pages.append(_failure_page(self._seen_pages[-1].place, result.failure))
         else:
-            self._seen.append(self._fill_in_placeholders(self._upcoming.send(result)))
-        self._at = len(self._seen) - 1
+            self._seen_pages.append(self._fill_in_placeholders(self._upcoming.send(result)))
+        self._page_index = len(self._seen_pages) - 1
 
     def _fill_in_placeholders(self, page: Page) -> Page:
         text = fill_placeholders(page.text, self._variables)
@@ -102,15 +102,15 @@ class Course:
         lesson = self.lesson
         prediction = self.lesson.prediction
         yield Page("start", lesson.goal, lesson.notes, lesson.steps[0].pane)
-        turn = yield Page("predict", prediction.question, asks="your prediction", leads_to=lesson.steps[0])
+        turn = yield Page("predict", prediction.question, asks="your prediction", next_step=lesson.steps[0])
         predicted = turn.typed
         for number, (step, next_step) in enumerate(zip_longest(lesson.steps, lesson.steps[1:]), 1):
             place = f"step {number}/{len(lesson.steps)}"
             asks = "the number" if step.read else ""
             turn = yield Page(
-                place, step.text, step.notes, step.pane, asks, step, leads_to=next_step, filter=step.filter
+                place, step.text, step.notes, step.pane, asks, step, next_step=next_step, filter=step.filter
             )
-            result = Page(place, step.then, step.notes, leads_to=next_step, filter=step.filter)
+            result = Page(place, step.then, step.notes, next_step=next_step, filter=step.filter)
             if step.read:
                 actual = turn.variables.get(step.read, NONE)
                 yield _with_verdict(result, turn.typed, actual, turn.typed == actual)
