@@ -196,7 +196,9 @@ def compare(tmp_path: Path, engine: OwnEngine, case: Case, name: str) -> tuple[s
 
 @pytest.mark.slow
 @pytest.mark.parametrize("history", ["same", "cleaned"])
-def test_in_the_ordinary_case_both_delete_the_projects_volume(tmp_path: Path, engine: OwnEngine, history: str) -> None:
+def test_swarmtui_and_compose_both_delete_an_ordinary_project_volume(
+    tmp_path: Path, engine: OwnEngine, history: str
+) -> None:
     case = Case(history, "directory", "directory", "first", "none", False, False, False)
     left, compose_left = compare(tmp_path, engine, case, history)
     assert compose_left == {"first-index", "first-bind"}

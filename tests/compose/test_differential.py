@@ -58,7 +58,7 @@ def observe(project: Project, engine: OwnEngine) -> Snapshot:
 @pytest.mark.cluster
 @pytest.mark.skipif(bool(why_no_compose()), reason=why_no_compose())
 @pytest.mark.parametrize("case", sorted(CASES.glob("*.yaml")), ids=lambda path: path.stem)
-def test_both_create_the_same_objects(case: Path, project: Project, engine: OwnEngine) -> None:
+def test_swarmtui_and_compose_create_the_same_objects(case: Path, project: Project, engine: OwnEngine) -> None:
     shutil.copy(case, project.directory / "compose.yaml")
     try:
         project.compose("up", "-d")

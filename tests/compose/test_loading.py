@@ -73,7 +73,7 @@ def observe(directory: Path, files: list[str], shell: dict[str, str]) -> dict[st
 @pytest.mark.slow
 @pytest.mark.skipif(not shutil.which("docker-compose"), reason="not installed: docker-compose")
 @pytest.mark.parametrize("case", CASES)
-def test_both_read_the_same_project(case: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_swarmtui_and_compose_read_the_same_project(case: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     directory = tmp_path / PROJECT
     for name, text in CASES[case].items():
         (directory / name).parent.mkdir(parents=True, exist_ok=True)

@@ -68,7 +68,7 @@ async def test_a_bridge_port_opens_once_its_program_listens_and_only_to_its_netw
         await trio.sleep(0.02)
 
 
-def test_a_programs_own_port_is_given_up_while_its_task_ends() -> None:
+def test_a_target_port_is_not_bridged_while_its_task_is_stopping() -> None:
     view = view_of(PortConfig(8080, 80))
     assert process_ports(view) == {8080, 80}
     running = TaskStatus(state=TaskState.RUNNING)
@@ -79,7 +79,9 @@ def test_a_programs_own_port_is_given_up_while_its_task_ends() -> None:
 
 
 @pytest.mark.parametrize(("interface", "bridge"), [("br-0123456789ab", "172.18.0.1/16"), ("wlan0", "")])
-def test_the_same_address_on_another_interface_is_no_bridge(monkeypatch, interface: str, bridge: str) -> None:
+def test_a_gateway_address_counts_as_a_bridge_only_on_the_networks_interface(
+    monkeypatch, interface: str, bridge: str
+) -> None:
     monkeypatch.setattr(psutil, "net_if_addrs", lambda: {interface: [SimpleNamespace(address="172.18.0.1")]})
     config = [{"Subnet": "fd00::/64"}, {"Subnet": "172.18.0.0/16", "Gateway": "172.18.0.1"}]
     assert local_bridge_address({"Id": "0123456789abcdef", "IPAM": {"Config": config}}) == bridge

@@ -92,7 +92,7 @@ async def test_a_reset_by_the_task_breaks_a_connection() -> None:
         assert (count.accepted, count.broken) == ({"t1": 1}, 1)
 
 
-async def test_a_reset_by_the_client_does_not() -> None:
+async def test_a_reset_by_the_client_does_not_count_as_a_broken_connection() -> None:
     async with serving(silent) as web:
         close_with_reset(await open_to_task(web))
         count = await take_count(web)
@@ -100,7 +100,7 @@ async def test_a_reset_by_the_client_does_not() -> None:
 
 
 @pytest.mark.parametrize("has_answered", [False, True])
-async def test_a_dead_node_breaks_the_connections_that_expect_more(has_answered: bool) -> None:
+async def test_a_dead_node_breaks_the_connections_that_still_expect_data(has_answered: bool) -> None:
     async def serve(stream: trio.SocketStream) -> None:
         if has_answered:
             await stream.send_eof()
@@ -212,7 +212,7 @@ async def test_each_second_with_traffic_gets_one_report_and_then_the_counter_sle
         assert await anext(counter.follow()) == reports[0]
 
 
-async def test_a_closed_port_is_reported_only_while_someone_may_miss_it(autojump_clock, wall_clock) -> None:
+async def test_a_closed_port_is_reported_only_for_a_while_after_its_last_connection(autojump_clock, wall_clock) -> None:
     async with reporting() as (counter, reports):
         counter.set_closed(8080, is_closed=True)
         assert not await has_timer()

@@ -72,7 +72,7 @@ def test_an_interpreter_whose_log_was_replaced_is_not_used(machine: Machine, nod
 
 @pytest.mark.cluster
 @pytest.mark.slow
-async def test_the_host_keeps_no_interpreter_for_a_directory_that_is_no_node(machine: Machine) -> None:
+async def test_the_host_discards_the_interpreter_of_a_directory_that_is_not_a_node(machine: Machine) -> None:
     stray = machine.layout.node("stray")
     stray.directory.mkdir()
     stray.node_json.write_bytes(machine.layout.node("n3").node_json.read_bytes())

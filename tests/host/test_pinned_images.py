@@ -116,7 +116,7 @@ async def test_tags_follow_the_pins(world: World, tmp_path: Path, autojump_clock
 
 
 @pytest.mark.parametrize("truth", [None, [service(C, B)]], ids=["no quorum", "a quorum"])
-async def test_an_old_view_removes_no_tag_that_is_needed(
+async def test_a_stale_view_of_the_services_removes_no_needed_tag(
     world: World, truth: list[Service] | None, autojump_clock: trio.testing.MockClock
 ) -> None:
     world.images = needed_tags([service(C, B)])
@@ -124,7 +124,7 @@ async def test_an_old_view_removes_no_tag_that_is_needed(
     assert await world.show([service(C, B)], [service(C, B)]) == {B, C}
 
 
-async def test_what_the_engine_did_not_do_is_tried_again(world: World, autojump_clock: trio.testing.MockClock) -> None:
+async def test_a_failed_change_of_tags_is_retried(world: World, autojump_clock: trio.testing.MockClock) -> None:
     world.is_away = True
     assert await world.show([service(A)], [service(A)]) == set()
     world.is_away, world.in_use = False, {A}

@@ -62,7 +62,7 @@ def test_other_starting_containers_get_no_connections() -> None:
     assert ports(WEB, container(1, TaskState.STARTING, error=f"{UNHEALTHY}the engine is unreachable")) == []
 
 
-def test_only_a_stacks_containers_are_no_last_resort() -> None:
+def test_unhealthy_targets_exclude_a_stacks_containers_and_stopping_tasks() -> None:
     stack = attrs.evolve(CONTAINER, container_spec=ContainerSpec(labels={STACK_LABEL: "shop"}))
     tasks = [container(1, TaskState.STARTING, CONTAINER), container(2, TaskState.STARTING, stack)]
     tasks.append(attrs.evolve(container(3, TaskState.STARTING, CONTAINER), desired_state=TaskState.SHUTDOWN))

@@ -54,7 +54,7 @@ async def test_a_stopped_clock_lets_no_wait_end_but_messages_still_travel(autoju
 @pytest.mark.parametrize(
     ("pace", "steps", "then"), [(1, 1, 2), (1, -1, 1), (7, -1, 5), (7, 2, 20), (100, 1, 100), (7, 0, 7)]
 )
-def test_stepped_moves_along_the_pace_steps_within_their_bounds(pace, steps, then):
+def test_step_pace_moves_along_the_steps_within_their_bounds(pace, steps, then):
     assert step_pace(pace, steps) == then
 
 

@@ -75,7 +75,7 @@ def test_the_example_in_the_teaching_guide_is_a_valid_lesson():
         ("[cluster]\nmanagers = 0", "cluster.managers"),
     ],
 )
-def test_a_mistake_is_named_with_its_line(wrong, message):
+def test_an_invalid_lesson_is_reported_with_its_line(wrong, message):
     text = BEGINNING + wrong
     with pytest.raises(InvalidClusterFile) as caught:
         parse_lesson(text, "mine", check_command)

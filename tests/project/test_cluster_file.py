@@ -86,7 +86,7 @@ def test_command_line_counts_override_the_file():
     assert "--managers: must be a whole number from 1" in refusal("", managers=0)
 
 
-def test_a_bare_cluster_has_nodes_and_no_services():
+def test_a_nodes_only_file_has_nodes_and_no_services():
     file = nodes_only_file("x", 3, 2)
     assert (len(file.managers), len(file.nodes), len(file.services)) == (3, 5, 0)
 
@@ -278,7 +278,7 @@ def test_all_errors_are_reported_together_in_line_order():
         ),
     ],
 )
-def test_the_cause_is_named_with_its_line(text, sentence):
+def test_an_error_names_its_cause_and_line(text, sentence):
     assert sentence in refusal(text)
 
 

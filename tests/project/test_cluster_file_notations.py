@@ -140,7 +140,7 @@ def test_known_templates_are_accepted_and_filled():
 
 
 @pytest.mark.parametrize("text", ["{{.Service.Labels.a}}", "{{index .Service.Labels `a`}}", "{{.Service.Labels.a_1}}"])
-def test_another_spelling_of_a_label_is_told_the_one_that_works(text):
+def test_a_misspelt_label_template_is_refused_with_the_correct_form(text):
     with pytest.raises(ValueError, match=r'use \{\{index .Service.Labels "NAME"\}\}$'):
         check_template(text)
 

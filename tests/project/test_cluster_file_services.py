@@ -60,7 +60,7 @@ def test_a_typical_service_is_parsed_into_its_spec():
     assert spec.update_config == UpdateConfig(order=UpdateOrder.START_FIRST, failure_action=FailureAction.ROLLBACK)
 
 
-def test_every_other_key_lands_in_its_field():
+def test_the_remaining_keys_are_parsed_into_their_fields():
     spec = service(
         """
         image = "app:2"

@@ -40,7 +40,7 @@ def spelled(*capitalised: str) -> str:
 
 
 @pytest.mark.parametrize("key", sorted(set(KEY.findall(TOML))))
-def test_a_capitalised_key_means_the_same(key: str) -> None:
+def test_a_capitalised_key_is_read_like_the_lowercase_one(key: str) -> None:
     plain, other = (project(text, names=("cluster.toml",), files=FILES) for text in (spelled(), spelled(key)))
     assert other == plain
     assert read_stated_name([FileText("cluster.toml", spelled(key))], {}, "").name == "store"

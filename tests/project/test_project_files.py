@@ -204,5 +204,5 @@ def test_a_command_under_x_swarmtui_turns_a_container_into_a_process() -> None:
 
 
 @pytest.mark.parametrize("name", ["compose.yaml", "cluster.toml"])
-def test_a_markdown_fence_is_named(name: str) -> None:
+def test_a_markdown_fence_is_reported_as_the_cause_of_the_error(name: str) -> None:
     assert refusal("```\n\n```\n", names=(name,)).endswith("found a Markdown code fence; remove this line")

@@ -25,7 +25,7 @@ def test_compose_service_names_are_parsed_stored_and_exported(name: str) -> None
 
 
 @pytest.mark.parametrize("name", ["..", "-web", "a/b", "a" * 60 + "!", "a" * 64])
-def test_other_names_are_refused(name: str) -> None:
+def test_invalid_service_names_are_refused(name: str) -> None:
     assert "invalid service name" in refusal(f"services: {{'{name}': {{command: app}}}}")
     assert "invalid cluster name" in refusal(f"cluster.name = '{name}'", names=("cluster.toml",))
 

@@ -58,7 +58,7 @@ command = ["python", "-m", "swarmtui.demo.ticker"]
 
 
 @pytest.mark.soak
-def test_a_cluster_outlives_its_certificates_and_any_clock(cluster: RealCluster) -> None:
+def test_a_cluster_renews_its_certificates_when_the_clock_jumps_either_way(cluster: RealCluster) -> None:
     """The clock jumps forward by 100 days, and then back to before the cluster was created."""
     clock = Clock(cluster)
     cluster.up(TICKER)

@@ -271,7 +271,7 @@ def _member_addresses(real: RealCluster) -> list[str]:
     return [member.address for member in decode_configuration(newest).members]
 
 
-def test_a_follower_refers_the_question_of_a_demotion_to_the_leader(shared: RealCluster):
+def test_a_follower_leaves_it_to_the_leader_to_decide_on_a_demotion(shared: RealCluster):
     follower = shared.followers()[0]
 
     async def refusal(client: swarmtui.Cluster) -> str:

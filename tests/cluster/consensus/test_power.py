@@ -47,7 +47,7 @@ def test_a_manager_whose_directory_is_gone_is_refused_and_the_others_start(clust
 
 
 @pytest.mark.slow
-def test_the_death_of_the_host_is_a_power_cut(cluster: RealCluster):
+def test_killing_the_host_acts_like_a_power_cut(cluster: RealCluster):
     cluster.up(FILE.format(name="host", managers=3, workers=1, web=4))
     psutil.Process(cluster.host_pid()).send_signal(signal.SIGKILL)
     wait_for("nothing left running", lambda: not cluster.everything())
@@ -80,7 +80,7 @@ def _let_time_pass(seconds: float) -> None:
 
 
 @pytest.mark.slow
-def test_with_the_host_stopped_a_killed_leader_is_replaced_all_the_same(cluster: RealCluster):
+def test_a_killed_leader_is_replaced_even_while_the_host_is_stopped(cluster: RealCluster):
     cluster.up(FILE.format(name="stopped", managers=3, workers=1, web=4))
     before = cluster.wait_running("web", 4)
     leader = cluster.leader()

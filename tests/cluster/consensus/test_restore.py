@@ -39,7 +39,7 @@ READER = "cp $SWARMTUI_SECRETS/password read; exec sleep 1000"
 
 
 @pytest.mark.parametrize("with_file", [True, False])
-def test_finished_work_is_not_repeated(cluster: RealCluster, with_file: bool) -> None:
+def test_a_restored_cluster_does_not_repeat_finished_work(cluster: RealCluster, with_file: bool) -> None:
     def wait_listed(*texts: str) -> None:
         wait_for(str(texts), lambda: all(text in cluster.run("service", "ls").stdout for text in texts))
 

@@ -92,7 +92,7 @@ def shop(request, tmp_path, engine: OwnEngine) -> Iterator[Shop]:
         ended(cluster)
 
 
-def test_the_names_follow_health_and_a_task_keeps_its_connections(shop: Shop) -> None:
+def test_service_names_resolve_to_healthy_tasks_and_open_connections_survive(shop: Shop) -> None:
     assert shop.reaches(shop.second, "client")
     assert shop.reaches(shop.second, "api")  # itself, since no task is healthy
     assert shop.look_up("api") == set()
@@ -120,7 +120,7 @@ def test_the_names_follow_health_and_a_task_keeps_its_connections(shop: Shop) ->
     assert shop.reaches(shop.first, "client")
 
 
-def test_a_cut_holds_when_a_task_gets_its_names(shop: Shop) -> None:
+def test_a_cut_stays_in_force_when_a_task_is_added_to_service_discovery(shop: Shop) -> None:
     shop.engine.docker("tag", IMAGE, HELPER_IMAGE)
     shop.cluster.run("cut", "shop_client", "shop_api")
     shop.make_healthy(shop.first, 1)
@@ -131,7 +131,7 @@ def test_a_cut_holds_when_a_task_gets_its_names(shop: Shop) -> None:
 
 
 @pytest.mark.parametrize("shop", ["0s"], indirect=True)
-def test_the_names_are_right_after_the_engine_restarts(shop: Shop) -> None:
+def test_service_names_resolve_correctly_after_the_engine_restarts(shop: Shop) -> None:
     shop.make_healthy(shop.first, 1)
     shop.engine.stop()
     shop.engine.start()

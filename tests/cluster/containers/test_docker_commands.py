@@ -37,7 +37,7 @@ def counting(project: RealCluster, **more: object) -> None:
     wait_starts(project, 1)
 
 
-def test_a_task_goes_on_when_docker_restarts_its_container(project: RealCluster, engine: OwnEngine) -> None:
+def test_a_task_keeps_running_when_docker_restarts_its_container(project: RealCluster, engine: OwnEngine) -> None:
     counting(project)
     tasks = project.running("web")
     for count, commands in enumerate((["restart"], ["restart -t 0"], ["stop", "start"]), start=2):

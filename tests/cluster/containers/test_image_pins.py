@@ -131,7 +131,7 @@ def test_a_rebuild_leaves_the_images_that_a_restart_and_a_rollback_need(
 
 
 @pytest.mark.parametrize("flags", [("--volumes",), ("--rmi", "local")], ids=["volumes", "rmi"])
-def test_a_tag_goes_when_no_spec_needs_it_and_with_the_data_or_the_images(
+def test_a_tag_is_removed_when_no_spec_needs_it_or_down_deletes_volumes_or_images(
     project: RealCluster, engine: OwnEngine, flags: tuple[str, ...]
 ) -> None:
     built = BuiltProject(project, engine)

@@ -47,7 +47,9 @@ def test_no_key_of_the_cluster_gets_into_an_image(project: RealCluster, buildkit
 @pytest.mark.parametrize(
     ("ignored", "dockerfile"), [*((one, "Dockerfile") for one in IGNORED), ("*.log", "../Dockerfile")]
 )
-def test_an_archive_gives_the_image_that_docker_makes(engine: OwnEngine, tmp_path, monkeypatch, ignored, dockerfile):
+def test_building_from_an_archive_gives_the_same_image_as_docker(
+    engine: OwnEngine, tmp_path, monkeypatch, ignored, dockerfile
+):
     monkeypatch.setenv("DOCKER_BUILDKIT", "0")
     top, archive = make_files(tmp_path / "top", ignored), tmp_path / "archive"
     (top / dockerfile).write_text(COPY_ALL)
@@ -147,7 +149,9 @@ def test_a_sync_changes_nothing_in_a_directory_of_the_host(project: RealCluster)
     assert [*project.directory.glob("uploads/.keep"), *project.directory.glob("media/**/.keep")] == []
 
 
-def test_after_a_name_is_added_build_serves_that_name_and_the_cluster(project: RealCluster, engine: OwnEngine) -> None:
+def test_after_the_project_is_renamed_build_tags_the_new_name_and_up_runs_that_image(
+    project: RealCluster, engine: OwnEngine
+) -> None:
     services = "services: {web: {build: ., command: sleep 300, stop_signal: SIGKILL}}"
     for name, words in (("before", ["up", "-d"]), ("after", ["build"])):
         (project.directory / "Dockerfile").write_text(f"FROM {IMAGE}\nENV BUILT={name}")

@@ -26,7 +26,9 @@ OTHER = {"image": IMAGE, "command": ["sleep", "999"], "stop_grace_period": "0s"}
 
 
 @pytest.mark.parametrize("case", ["ordinary", "left out", "without a quorum", "after a power cut"])
-def test_an_old_image_never_starts_on_the_data(project: RealCluster, engine: OwnEngine, case: str) -> None:
+def test_up_after_down_never_starts_an_outdated_image_on_a_services_data(
+    project: RealCluster, engine: OwnEngine, case: str
+) -> None:
     def move_tag(word: str) -> None:
         container = engine.docker("create", IMAGE, "true").stdout.decode().strip()
         engine.docker("commit", "--change", f"ENV WORD={word}", container, "store:latest")

@@ -199,7 +199,7 @@ def test_a_volume_that_is_no_longer_bound_leaves_the_directory_alone(project: Re
     assert [path.name for path in real.iterdir()] == ["bound"]
 
 
-def test_a_copy_deletes_nothing_after_the_original_went_to_another_disk(
+def test_a_copy_deletes_nothing_after_the_original_was_moved_to_another_disk(
     project: RealCluster, engine: OwnEngine
 ) -> None:
     enter(project, "left")
@@ -309,7 +309,9 @@ def test_a_renamed_service_starts_beside_its_old_self_unless_it_has_a_database(p
     assert "still writes to volume data" in up("api", "data:/logs", 1)
 
 
-def test_an_unrelated_project_is_only_warned(project: RealCluster, second: RealCluster) -> None:
+def test_an_unrelated_project_that_shares_a_directory_starts_with_a_warning(
+    project: RealCluster, second: RealCluster
+) -> None:
     enter(project, "unrelated")
     for one in (project, second):
         compose(one, {"db": box(volumes=["../shared:/data"])})

@@ -125,7 +125,7 @@ def test_a_power_cut_during_the_wait_leaves_the_slot_free(processes: RealCluster
     assert not shared_by(processes)
 
 
-def test_only_a_slots_own_data_is_waited_for(cluster: RealCluster) -> None:
+def test_a_replacement_waits_only_for_data_that_belongs_to_its_slot(cluster: RealCluster) -> None:
     (cluster.directory / "db.py").write_text(DATABASE)
     services = {
         "members": process('{{.Volume "members"}}/{{.Task.Slot}}', replicas=2),

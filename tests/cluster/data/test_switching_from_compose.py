@@ -105,7 +105,7 @@ def test_scripts_and_compose_find_the_data_under_composes_names(project: RealClu
     assert "usual_data" not in volumes(engine)
 
 
-def test_own_volumes_win_and_are_named_after_the_project_is_cloned_again(
+def test_the_clusters_volumes_take_precedence_over_composes_and_are_reported_after_a_new_clone(
     project: RealCluster, engine: OwnEngine
 ) -> None:
     engine.docker("volume", "create", "own_data")

@@ -29,7 +29,7 @@ def running(cluster: RealCluster) -> list[str]:
     return sorted(cluster.run("ps", "--services").stdout.split())
 
 
-def test_a_renamed_service_takes_over_the_port_and_the_old_one_returns_with_its_branch(cluster: RealCluster) -> None:
+def test_a_renamed_service_takes_over_the_port_and_the_old_one_returns_with_the_old_file(cluster: RealCluster) -> None:
     port, begun = free_port(), cluster.directory / "begun"
     write_project(cluster, old=service("old", ports=[f"{port}:auto"]))
     write_project(cluster, "extra.yaml", extra={"command": "sleep 300"})
@@ -53,7 +53,7 @@ def test_a_renamed_service_takes_over_the_port_and_the_old_one_returns_with_its_
     assert f":{port}" in cluster.run("service", "ls", "--filter", "name=old").stdout
 
 
-def test_an_alternative_takes_the_port_of_a_stopped_service_only(cluster: RealCluster) -> None:
+def test_a_service_takes_another_services_port_only_once_that_is_stopped(cluster: RealCluster) -> None:
     ports = [f"{free_port()}:auto"]
     write_project(cluster, **{name: service(name, ports=ports, profiles=[name]) for name in ("mysql", "mariadb")})
     cluster.run("up", "-d", "mysql")

@@ -66,7 +66,7 @@ def test_redis_with_the_tasks_port_loads_only_the_data_that_is_allowed() -> None
     assert Path("fixtures/dump.rdb").read_bytes() == saved
 
 
-def test_start_warns_of_a_database_and_like_a_reset_waits_until_web_listens(recwarn) -> None:
+def test_start_warns_of_a_database_and_both_start_and_reset_wait_until_web_listens(recwarn) -> None:
     Path("Procfile").write_text("web: sh serve")
     Path("serve").write_text("sleep 3; exec python -m http.server -b 127.0.0.1 $PORT")
     Path("db.sqlite3").touch()

@@ -41,7 +41,7 @@ def ports(project: RealCluster) -> Iterator[list[int]]:  # noqa: F811
         yield ports
 
 
-def test_a_strict_start_names_everything_and_starts_only_with_the_exceptions(ports: list[int]) -> None:
+def test_a_strict_start_lists_what_a_test_could_share_and_starts_once_that_is_accepted(ports: list[int]) -> None:
     with pytest.raises(StartFailed) as refusal, swarmtui.start(strict=True):
         pytest.fail("it started")
     assert not Path("started").exists()
@@ -60,7 +60,7 @@ def test_a_strict_start_names_everything_and_starts_only_with_the_exceptions(por
 
 
 @pytest.mark.filterwarnings("error")
-def test_only_a_replaced_port_can_make_a_filter_fail_the_start(ports: list[int]) -> None:
+def test_with_warnings_as_errors_a_start_succeeds_if_no_port_is_replaced(ports: list[int]) -> None:
     with swarmtui.start(services=["app"]):
         assert Path("started").exists()
 
@@ -90,7 +90,7 @@ def test_the_fixture_refuses_if_it_is_strict_and_otherwise_warns_once(ports: lis
         assert "allow_volumes: ['db.sqlite3', 'tmp/pg']" in text
 
 
-def test_the_development_clusters_ports_and_volumes_are_no_reason_to_refuse(cluster: RealCluster) -> None:
+def test_a_start_is_not_refused_for_the_development_clusters_ports_and_volumes(cluster: RealCluster) -> None:
     Path("compose.yaml").write_text(PROJECT.format(free_port(), free_port()))
     cluster.run("up", "-d")
     create(cluster.data, "volumes/pg/PG_VERSION")

@@ -33,7 +33,7 @@ def test_a_drained_node_has_no_task_and_all_replicas_run_elsewhere(healed: RealC
     assert healed.node("n2")["availability"] == "active"
 
 
-def test_scale_up_and_down(healed: RealCluster):
+def test_a_service_scales_up_and_down(healed: RealCluster):
     healed.run("service", "scale", "web=9")
     assert set(healed.running("web")) == {f"web.{slot}" for slot in range(1, 10)}
     healed.run("service", "scale", "web=7")

@@ -31,7 +31,7 @@ def observe(world: str, directory: Path) -> dict[str, object]:
     return json.loads(subprocess.run(command, cwd=directory, check=True, stdout=subprocess.PIPE, timeout=100).stdout)
 
 
-def test_faults_look_like_the_kernels(tmp_path: Path) -> None:
+def test_proxied_faults_differ_from_kernel_faults_only_as_documented(tmp_path: Path) -> None:
     kernel, ours = observe("kernel", tmp_path / "kernel"), observe("swarmtui", tmp_path / "ours")
     assert kernel["the server received"] == ["left", "waited"]
     found = {case: (kernel[case], ours[case]) for case in kernel if kernel[case] != ours[case]}

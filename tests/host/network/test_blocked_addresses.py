@@ -182,7 +182,7 @@ async def test_a_missing_helper_is_pulled_once_and_used_when_it_appears(
         assert (containers.blocked.keys(), containers.cuts.failure) == ({"web1", "db1"}, "")
 
 
-async def test_a_delay_whose_image_is_missing_keeps_no_cut_from_being_applied_or_healed(
+async def test_a_missing_delay_image_does_not_prevent_applying_or_healing_a_cut(
     containers: FakeContainers, autojump_clock
 ) -> None:
     delay = cut("web", "third", delay=Delay(5))

@@ -110,7 +110,7 @@ def with_settings(name: str, *ports: PortConfig, env: str = "", depends_on: str 
         ({"env": "ADDRESS=$SWARMTUI_MY_DB_ADDR"}, True),
     ],
 )
-def test_isolating_a_service_that_no_other_calls_names_the_remedy(settings: dict, is_called: bool) -> None:
+def test_isolating_a_service_without_known_callers_warns_with_a_remedy(settings: dict, is_called: bool) -> None:
     coverage = Coverage({"my-db": service("my-db", PortConfig(5432)), "web": with_settings("web", **settings)}, ())
     warning = coverage.outside_warning(isolate("my-db"))
     assert warning == "" if is_called else warning.endswith("use: partition my-db / @outside")
@@ -124,7 +124,7 @@ def test_isolating_the_only_service_is_refused_with_the_remedy() -> None:
     assert coverage.why_refused(isolate("db")).endswith("use: partition db / @outside")
 
 
-def test_the_callers_own_port_is_no_gap() -> None:
+def test_an_unforwarded_port_of_the_caller_causes_no_warning() -> None:
     web = with_settings("web", PortConfig(8000, 8000), depends_on="db")
     coverage = Coverage({"db": service("db", PortConfig(5432)), "web": web}, ())
     assert not list(coverage.gap_warnings(cut("web", "db"), [TaskPlace("n1", name, "1") for name in ("web", "db")], ()))

@@ -36,7 +36,7 @@ CONTAINERS = ([], [ON_BRIDGE], [ON_BRIDGE, ON_HOST], None)
         (Unseen.GONE, (PERHAPS, PERHAPS, PERHAPS, PERHAPS)),
     ],
 )
-def test_only_a_caller_that_cannot_be_a_task_of_the_test_is_cleared(origin, expected):
+def test_a_caller_is_matched_against_the_tasks_of_a_temporary_cluster(origin, expected):
     assert tuple(match_caller(origin, "test", containers) for containers in CONTAINERS) == expected
 
 

@@ -191,7 +191,7 @@ async def test_the_data_of_a_caller_that_may_not_have_been_cut_off_is_delivered_
 
 
 @pytest.mark.parametrize("effect", [{}, {"refuses": True}, {"delay": Delay(60_000.0)}], ids=["cut", "refuse", "delay"])
-async def test_an_unidentified_caller_is_reported_but_proves_nothing_and_loses_nothing(scene: Scene, effect) -> None:
+async def test_an_unidentified_caller_is_counted_separately_and_its_data_is_delivered(scene: Scene, effect) -> None:
     await scene.start("app")
     await scene.add(TrafficRule(sides("app", "web"), **effect))
     send_and_close(scene.web.port, b"note")
@@ -205,7 +205,7 @@ async def test_an_unidentified_caller_is_reported_but_proves_nothing_and_loses_n
     await scene.until_received(b"note")
 
 
-async def test_a_reset_spares_an_unidentified_caller_that_it_may_not_name(scene: Scene) -> None:
+async def test_a_reset_spares_an_unidentified_caller_that_may_be_outside_the_fault(scene: Scene) -> None:
     await scene.start("app")
     await scene.add(TrafficRule(sides("app", "web"), Delay(60_000.0)))
     send_and_close(scene.web.port, b"note")

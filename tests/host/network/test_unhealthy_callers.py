@@ -35,7 +35,7 @@ async def give_up(scene: Scene, caller: Program) -> None:
     await scene.until_no_connections()
 
 
-async def test_a_connection_that_has_waited_in_vain_goes_to_a_starting_task(
+async def test_a_connection_goes_to_a_starting_task_after_waiting_for_a_healthy_one(
     scene: Scene, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(port_forwarding, "TARGET_TIMEOUT_S", SHORT_S)

@@ -141,7 +141,7 @@ def test_a_new_service_gets_the_password_that_the_stack_already_has():
         ("network_mode: host, userns_mode: host, security_opt: ['label:disable']", 0),
     ],
 )
-def test_only_a_value_that_restricts_counts_as_a_restriction(keys, count):
+def test_a_key_with_a_permissive_value_does_not_count_as_a_restriction(keys, count):
     assert len(to_deploy(keys).ignored_restrictions) == count
 
 
@@ -152,7 +152,7 @@ def test_a_deploy_warns_about_values_that_docker_rewrites_without_showing_them()
     assert not any(value in repr((exported.notes, exported.earlier_readings)) for value in ("123", "83", "hunter2"))
 
 
-def test_the_manual_lists_exactly_the_exceptions():
+def test_the_manual_lists_exactly_the_conversion_reasons():
     manual = (Path(__file__).parents[3] / "docs/reference/stacks.md").read_text()
     section = manual.partition("## Differences from docker stack deploy")[2].partition("\n## ")[0]
     _heading, *rows = [line.split(" | ") for line in section.splitlines() if line.startswith("| ")]
