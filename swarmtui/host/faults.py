@@ -404,16 +404,16 @@ class FaultTable:
 
     def _complete_groups(self, groups: Sequence[Sequence[str]]) -> list[tuple[str, ...]]:
         """Validate a partition's groups, and add the nodes that none of them names. Raises InvalidFault."""
-        named = [name for group in groups for name in group]
-        for name in named:
+        named_nodes = [name for group in groups for name in group]
+        for name in named_nodes:
             self._check_node(name)
-        duplicates = sorted({name for name in named if named.count(name) > 1})
+        duplicates = sorted({name for name in named_nodes if named_nodes.count(name) > 1})
         if duplicates:
             raise InvalidFault(f"{duplicates[0]} is named twice; a node can only be on one side")
         if not groups or any(not group for group in groups):
             raise InvalidFault("a partition needs nodes on each side")
         sides = [set(group) for group in groups]
-        rest = set(self.nodes) - set(named)
+        rest = set(self.nodes) - set(named_nodes)
         if len(sides) == 1:
             if not rest:
                 raise InvalidFault("every node is on one side; list only the nodes of one side")

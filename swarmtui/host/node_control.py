@@ -267,18 +267,18 @@ class NodeControl:
         else:
             healed = self._table
         healed = healed.heal_services(call.services, self._tasks.services())
-        named = " ".join([*names, *map(str, call.services)])
+        target_names = " ".join([*names, *map(str, call.services)])
         changed = {fault.id for fault in self._table.changed_faults(healed)}
-        partly_healed = [f"{named} of {fault.text}" for fault in self._table.faults if fault.id in changed]
+        partly_healed = [f"{target_names} of {fault.text}" for fault in self._table.faults if fault.id in changed]
         ended, refused = await self._end_faults(healed)
         start_errors = await self._power_on(down)
         started = [f"start {name}" for name in down if name not in start_errors]
-        done = [*ended, *partly_healed, *started]
+        outcomes = [*ended, *partly_healed, *started]
         refusals = [*refused, *start_errors.values()]
-        if named and self._table.faults and not (done or refusals):
+        if target_names and self._table.faults and not (outcomes or refusals):
             active = ", ".join(fault.text for fault in self._table.faults)
-            return Done(f"nothing to heal for {named} (still active: {active})")
-        return _format_result("healed", done, refusals)
+            return Done(f"nothing to heal for {target_names} (still active: {active})")
+        return _format_result("healed", outcomes, refusals)
 
     async def undo(self) -> Done:
         await self._tasks.survey()

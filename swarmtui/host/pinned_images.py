@@ -50,19 +50,19 @@ class PinnedImages:
         retry_at = math.inf
         while True:
             changed = self._next_change()
-            needed = needed_tags(self._services())
-            engines = node_engines(self._directory) if needed else applied_engines
-            if needed != applied_tags or engines != applied_engines or trio.current_time() >= retry_at:
-                applied_tags = needed
+            images_by_tag = needed_tags(self._services())
+            engines = node_engines(self._directory) if images_by_tag else applied_engines
+            if images_by_tag != applied_tags or engines != applied_engines or trio.current_time() >= retry_at:
+                applied_tags = images_by_tag
                 applied_engines = engines
                 is_done = True
                 for address in engines:
-                    is_done &= await self._update_tags(address, needed)
+                    is_done &= await self._update_tags(address, images_by_tag)
                 retry_at = math.inf if is_done else trio.current_time() + RETRY_S
             with trio.move_on_at(retry_at):
                 await changed.wait()
 
-    async def _update_tags(self, address: str, needed: Mapping[str, str]) -> bool:
+    async def _update_tags(self, address: str, images_by_tag: Mapping[str, str]) -> bool:
         """Add and remove tags on one engine. Return False if that must be retried.
 
         An unreachable engine is not reported here, because the tasks report it.
@@ -70,10 +70,10 @@ class PinnedImages:
         try:
             async with aclosing(Engine(address)) as engine:
                 present = set(await engine.tags(self._repository))
-                for tag in sorted(needed.keys() - present):
+                for tag in sorted(images_by_tag.keys() - present):
                     record_image_engine(self._directory, address)
-                    await engine.add_tag(needed[tag], self._repository, tag)
-                surplus = present - needed.keys()
+                    await engine.add_tag(images_by_tag[tag], self._repository, tag)
+                surplus = present - images_by_tag.keys()
                 if not surplus:
                     return True
                 return await self._remove_tags(engine, surplus)

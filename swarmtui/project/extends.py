@@ -29,7 +29,7 @@ OpenScope = Callable[[Located, str], ExtendsScope]
 
 
 def resolve_extends(
-    name: str, scope: ExtendsScope, open_scope: OpenScope, seen: tuple[tuple[str, str], ...] = ()
+    name: str, scope: ExtendsScope, open_scope: OpenScope, chain: tuple[tuple[str, str], ...] = ()
 ) -> Located:
     """Return the service merged over all its bases. Raises InvalidClusterFile."""
     service = scope.services[name]
@@ -39,10 +39,10 @@ def resolve_extends(
     key = f"services.{name}.extends"
     place = (reference.source.name, name)
     fields = {"service": reference.value} if isinstance(reference.value, str) else reference.plain()
-    if len(seen) >= EXTENDS_MAX:
+    if len(chain) >= EXTENDS_MAX:
         message = f"forms a chain of more than {EXTENDS_MAX} services"
         raise ChainTooLong(key, message, line=reference.line, file=reference.source.name)
-    if place in seen:
+    if place in chain:
         raise error_at(reference, key, "circular reference")
     if not isinstance(fields, dict) or not isinstance(fields.get("service"), str) or set(fields) - {"service", "file"}:
         raise error_at(reference, key, "must be {service: NAME}, plus file: FILE if the service is in another file")
@@ -53,7 +53,7 @@ def resolve_extends(
         raise error_at(reference, key, f"no such service: {base_name}", typo_hint(base_name, base_scope.services))
     if not isinstance(base.value, dict | None):
         raise error_at(reference, key, f"{base_name} must be a table")
-    base = resolve_extends(base_name, base_scope, open_scope, (*seen, place))
+    base = resolve_extends(base_name, base_scope, open_scope, (*chain, place))
     build = base.get("build")
     if build and build.table():  # the default context is the extending project's directory
         base = base.with_entries(build=reference.with_value(build.value))

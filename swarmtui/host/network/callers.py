@@ -28,8 +28,8 @@ class Candidates(Struct, frozen=True):
     ruled_out: frozenset[str] = frozenset()  # services whose connections arrive in another way
 
     def may_be_across(self, rule: TrafficRule, target: TaskPlace) -> bool:
-        named = set() if rule.is_between_nodes else {end.name for side in rule.sides for end in side}
-        return rule.may_separate(self.services | (named - self.ruled_out), target)
+        named_services = set() if rule.is_between_nodes else {end.name for side in rule.sides for end in side}
+        return rule.may_separate(self.services | (named_services - self.ruled_out), target)
 
 
 class Callers:

@@ -329,15 +329,17 @@ def _build_manifest(definition: ClusterFile, layout: Layout, files: Sequence[str
 def _choose_addresses(definition: ClusterFile) -> dict[str, str]:
     """Map each node's name to its address from the cluster file, or else to a free port on loopback."""
     addresses = {node.name: node.address for node in definition.nodes if node.address is not None}
-    taken = {int(address.rpartition(":")[2]) for address in addresses.values()}
+    taken_ports = {int(address.rpartition(":")[2]) for address in addresses.values()}
     if len(set(addresses.values())) != len(addresses):
         raise CreationFailed("two nodes have the same address; use different addresses or omit `address`")
-    taken |= {port.published_port for service in definition.services.values() for port in service.endpoint_spec.ports}
+    taken_ports |= {
+        port.published_port for service in definition.services.values() for port in service.endpoint_spec.ports
+    }
     first, last = definition.task_ports
     for node in definition.nodes:
         if node.name not in addresses:
-            port = free_node_port(lambda port: port in taken or first <= port <= last)
-            taken.add(port)
+            port = free_node_port(lambda port: port in taken_ports or first <= port <= last)
+            taken_ports.add(port)
             addresses[node.name] = f"127.0.0.1:{port}"
     return addresses
 

@@ -189,13 +189,13 @@ def _choose_address(others: Manifest, requested_address: str) -> str:
             requested_address = check_address(requested_address)
         except ValueError as error:
             raise NodeChangeRefused(str(error)) from None
-    taken = {node.address for node in others.nodes}
-    if requested_address in taken:
+    taken_addresses = {node.address for node in others.nodes}
+    if requested_address in taken_addresses:
         holder = next(node.name for node in others.nodes if node.address == requested_address)
         raise NodeChangeRefused(f"{requested_address} is the address of {holder}; choose another")
     if requested_address:
         return requested_address
-    ports = {int(address.rpartition(":")[2]) for address in taken}
+    ports = {int(address.rpartition(":")[2]) for address in taken_addresses}
     first_task_port, last_task_port = others.task_ports
     free_port = _free_port(lambda port: port in ports or first_task_port <= port <= last_task_port)
     return f"127.0.0.1:{free_port}"

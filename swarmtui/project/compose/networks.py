@@ -88,13 +88,13 @@ def _with_network_settings(
     keys_by_service = {link.partition(":")[0]: "links" for link in links}  # the key that names each needed service
     if peer:
         keys_by_service[peer] = "network_mode"
-    for other, key in keys_by_service.items():
-        if other not in services:
-            table.refuse(key, f"no such service: {other}", typo_hint(other, services))
+    for needed_service, key in keys_by_service.items():
+        if needed_service not in services:
+            table.refuse(key, f"no such service: {needed_service}", typo_hint(needed_service, services))
             continue
-        dependency = depends_on.get(other, Dependency(other))
+        dependency = depends_on.get(needed_service, Dependency(needed_service))
         # A replaced container gets a new network namespace, so the services that share it must restart too.
-        depends_on[other] = attrs.evolve(dependency, restart=dependency.restart or other == peer)
+        depends_on[needed_service] = attrs.evolve(dependency, restart=dependency.restart or needed_service == peer)
 
     aliased = tuple(link for link in (*links, *external_links) if ":" in link)
     container = attrs.evolve(spec.task_template.container_spec, network_mode=mode, networks=attachments, links=aliased)

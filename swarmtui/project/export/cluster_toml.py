@@ -46,9 +46,9 @@ def effective_tables(file: ClusterFile) -> dict[str, Any]:
                 for dependency in spec.depends_on
             }
     sections = ("raft", "nodes", "networks", "secrets", "configs")
-    others = {key: _keep_float_spelling(file.tables[key]) for key in sections if file.tables.get(key)}
+    other_sections = {key: _keep_float_spelling(file.tables[key]) for key in sections if file.tables.get(key)}
     services, volumes = with_declared_volumes(services)
-    tables = {"cluster": cluster, **others, "volumes": volumes, "services": services}
+    tables = {"cluster": cluster, **other_sections, "volumes": volumes, "services": services}
     return {key: table for key, table in tables.items() if table}
 
 

@@ -113,11 +113,11 @@ def with_relative_source_paths(root: Located) -> Located:
 def _refuse_inactive_dependencies(
     depends_on: Located, name: str, services: Located, inactive: Collection[str], reader: ProjectReader
 ) -> None:
-    for other, options in as_table(depends_on, "depends_on").table().items():
+    for dependency, options in as_table(depends_on, "depends_on").table().items():
         required = options.get("required")
-        if other in inactive and (required is None or not is_false(required.value)):
-            profile = _service_profiles(services.get(other))[0]
-            problem = f"{other} belongs to an inactive profile"
+        if dependency in inactive and (required is None or not is_false(required.value)):
+            profile = _service_profiles(services.get(dependency))[0]
+            problem = f"{dependency} belongs to an inactive profile"
             reader.refuse(depends_on, f"services.{name}.depends_on", problem, f"use --profile {profile}")
 
 
