@@ -78,8 +78,8 @@ async def run_captured(
     cluster: Cluster, words: Sequence[str], *, stays_connected: bool = True, request_log: RequestLog | None = None
 ) -> Answer:
     """Run a command line on this cluster and capture its output. Failures are returned, never raised."""
-    if refused := refuse_other_cluster(words, cluster.directory):
-        return refused
+    if refusal := refuse_other_cluster(words, cluster.directory):
+        return refusal
 
     async def run(command: Command, arguments: Arguments, out: Output) -> None:
         place = Place(selector=None, start=cluster.directory.parent, environment=os.environ)

@@ -25,13 +25,13 @@ def print_completions(words: Sequence[str]) -> int:
     Bash passes the whole command line as one word.
     """
     shell, *words = words
-    behind = 0
+    replaced_from = 0
     if shell == "bash":
         words = split_line(words[0])
-        behind = max((words[-1].rfind(mark) + 1 for mark in BASH_WORD_BREAKS), default=0) if words else 0
+        replaced_from = max((words[-1].rfind(mark) + 1 for mark in BASH_WORD_BREAKS), default=0) if words else 0
     # Skip unprintable completions, such as kv keys that contain newlines.
-    for found in filter(lambda found: found.word.isprintable(), completions(words, complete_names)):
-        sys.stdout.write(f"{found.word[behind:]}\t{found.text}\n")
+    for completion in filter(lambda completion: completion.word.isprintable(), completions(words, complete_names)):
+        sys.stdout.write(f"{completion.word[replaced_from:]}\t{completion.text}\n")
     return 0
 
 
@@ -40,20 +40,24 @@ def split_line(line: str) -> list[str]:
 
     The last word may lack its closing quote, and is "" after a trailing space.
     """
-    for end in ("", "'", '"'):
+    for closing_quote in ("", "'", '"'):
         try:
-            words = shlex.split(f"{line}{end}")[1:]
+            words = shlex.split(f"{line}{closing_quote}")[1:]
         except ValueError:
             continue
-        return [*words, ""] if not end and line[-1:].isspace() and line[-2:-1] != "\\" else words
+        return [*words, ""] if not closing_quote and line[-1:].isspace() and line[-2:-1] != "\\" else words
     return []
 
 
 def completions(words: Sequence[str], names: NameLookup) -> list[Completion]:
     if not words:
         return []
-    *before, typed = words
-    return [found for found in _complete_word(before, typed, names) if found.word.startswith(typed) or found == FILE]
+    *earlier_words, typed = words
+    return [
+        completion
+        for completion in _complete_word(earlier_words, typed, names)
+        if completion.word.startswith(typed) or completion == FILE
+    ]
 
 
 def _complete_word(earlier_words: list[str], typed: str, names: NameLookup) -> Iterator[Completion]:
@@ -97,37 +101,45 @@ def _complete_subcommand(prefix: tuple[str, ...]) -> Iterator[Completion]:
 
 
 def _complete_argument(
-    entry: IndexedCommand, before: Sequence[str], typed: str, names: NameLookup, cluster: str
+    entry: IndexedCommand, earlier_words: Sequence[str], typed: str, names: NameLookup, cluster: str
 ) -> Iterator[Completion]:
-    options = [*(word for word in entry.parameters if word.flags), *common_options(entry)]
+    options = [*(parameter for parameter in entry.parameters if parameter.flags), *common_options(entry)]
     values: list[str] = []
-    waiting: IndexedParameter | None = None  # an option whose value comes next
-    for word in before:
-        if waiting is not None:
+    pending_option: IndexedParameter | None = None  # an option whose value comes next
+    for word in earlier_words:
+        if pending_option is not None:
             if word == "=":  # bash splits --option=value into three words
                 continue
-            cluster = word if waiting.name == "cluster" else cluster
-            waiting = None
+            cluster = word if pending_option.name == "cluster" else cluster
+            pending_option = None
         elif word == "--":
             yield FILE
             return
         elif word.startswith("-") and word != "-":
             option = _find_option(word, options)
-            waiting = option if option is not None and not option.is_flag and "=" not in word else None
+            pending_option = option if option is not None and not option.is_flag and "=" not in word else None
         else:
             values.append(word)
     flag, equals, value = typed.partition("=")
-    if waiting is not None:
-        yield from _complete_value(waiting, typed, names, cluster)
+    if pending_option is not None:
+        yield from _complete_value(pending_option, typed, names, cluster)
     elif typed.startswith("-") and equals:
         option = _find_option(flag, options)
-        found = _complete_value(option, value, names, cluster) if option is not None else ()
-        yield from (Completion(f"{flag}={one.word}", one.text) for one in found if one.word)
+        value_completions = _complete_value(option, value, names, cluster) if option is not None else ()
+        yield from (
+            Completion(f"{flag}={completion.word}", completion.text)
+            for completion in value_completions
+            if completion.word
+        )
     elif typed.startswith("-"):
-        yield from _complete_flag(options, before)
+        yield from _complete_flag(options, earlier_words)
     elif (parameter := _positional_at(entry, len(values))) is not None:
-        yield from (one for one in _complete_value(parameter, typed, names, cluster) if one.word not in values)
-    elif values and any(word.rest for word in entry.parameters):
+        yield from (
+            completion
+            for completion in _complete_value(parameter, typed, names, cluster)
+            if completion.word not in values
+        )
+    elif values and any(parameter.rest for parameter in entry.parameters):
         yield FILE  # a program and its arguments
 
 
@@ -143,10 +155,10 @@ def _complete_flag(options: Iterable[IndexedParameter], written: Sequence[str]) 
 
 
 def _positional_at(entry: IndexedCommand, position: int) -> IndexedParameter | None:
-    places = [word for word in entry.parameters if not word.flags and not word.rest]
-    if position < len(places):
-        return places[position]
-    return places[-1] if places and places[-1].repeated else None
+    positionals = [parameter for parameter in entry.parameters if not parameter.flags and not parameter.rest]
+    if position < len(positionals):
+        return positionals[position]
+    return positionals[-1] if positionals and positionals[-1].repeated else None
 
 
 def _complete_value(parameter: IndexedParameter, typed: str, names: NameLookup, cluster: str) -> Iterator[Completion]:
@@ -155,5 +167,8 @@ def _complete_value(parameter: IndexedParameter, typed: str, names: NameLookup, 
     if parameter.completes == "file":
         yield FILE
     elif parameter.completes:
-        end = "=" if "=" in parameter.metavar else ""
-        yield from (Completion(found.word + end, found.text) for found in names(cluster, parameter.completes, typed))
+        suffix = "=" if "=" in parameter.metavar else ""
+        yield from (
+            Completion(completion.word + suffix, completion.text)
+            for completion in names(cluster, parameter.completes, typed)
+        )

@@ -24,7 +24,7 @@ def complete_names(cluster: str, kind: str, typed: str) -> Iterator[Completion]:
     if kind == "cluster":
         from swarmtui.client.discovery import list_clusters
 
-        yield from (Completion(found.name, str(found.directory.parent)) for found in list_clusters())
+        yield from (Completion(listed.name, str(listed.directory.parent)) for listed in list_clusters())
     elif kind == "context":
         yield from (Completion(name, "Docker context") for name in _docker_contexts())
     elif cluster or os.environ.get("SWARMTUI_CLUSTER") or cluster_seems_running():
@@ -43,11 +43,11 @@ def _docker_contexts() -> list[str]:
 
 def cluster_seems_running() -> bool:
     """Whether a cluster seems to be running in this directory, a parent directory or the default location."""
-    place = _working_directory()
-    while not os.path.exists(os.path.join(place, HOST_FILE)):
-        if place == os.path.dirname(place):
+    directory = _working_directory()
+    while not os.path.exists(os.path.join(directory, HOST_FILE)):
+        if directory == os.path.dirname(directory):
             return _default_cluster_seems_running()
-        place = os.path.dirname(place)
+        directory = os.path.dirname(directory)
     return True
 
 
@@ -61,8 +61,8 @@ def _working_directory() -> str:
 
 def _default_cluster_seems_running() -> bool:
     """Check the Linux and macOS state directories directly, because `platformdirs` is slow to import."""
-    states = (os.environ.get("XDG_STATE_HOME") or "~/.local/state", "~/Library/Application Support")
-    return any(os.path.exists(os.path.expanduser(f"{state}/swarmtui/demo/{HOST_FILE}")) for state in states)
+    state_directories = (os.environ.get("XDG_STATE_HOME") or "~/.local/state", "~/Library/Application Support")
+    return any(os.path.exists(os.path.expanduser(f"{state}/swarmtui/demo/{HOST_FILE}")) for state in state_directories)
 
 
 def _fetch_names_blocking(cluster: str, kind: str, typed: str) -> list[Completion]:
@@ -99,24 +99,24 @@ async def fetch_names(cluster: Cluster, kind: str, typed: str) -> list[Completio
     from swarmtui.wire.node_calls import Consistency
 
     if kind == "key":
-        return [Completion(found.key) for found in await cluster.kv.list(typed, consistency=Consistency.STALE)]
+        return [Completion(entry.key) for entry in await cluster.kv.list(typed, consistency=Consistency.STALE)]
     if kind in ("secret", "config"):
         values = cluster.secrets if kind == "secret" else cluster.configs
-        return [Completion(found.name, kind) for found in await values.list()]
+        return [Completion(entry.name, kind) for entry in await values.list()]
     if kind == "stack":
         from swarmtui.objects.stacks import stack_of
 
         services = (await cluster.records("service", consistency=Consistency.VIEW)).records
-        stacks = {stack_of(one.spec.labels) for one in services if isinstance(one, Service)}
+        stacks = {stack_of(service.spec.labels) for service in services if isinstance(service, Service)}
         return [Completion(name, kind) for name in sorted(stacks - {""})]
     tables = {"node": ("node",), "service": ("service",)}.get(kind, ("node", "service", "task"))
     records = (await cluster.records(*tables, consistency=Consistency.VIEW)).records
-    nodes = {record.id: record.name for record in records if isinstance(record, Node)}
+    node_names = {record.id: record.name for record in records if isinstance(record, Node)}
     return [
-        *(Completion(name, "node") for name in (*nodes.values(), *ROLES) if nodes and kind != "task"),
+        *(Completion(name, "node") for name in (*node_names.values(), *ROLES) if node_names and kind != "task"),
         *(Completion(record.name, "service") for record in records if isinstance(record, Service)),
         *(
-            Completion(record.name_on(nodes.get(record.node_id, "")), "task")
+            Completion(record.name_on(node_names.get(record.node_id, "")), "task")
             for record in records
             if isinstance(record, Task) and not record.status.state.is_terminal
         ),

@@ -30,8 +30,10 @@ def with_global_options(parsed: Parsed, place: Place) -> tuple[Place, Arguments]
     values, arguments = dict(parsed.project), parsed.arguments
     if parsed.command is not None and reads_project(parsed.command):
         for option in FILE_OPTIONS:
-            if own := arguments.get(option):
-                values[option.name] = (*values.get(option.name, ()), *own) if option.repeated else own
+            if after_command := arguments.get(option):
+                values[option.name] = (
+                    (*values.get(option.name, ()), *after_command) if option.repeated else after_command
+                )
         arguments = Arguments({**arguments.values, **values})
     project = ProjectOptions(
         tuple(filter(None, values.get("file", ()))),

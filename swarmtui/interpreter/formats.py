@@ -108,21 +108,23 @@ def render_template(parts: Sequence[str | Field], value: Mapping[str, Any]) -> s
 
 def _render_field(field: Field, value: Mapping[str, Any]) -> str:
     path = field.path
-    found: Any = value
+    current: Any = value
     for position, name in enumerate(path):
-        if not isinstance(found, Mapping) or name not in found:
+        if not isinstance(current, Mapping) or name not in current:
             where = "." + ".".join(path[: position + 1])
-            plain = "none, it is a list" if isinstance(found, (list, tuple)) else "none, it is a plain value"
-            known = ", ".join(found) if isinstance(found, Mapping) else plain
+            plain = "none, it is a list" if isinstance(current, (list, tuple)) else "none, it is a plain value"
+            known = ", ".join(current) if isinstance(current, Mapping) else plain
             raise WrongUsage(f"--format: unknown field {where}; available: {known}")
-        found = found[name]
+        current = current[name]
     if field.as_json:
-        return to_json(found)
-    if found is None:
+        return to_json(current)
+    if current is None:
         return ""
-    if isinstance(found, bool):
-        return "true" if found else "false"
-    return found if isinstance(found, str) else str(found) if isinstance(found, (int, float)) else to_json(found)
+    if isinstance(current, bool):
+        return "true" if current else "false"
+    return (
+        current if isinstance(current, str) else str(current) if isinstance(current, (int, float)) else to_json(current)
+    )
 
 
 def listing_lines(listing: Listing, form: Format, *, quiet: bool, width: int | None) -> list[str]:
@@ -170,8 +172,10 @@ def _shrinkable_columns(columns: Sequence[Column]) -> tuple[int, ...]:
 
 def table_lines(rows: Sequence[Sequence[str]], shrinkable: Sequence[int], width: int | None) -> list[str]:
     """Align rows as Docker does: each column but the last is padded by three spaces and is at least ten wide."""
-    count = max((len(row) for row in rows), default=0)
-    widths = [max((cell_width(row[column]) for row in rows if column < len(row)), default=0) for column in range(count)]
+    column_count = max((len(row) for row in rows), default=0)
+    widths = [
+        max((cell_width(row[column]) for row in rows if column < len(row)), default=0) for column in range(column_count)
+    ]
     if width is not None:
         _shrink_columns(widths, shrinkable, width)
     lines = []
@@ -196,12 +200,12 @@ def _shrink_columns(widths: list[int], shrinkable: Sequence[int], width: int) ->
 def _truncate(text: str, width: int) -> str:
     if cell_width(text) <= width:
         return text
-    kept = ""
+    prefix = ""
     for character in text:
-        if cell_width(kept + character) > width - 1:
+        if cell_width(prefix + character) > width - 1:
             break
-        kept += character
-    return kept + "…"
+        prefix += character
+    return prefix + "…"
 
 
 def cell_width(text: str) -> int:

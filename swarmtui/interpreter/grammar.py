@@ -121,10 +121,10 @@ def _parse_command(options: Mapping[str, Any], words: list[str]) -> Parsed:
         if reason := find_alternative("", flag):
             raise UsageProblem(_unsupported_message(flag, reason))
         raise UsageProblem(
-            f"no such option: {flag}{_suggestion_text(flag, [one for one in BY_FLAG if one.startswith('--')])}"
+            f"no such option: {flag}{_suggestion_text(flag, [name for name in BY_FLAG if name.startswith('--')])}"
         )
     cluster, form, help_asked = options.get("cluster"), options.get("format"), "help" in options
-    project = {one.name: options[one.name] for one in PROJECT_OPTIONS if one.name in options}
+    project = {option.name: options[option.name] for option in PROJECT_OPTIONS if option.name in options}
     if words[:1] == ["help"]:
         help_asked, words = True, words[1:]
     command, rest = _find_command(words)
@@ -144,7 +144,10 @@ def _parse_command(options: Mapping[str, Any], words: list[str]) -> Parsed:
 
 def _with_detach_off(command: IndexedCommand) -> IndexedCommand:
     """Turn `--detach` off by default, so that with `--docker` even `stack deploy` waits for its result."""
-    parameters = (one._replace(default=False) if one.name == "detach" else one for one in command.parameters)
+    parameters = (
+        parameter._replace(default=False) if parameter.name == "detach" else parameter
+        for parameter in command.parameters
+    )
     return command._replace(parameters=tuple(parameters))
 
 
@@ -169,8 +172,8 @@ def _find_command(words: list[str]) -> tuple[IndexedCommand | None, list[str]]:
     prefix: tuple[str, ...] = ()
     while True:
         command = INDEX.get(prefix)
-        longer = words[len(prefix) : len(prefix) + 1]
-        if command is not None and not (longer and longer[0] in subcommands(prefix)):
+        next_word = words[len(prefix) : len(prefix) + 1]
+        if command is not None and not (next_word and next_word[0] in subcommands(prefix)):
             return command, words[len(prefix) :]
         if len(prefix) == len(words):
             return None, []
@@ -190,8 +193,8 @@ def _find_command(words: list[str]) -> tuple[IndexedCommand | None, list[str]]:
 
 def subcommands(prefix: tuple[str, ...]) -> tuple[str, ...]:
     length = len(prefix)
-    found = (name[length] for name in INDEX if name[:length] == prefix and len(name) > length)
-    return tuple(dict.fromkeys(found))
+    next_words = (name[length] for name in INDEX if name[:length] == prefix and len(name) > length)
+    return tuple(dict.fromkeys(next_words))
 
 
 def _suggest_command(prefix: tuple[str, ...], word: str, choices: Sequence[str]) -> str:
@@ -201,9 +204,9 @@ def _suggest_command(prefix: tuple[str, ...], word: str, choices: Sequence[str])
         return f"; use: {PROGRAM} docker {words}"
     if not prefix and word in COMPOSE_PROGRAMS:
         return f"; leave that word out, as in: {PROGRAM} up"
-    elsewhere = [repr(" ".join(name)) for name in INDEX if word in name[1:]]
-    if elsewhere and not prefix:
-        return f"; did you mean {' or '.join(elsewhere[:SUGGESTIONS_MAX])}?"
+    nested_commands = [repr(" ".join(name)) for name in INDEX if word in name[1:]]
+    if nested_commands and not prefix:
+        return f"; did you mean {' or '.join(nested_commands[:SUGGESTIONS_MAX])}?"
     return _suggestion_text(word, [choice for choice in choices if _may_suggest(word, (*prefix, choice))])
 
 
@@ -218,41 +221,49 @@ def _may_suggest(word: str, name: tuple[str, ...]) -> bool:
 
 
 def _suggestion_text(word: str, choices: Sequence[str]) -> str:
-    begun = [choice for choice in choices if len(word) >= 2 and choice.startswith(word)]
-    close = did_you_mean(word, begun, repr, cutoff=0) if len(begun) == 1 else did_you_mean(word, choices, repr)
-    return f"; {close}" if close else ""
+    prefix_matches = [choice for choice in choices if len(word) >= 2 and choice.startswith(word)]
+    suggestion = (
+        did_you_mean(word, prefix_matches, repr, cutoff=0)
+        if len(prefix_matches) == 1
+        else did_you_mean(word, choices, repr)
+    )
+    return f"; {suggestion}" if suggestion else ""
 
 
 def _parse_arguments(command: IndexedCommand, words: list[str], cluster: str | None, form: str | None) -> Parsed:
     rest_parameter = _choose_rest_parameter(command, words)
-    after: tuple[str, ...] = ()
+    program_words: tuple[str, ...] = ()
     if rest_parameter is not None and rest_parameter.bare:
-        words, after = _split_off_program(command, words)
+        words, program_words = _split_off_program(command, words)
     elif rest_parameter is not None and "--" in words:
         position = words.index("--")
-        words, after = words[:position], tuple(words[position + 1 :])
+        words, program_words = words[:position], tuple(words[position + 1 :])
     bytes_allowed = any(parameter.is_bytes for parameter in command.parameters)
-    for word in (*words, *after):
+    for word in (*words, *program_words):
         if not bytes_allowed and not _is_utf8(word):
             raise UsageProblem(f"{word.encode(errors='surrogateescape')!r} is not valid UTF-8", command.name)
     if "--help" in words or "-h" in words:
         stop = words.index("--") if "--" in words else len(words)
         if {"--help", "-h"} & set(words[:stop]):
             return Parsed(command.name, help=command_help(INDEX[command.name]))
-    words, switched = _extract_boolean_flags(command, words)
+    words, flag_values = _extract_boolean_flags(command, words)
     try:
         context = _click_command(command).make_context(command.words, list(words))
     except click.NoSuchOption as error:
         raise UsageProblem(_unknown_option_message(command, error), command.name) from None
     except click.UsageError as error:
         text = _lower_first(error.format_message())
-        if rest_parameter is not None and not after and text.startswith("got unexpected"):
+        if rest_parameter is not None and not program_words and text.startswith("got unexpected"):
             text = f"the command to run goes after --: {usage(command)}"
         raise UsageProblem(text, command.name) from None
-    values: dict[str, Any] = {**context.params, **switched}
-    values |= {one.name: after if one is rest_parameter else () for one in command.parameters if one.rest}
-    own_cluster = values.pop("cluster", None)
-    cluster = cluster if own_cluster is None else own_cluster
+    values: dict[str, Any] = {**context.params, **flag_values}
+    values |= {
+        parameter.name: program_words if parameter is rest_parameter else ()
+        for parameter in command.parameters
+        if parameter.rest
+    }
+    cluster_after_command = values.pop("cluster", None)
+    cluster = cluster if cluster_after_command is None else cluster_after_command
     if cluster == "":  # probably an unset shell variable, which must not select the default cluster
         raise UsageProblem("--cluster needs a value", command.name)
     form = values.pop("format", None) or form
@@ -267,17 +278,17 @@ def _choose_rest_parameter(command: IndexedCommand, words: list[str]) -> Indexed
     `service create` has two: one for the words that follow the image, and one for those after `--`. A `--` within the
     first, as in `node npm test -- -u`, belongs to the program.
     """
-    by_bare = {one.bare: one for one in command.parameters if one.rest}
-    if len(by_bare) < 2:
-        return next(iter(by_bare.values()), None)
+    parameter_by_bare = {parameter.bare: parameter for parameter in command.parameters if parameter.rest}
+    if len(parameter_by_bare) < 2:
+        return next(iter(parameter_by_bare.values()), None)
     if "--" not in words:
-        return by_bare[_split_off_program(command, words)[1] not in (("-h",), ("--help",))]
+        return parameter_by_bare[_split_off_program(command, words)[1] not in (("-h",), ("--help",))]
     position = words.index("--")
     program = _split_off_program(command, words[:position])[1]
     is_bare = bool(program) and not program[0].startswith("-")
     if not is_bare and not words[position + 1 :]:
         raise UsageProblem("missing command after --", command.name)
-    return by_bare[is_bare]
+    return parameter_by_bare[is_bare]
 
 
 def _extract_boolean_flags(command: IndexedCommand, words: list[str]) -> tuple[list[str], dict[str, bool]]:
@@ -285,22 +296,24 @@ def _extract_boolean_flags(command: IndexedCommand, words: list[str]) -> tuple[l
 
     Return the remaining arguments, and the values of those flags and of the flags that are on by default.
     """
-    options = {name: one for one in (*command.parameters, *common_options(command)) for name in one.flags}
-    switched = {one.name: True for one in command.parameters if one.is_flag and one.default}
-    others: list[str] = []
-    left = iter(words)
-    for word in left:
+    options = {
+        name: parameter for parameter in (*command.parameters, *common_options(command)) for name in parameter.flags
+    }
+    flag_values = {parameter.name: True for parameter in command.parameters if parameter.is_flag and parameter.default}
+    other_words: list[str] = []
+    remaining_words = iter(words)
+    for word in remaining_words:
         name, equals, value = word.partition("=")
         option = options.get(name)
         if option is not None and option.is_flag and value in ("true", "false"):
-            switched[option.name] = value == "true"
+            flag_values[option.name] = value == "true"
             continue
-        others.append(word)
+        other_words.append(word)
         if word == "--":
-            others += left
+            other_words += remaining_words
         elif option is not None and not option.is_flag and not equals:
-            others += islice(left, 1)
-    return others, switched
+            other_words += islice(remaining_words, 1)
+    return other_words, flag_values
 
 
 def _split_off_program(command: IndexedCommand, words: list[str]) -> tuple[list[str], tuple[str, ...]]:
@@ -310,24 +323,24 @@ def _split_off_program(command: IndexedCommand, words: list[str]) -> tuple[list[
     """
     parameters = (*command.parameters, *common_options(command))
     options = {name: parameter for parameter in parameters for name in parameter.flags}
-    places = sum(not parameter.flags and not parameter.rest for parameter in command.parameters)
+    positionals_left = sum(not parameter.flags and not parameter.rest for parameter in command.parameters)
     position = 0
-    while not places and position < len(words) and words[position].partition("=")[0] in options:
+    while not positionals_left and position < len(words) and words[position].partition("=")[0] in options:
         position += 2 if _takes_next_word(words[position], options) else 1
-    while position < len(words) and places:
+    while position < len(words) and positionals_left:
         word = words[position]
         position += 2 if _takes_next_word(word, options) else 1
-        places -= not word.startswith("-")
-    after = words[position:]
-    return words[:position], tuple(after[1:] if after[:1] == ["--"] else after)
+        positionals_left -= not word.startswith("-")
+    program_words = words[position:]
+    return words[:position], tuple(program_words[1:] if program_words[:1] == ["--"] else program_words)
 
 
 def _takes_next_word(word: str, options: Mapping[str, IndexedParameter]) -> bool:
     """Whether the option's value is the next argument: true for `--user` and `-Tu`, false for `-uroot`."""
     is_short = word.startswith("-") and not word.startswith("--")
     flags = [f"-{letter}" for letter in word[1:]] if is_short else [word]
-    with_value = [flag in options and not options[flag].is_flag for flag in flags]
-    return any(with_value) and not any(with_value[:-1])
+    takes_value = [flag in options and not options[flag].is_flag for flag in flags]
+    return any(takes_value) and not any(takes_value[:-1])
 
 
 def _unsupported_message(word: str, reason: str) -> str:
@@ -340,12 +353,14 @@ def _unknown_option_message(command: IndexedCommand, error: click.NoSuchOption) 
     reason = command.foreign.get(error.option_name) or find_alternative(command.words, error.option_name)
     if reason is None:
         text = _lower_first(error.format_message())
-        values = [word.metavar for word in command.parameters if not word.flags]
-        first = error.option_name[1:2]
-        if command.words == "kill" and (first.isdecimal() or first.isupper()):  # a signal, as for kill(1)
+        metavars = [parameter.metavar for parameter in command.parameters if not parameter.flags]
+        first_character = error.option_name[1:2]
+        if command.words == "kill" and (
+            first_character.isdecimal() or first_character.isupper()
+        ):  # a signal, as for kill(1)
             text = f"{text.rstrip('.')}; kill always sends SIGKILL. To stop gracefully: {PROGRAM} stop TARGET"
-        elif command.name[0] == "kv" and first.isdecimal():
-            example = f"{PROGRAM} {command.words} -- {' '.join(values)}"
+        elif command.name[0] == "kv" and first_character.isdecimal():
+            example = f"{PROGRAM} {command.words} -- {' '.join(metavars)}"
             text = f"{text.rstrip('.')}; put -- before a value that starts with a dash: {example}"
         return text
     return _unsupported_message(error.option_name, reason)
@@ -370,14 +385,16 @@ def _lower_first(text: str) -> str:
 class _ReaderType(click.ParamType):  # type: ignore[type-arg] # generic only since click 8.5
     """A click type that parses with a parameter's `reader` and turns its ValueError into a usage error."""
 
-    def __init__(self, command: IndexedCommand, word: IndexedParameter) -> None:
-        self.name = word.metavar or word.name
-        self._command, self._word = command.name, word.name
+    def __init__(self, command: IndexedCommand, parameter: IndexedParameter) -> None:
+        self.name = parameter.metavar or parameter.name
+        self._command, self._word = command.name, parameter.name
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
         if not isinstance(value, str):
             return value
-        (reader,) = (one.reader for one in _load_command(self._command).parameters if one.name == self._word)
+        (reader,) = (
+            parameter.reader for parameter in _load_command(self._command).parameters if parameter.name == self._word
+        )
         assert reader is not None
         try:
             return reader(value)
@@ -386,8 +403,8 @@ class _ReaderType(click.ParamType):  # type: ignore[type-arg] # generic only sin
 
 
 def _click_command(command: IndexedCommand) -> click.Command:
-    every = (*command.parameters, *common_options(command))
-    parameters = [_click_parameter(command, parameter) for parameter in every if not parameter.rest]
+    all_parameters = (*command.parameters, *common_options(command))
+    parameters = [_click_parameter(command, parameter) for parameter in all_parameters if not parameter.rest]
     return click.Command(command.words, params=parameters, add_help_option=False)
 
 

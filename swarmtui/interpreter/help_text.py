@@ -57,10 +57,10 @@ def command_help(command: IndexedCommand | Command) -> str:
     if command.detail:
         formatter.write_paragraph()
         formatter.write_text(command.detail)
-    named = [(parameter.metavar, parameter.help) for parameter in command.parameters if not parameter.flags]
-    if any(text for _, text in named):
+    positionals = [(parameter.metavar, parameter.help) for parameter in command.parameters if not parameter.flags]
+    if any(text for _, text in positionals):
         with formatter.section("Arguments"):
-            formatter.write_dl([(name, text) for name, text in named if text])
+            formatter.write_dl([(name, text) for name, text in positionals if text])
     options = [*(parameter for parameter in command.parameters if parameter.flags), *common_options(command)]
     with formatter.section("Options"):
         formatter.write_dl([(_option_syntax(parameter), _option_help(parameter)) for parameter in options])
@@ -75,9 +75,9 @@ def command_help(command: IndexedCommand | Command) -> str:
 
 
 def _option_syntax(parameter: IndexedParameter | Parameter) -> str:
-    short = [name for name in parameter.flags if not name.startswith("--")]
-    long = [name for name in parameter.flags if name.startswith("--")]
-    text = (f"{short[0]}, " if short else "    ") + ", ".join(long)
+    short_flags = [name for name in parameter.flags if not name.startswith("--")]
+    long_flags = [name for name in parameter.flags if name.startswith("--")]
+    text = (f"{short_flags[0]}, " if short_flags else "    ") + ", ".join(long_flags)
     return text.rstrip(", ") + ("" if parameter.is_flag else f" {parameter.metavar}")
 
 

@@ -129,20 +129,20 @@ class LiveProgress:
 
     def _project_rows(self, progress: ProjectProgress, height: int) -> list[_Row]:
         lines, elapsed_s = progress.lines, self._clock() - self._began
-        room = len(lines) if progress.done else height - 2  # the heading and the cursor take a row each
-        shown = lines if len(lines) <= room else _most_urgent_lines(lines, max(0, room - 1))
+        rows_available = len(lines) if progress.done else height - 2  # the heading and the cursor take a row each
+        shown_lines = lines if len(lines) <= rows_available else _most_urgent_lines(lines, max(0, rows_available - 1))
         spinner = "-" if progress.done else self._spinner[int(elapsed_s / SPINNER_STEP_S) % len(self._spinner)]
         name_width = max((len(line.name) for line in lines), default=0)
         state_width = max((len(line.state) for line in lines), default=0)
         rows: list[_Row] = [
             (f"[+] {progress.title} {sum(line.mark is SlotMark.RUNNING for line in lines)}/{len(lines)}", None)
         ]
-        for line in shown:
+        for line in shown_lines:
             sign, took_s = self._signs.get(line.mark, spinner), self._took_s.get(line.name, elapsed_s)
             text = f"{line.name:<{name_width}}  {line.state:<{state_width}} {took_s:5.1f}s  {line.detail}"
             rows.append((f" {sign} {one_line(text).rstrip()}", line.mark))
-        if len(shown) < len(lines) and room > 0:
-            rows.append((f"   ... {len(lines) - len(shown)} more", None))
+        if len(shown_lines) < len(lines) and rows_available > 0:
+            rows.append((f"   ... {len(lines) - len(shown_lines)} more", None))
         return rows
 
     def _colourise(self, row: _Row) -> str:
@@ -178,8 +178,8 @@ def _slot_rows(progress: WaitProgress, height: int) -> list[_Row]:
 
 def _most_urgent_lines(lines: Sequence[ProgressLine], count: int) -> list[ProgressLine]:
     """Return the `count` most urgent lines, in their original order."""
-    chosen = set(sorted(lines, key=lambda line: _BY_URGENCY.index(line.mark))[:count])
-    return [line for line in lines if line in chosen]
+    urgent_lines = set(sorted(lines, key=lambda line: _BY_URGENCY.index(line.mark))[:count])
+    return [line for line in lines if line in urgent_lines]
 
 
 def _in_parentheses(text: str) -> str:
@@ -189,8 +189,8 @@ def _in_parentheses(text: str) -> str:
 def _truncate(text: str, columns: int, ellipsis: str) -> str:
     if sum(map(_cell_width, text)) <= columns:
         return text
-    kept = sum(used <= columns - len(ellipsis) for used in accumulate(map(_cell_width, text)))
-    return text[:kept].rstrip() + ellipsis[:columns]
+    fitting_count = sum(width <= columns - len(ellipsis) for width in accumulate(map(_cell_width, text)))
+    return text[:fitting_count].rstrip() + ellipsis[:columns]
 
 
 def _cell_width(character: str) -> int:

@@ -58,7 +58,7 @@ async def _can_answer(context: Context, command: Command, arguments: Arguments, 
     return True
 
 
-def accept_teardown(context: Context, command: Command, arguments: Arguments, why: str) -> bool:
+def accept_teardown(context: Context, command: Command, arguments: Arguments, reason: str) -> bool:
     """Let `stop`, `kill` and `rm` succeed in a project that is down, as in Compose. Return False for other commands."""
     if command.words not in _TEARDOWN or _is_fault(command, arguments):
         return False
@@ -68,7 +68,7 @@ def accept_teardown(context: Context, command: Command, arguments: Arguments, wh
         file, _ = read_project(context, UpOptions())
         if not {*file.services, *file.others}.issuperset(names):
             return False
-    context.out.show(Note(why))
+    context.out.show(Note(reason))
     return True
 
 
@@ -114,13 +114,15 @@ async def _run_rm(context: Context, arguments: Arguments, run: LastRun) -> None:
     from swarmtui.commands.verbs.rm import choose_services
 
     tables = await fetch(context, "service", "task")
-    named = [find_service(word, tables.services) for word in arguments.get_texts("names")]
+    named_services = [find_service(word, tables.services) for word in arguments.get_texts("names")]
     tasks = tables.tasks_by_service()
     manifest, stopped = (
         context.machine.manifest(run.directory),
-        [one for one in named or tables.services if tasks[one.id]],
+        [service for service in named_services or tables.services if tasks[service.id]],
     )
-    services = {one.name: one.id for one in choose_services(context, arguments, run.directory, manifest, stopped)}
+    services = {
+        service.name: service.id for service in choose_services(context, arguments, run.directory, manifest, stopped)
+    }
     if not services:
         return
     await remove_stopped_containers(run.directory, manifest.id, services)

@@ -66,8 +66,8 @@ def reopen_outputs(encoding: str, errors: str) -> None:
 
 def _open_output(descriptor: int, encoding: str, errors: str) -> io.TextIOWrapper:
     file = (io.FileIO if os.get_blocking(descriptor) else _NonBlockingFile)(descriptor, "w", closefd=False)
-    by_line = descriptor == 2 or file.isatty()
-    return io.TextIOWrapper(io.BufferedWriter(file), encoding, errors, newline="\n", line_buffering=by_line)
+    is_line_buffered = descriptor == 2 or file.isatty()
+    return io.TextIOWrapper(io.BufferedWriter(file), encoding, errors, newline="\n", line_buffering=is_line_buffered)
 
 
 class _NonBlockingFile(io.FileIO):

@@ -122,16 +122,16 @@ class Terminal:
         self._live.close()
 
     def _write_document(self, item: Document) -> None:
-        for_people = self.form.style in (Style.TABLE, Style.PLAIN)
-        if item.is_partial if for_people else not item.value:
+        is_for_people = self.form.style in (Style.TABLE, Style.PLAIN)
+        if item.is_partial if is_for_people else not item.value:
             return
-        if for_people and item.to_error:
+        if is_for_people and item.to_error:
             self.out.flush()
             if item.data is None or self.error_is_terminal:
                 self._write_error(item.text, item.prefix_length)
             else:
                 _write_raw(self.error, item.data)
-        elif for_people and item.data is not None and not (item.text and self.width is not None):
+        elif is_for_people and item.data is not None and not (item.text and self.width is not None):
             self._write_bytes(item.data)
         elif item.escapable and self.form.ascii_only:
             self._write_value(item.value, escape_non_ascii(item.text))
@@ -189,8 +189,8 @@ class Terminal:
         if isinstance(value, str):
             return sanitize_for_terminal(value)
         if isinstance(value, Mapping):
-            return {key: self._sanitise(one) for key, one in value.items()}
-        return [self._sanitise(one) for one in value] if isinstance(value, (list, tuple)) else value
+            return {key: self._sanitise(item) for key, item in value.items()}
+        return [self._sanitise(item) for item in value] if isinstance(value, (list, tuple)) else value
 
 
 def _write_raw(stream: IO[str], data: bytes) -> None:
@@ -208,7 +208,7 @@ def shell_terminal(form: Format, *, quiet: bool, environment: Mapping[str, str])
     tolerate_encoding_errors()
     is_utf8 = codecs.lookup(sys.stdout.encoding or "ascii").name == "utf-8"
     is_smart = environment.get("TERM", "").lower() not in DUMB_TERMINALS
-    draws = sys.stderr.isatty() and is_smart
+    can_redraw = sys.stderr.isatty() and is_smart
     return Terminal(
         sys.stdout,
         sys.stderr,
@@ -216,7 +216,7 @@ def shell_terminal(form: Format, *, quiet: bool, environment: Mapping[str, str])
         quiet=quiet,
         width=shutil.get_terminal_size().columns if sys.stdout.isatty() else None,
         error_is_terminal=sys.stderr.isatty(),
-        redraws=draws,
-        colours=draws and not environment.get("NO_COLOR"),
+        redraws=can_redraw,
+        colours=can_redraw and not environment.get("NO_COLOR"),
         shades=sys.stdout.isatty() and is_smart and not environment.get("NO_COLOR"),
     )
