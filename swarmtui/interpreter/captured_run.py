@@ -133,9 +133,11 @@ async def _capture(
     if parsed.help is not None:
         return Answer(0, tuple(parsed.help.splitlines()))
     command = parsed.command
-    is_elsewhere = parsed.project or parsed.docker not in ("", docker) or (docker and parsed.cluster)
-    is_refused = docker and command is not None and command.on_docker is None  # `run` refuses it, with a clearer error
-    if command is None or is_elsewhere or not (command.in_console or is_refused):
+    selects_other_docker = parsed.docker not in ("", docker)
+    selects_other_cluster = parsed.project or selects_other_docker or (docker and parsed.cluster)
+    # `run` refuses a command that Docker does not support, with a clearer error than the one below.
+    is_unsupported_on_docker = docker and command is not None and command.on_docker is None
+    if command is None or selects_other_cluster or not (command.in_console or is_unsupported_on_docker):
         return Answer(
             2, error=f"`{' '.join(words)}` is not available in the console: quit with q and run it in the shell"
         )
@@ -143,7 +145,8 @@ async def _capture(
         return Answer(
             2, error=f"`{' '.join(words)}` would never end: run it in a shell, or see Output (4) and Events (5)"
         )
-    out, error_stream = io.StringIO(), io.StringIO()
+    out = io.StringIO()
+    error_stream = io.StringIO()
     width = max(OUTPUT_WIDTH_MIN, shutil.get_terminal_size().columns - PAGE_FRAME_WIDTH)
     terminal = WithoutProgress(out, error_stream, parsed.format, parsed.is_quiet, width)
     code = 0
@@ -162,7 +165,7 @@ async def _capture(
 
 
 def _follows_until_interrupted(arguments: Arguments) -> bool:
-    """Whether these are the arguments of `logs` or `events` that make it wait for more. Its output would never show."""
+    """Whether these arguments make `logs` or `events` run until interrupted, so that its output would never show."""
     if "no_follow" in arguments.values:
         return not arguments.get_flag("no_follow") and arguments.by_name("until") is None
     return bool(arguments.if_declared("follow"))

@@ -28,10 +28,11 @@ def print_completions(words: Sequence[str]) -> int:
     replaced_from = 0
     if shell == "bash":
         words = split_line(words[0])
-        replaced_from = max((words[-1].rfind(mark) + 1 for mark in BASH_WORD_BREAKS), default=0) if words else 0
-    # Skip unprintable completions, such as kv keys that contain newlines.
-    for completion in filter(lambda completion: completion.word.isprintable(), completions(words, complete_names)):
-        sys.stdout.write(f"{completion.word[replaced_from:]}\t{completion.text}\n")
+        if words:
+            replaced_from = max(words[-1].rfind(mark) + 1 for mark in BASH_WORD_BREAKS)
+    for completion in completions(words, complete_names):
+        if completion.word.isprintable():  # a kv key may contain newlines
+            sys.stdout.write(f"{completion.word[replaced_from:]}\t{completion.text}\n")
     return 0
 
 
@@ -45,19 +46,20 @@ def split_line(line: str) -> list[str]:
             words = shlex.split(f"{line}{closing_quote}")[1:]
         except ValueError:
             continue
-        return [*words, ""] if not closing_quote and line[-1:].isspace() and line[-2:-1] != "\\" else words
+        ends_with_space = line[-1:].isspace() and line[-2:-1] != "\\"
+        if ends_with_space and not closing_quote:
+            return [*words, ""]
+        return words
     return []
 
 
 def completions(words: Sequence[str], names: NameLookup) -> list[Completion]:
+    """Return the completions of the last word."""
     if not words:
         return []
     *earlier_words, typed = words
-    return [
-        completion
-        for completion in _complete_word(earlier_words, typed, names)
-        if completion.word.startswith(typed) or completion == FILE
-    ]
+    candidates = _complete_word(earlier_words, typed, names)
+    return [candidate for candidate in candidates if candidate.word.startswith(typed) or candidate == FILE]
 
 
 def _complete_word(earlier_words: list[str], typed: str, names: NameLookup) -> Iterator[Completion]:
@@ -69,9 +71,12 @@ def _complete_word(earlier_words: list[str], typed: str, names: NameLookup) -> I
             if not earlier_words and not equals:
                 yield from _complete_value(option, typed, names, "")
                 return
-            value = value if equals else earlier_words.pop(0)
-            names = _empty_name_lookup if option.name == "docker" else names
-            cluster = value if option.name == "cluster" else cluster
+            if not equals:
+                value = earlier_words.pop(0)
+            if option.name == "docker":
+                names = _empty_name_lookup
+            elif option.name == "cluster":
+                cluster = value
     if earlier_words[:1] == ["help"]:
         del earlier_words[0]
     prefix: tuple[str, ...] = ()
@@ -95,7 +100,8 @@ _PREFIXES = {name[:length] for name in INDEX for length in range(1, len(name) + 
 
 def _complete_subcommand(prefix: tuple[str, ...]) -> Iterator[Completion]:
     length = len(prefix)
-    for word in dict.fromkeys(name[length] for name in INDEX if name[:length] == prefix and len(name) > length):
+    longer_names = (name for name in INDEX if name[:length] == prefix and len(name) > length)
+    for word in dict.fromkeys(name[length] for name in longer_names):
         name = (*prefix, word)
         yield Completion(word, INDEX[name].summary if name in INDEX else GROUPS[word])
 
@@ -110,14 +116,16 @@ def _complete_argument(
         if pending_option is not None:
             if word == "=":  # bash splits --option=value into three words
                 continue
-            cluster = word if pending_option.name == "cluster" else cluster
+            if pending_option.name == "cluster":
+                cluster = word
             pending_option = None
         elif word == "--":
             yield FILE
             return
         elif word.startswith("-") and word != "-":
             option = _find_option(word, options)
-            pending_option = option if option is not None and not option.is_flag and "=" not in word else None
+            if option is not None and not option.is_flag and "=" not in word:
+                pending_option = option
         else:
             values.append(word)
     flag, equals, value = typed.partition("=")
@@ -125,20 +133,16 @@ def _complete_argument(
         yield from _complete_value(pending_option, typed, names, cluster)
     elif typed.startswith("-") and equals:
         option = _find_option(flag, options)
-        value_completions = _complete_value(option, value, names, cluster) if option is not None else ()
-        yield from (
-            Completion(f"{flag}={completion.word}", completion.text)
-            for completion in value_completions
-            if completion.word
-        )
+        if option is not None:
+            for completion in _complete_value(option, value, names, cluster):
+                if completion.word:
+                    yield Completion(f"{flag}={completion.word}", completion.text)
     elif typed.startswith("-"):
         yield from _complete_flag(options, earlier_words)
     elif (parameter := _positional_at(entry, len(values))) is not None:
-        yield from (
-            completion
-            for completion in _complete_value(parameter, typed, names, cluster)
-            if completion.word not in values
-        )
+        for completion in _complete_value(parameter, typed, names, cluster):
+            if completion.word not in values:
+                yield completion
     elif values and any(parameter.rest for parameter in entry.parameters):
         yield FILE  # a program and its arguments
 
@@ -168,7 +172,5 @@ def _complete_value(parameter: IndexedParameter, typed: str, names: NameLookup, 
         yield FILE
     elif parameter.completes:
         suffix = "=" if "=" in parameter.metavar else ""
-        yield from (
-            Completion(completion.word + suffix, completion.text)
-            for completion in names(cluster, parameter.completes, typed)
-        )
+        for completion in names(cluster, parameter.completes, typed):
+            yield Completion(completion.word + suffix, completion.text)

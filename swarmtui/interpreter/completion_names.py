@@ -15,6 +15,8 @@ HOST_FILE = os.path.join(".swarmtui", "host.json")  # exists while a cluster is 
 
 
 class Completion(NamedTuple):
+    """A word that the shell may insert, and the description that it shows beside it."""
+
     word: str
     text: str = ""
 
@@ -99,10 +101,12 @@ async def fetch_names(cluster: Cluster, kind: str, typed: str) -> list[Completio
     from swarmtui.wire.node_calls import Consistency
 
     if kind == "key":
-        return [Completion(entry.key) for entry in await cluster.kv.list(typed, consistency=Consistency.STALE)]
+        entries = await cluster.kv.list(typed, consistency=Consistency.STALE)
+        return [Completion(entry.key) for entry in entries]
     if kind in ("secret", "config"):
-        values = cluster.secrets if kind == "secret" else cluster.configs
-        return [Completion(entry.name, kind) for entry in await values.list()]
+        store = cluster.secrets if kind == "secret" else cluster.configs
+        entries_of_kind = await store.list()
+        return [Completion(entry.name, kind) for entry in entries_of_kind]
     if kind == "stack":
         from swarmtui.objects.stacks import stack_of
 
@@ -112,12 +116,11 @@ async def fetch_names(cluster: Cluster, kind: str, typed: str) -> list[Completio
     tables = {"node": ("node",), "service": ("service",)}.get(kind, ("node", "service", "task"))
     records = (await cluster.records(*tables, consistency=Consistency.VIEW)).records
     node_names = {record.id: record.name for record in records if isinstance(record, Node)}
-    return [
-        *(Completion(name, "node") for name in (*node_names.values(), *ROLES) if node_names and kind != "task"),
-        *(Completion(record.name, "service") for record in records if isinstance(record, Service)),
-        *(
-            Completion(record.name_on(node_names.get(record.node_id, "")), "task")
-            for record in records
-            if isinstance(record, Task) and not record.status.state.is_terminal
-        ),
-    ]
+    completions: list[Completion] = []
+    if node_names and kind != "task":
+        completions += [Completion(name, "node") for name in (*node_names.values(), *ROLES)]
+    completions += [Completion(record.name, "service") for record in records if isinstance(record, Service)]
+    for record in records:
+        if isinstance(record, Task) and not record.status.state.is_terminal:
+            completions.append(Completion(record.name_on(node_names.get(record.node_id, "")), "task"))
+    return completions

@@ -74,5 +74,6 @@ OPTIONS: Mapping[str, Mapping[str, str]] = {
 
 
 def find_alternative(command: str, flag: str) -> str | None:
+    """Return what to do instead of using this Compose option, or None if Compose does not have it either."""
     options = {**EVERY_COMMAND, **OPTIONS.get(command, {})}
     return next((text for flags, text in options.items() if flag in flags.split()), None)

@@ -27,13 +27,13 @@ def reads_project(command: Command) -> bool:
 
 def with_global_options(parsed: Parsed, place: Place) -> tuple[Place, Arguments]:
     """Merge the project and cluster options given before and after the command name."""
-    values, arguments = dict(parsed.project), parsed.arguments
+    values = dict(parsed.project)
+    arguments = parsed.arguments
     if parsed.command is not None and reads_project(parsed.command):
         for option in FILE_OPTIONS:
             if after_command := arguments.get(option):
-                values[option.name] = (
-                    (*values.get(option.name, ()), *after_command) if option.repeated else after_command
-                )
+                before_command = values.get(option.name, ())
+                values[option.name] = (*before_command, *after_command) if option.repeated else after_command
         arguments = Arguments({**arguments.values, **values})
     project = ProjectOptions(
         tuple(filter(None, values.get("file", ()))),

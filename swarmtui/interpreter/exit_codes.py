@@ -1,3 +1,6 @@
 """The CLI's own exit codes. Errors carry further ones: 3 for an unknown outcome, and 4 for "try again later"."""
 
-DONE, FAILED, USAGE, INTERRUPTED = 0, 1, 2, 130
+DONE = 0
+FAILED = 1
+USAGE = 2
+INTERRUPTED = 130

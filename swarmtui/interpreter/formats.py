@@ -111,10 +111,8 @@ def _render_field(field: Field, value: Mapping[str, Any]) -> str:
     current: Any = value
     for position, name in enumerate(path):
         if not isinstance(current, Mapping) or name not in current:
-            where = "." + ".".join(path[: position + 1])
-            plain = "none, it is a list" if isinstance(current, (list, tuple)) else "none, it is a plain value"
-            known = ", ".join(current) if isinstance(current, Mapping) else plain
-            raise WrongUsage(f"--format: unknown field {where}; available: {known}")
+            unknown_field = "." + ".".join(path[: position + 1])
+            raise WrongUsage(f"--format: unknown field {unknown_field}; available: {_available_fields(current)}")
         current = current[name]
     if field.as_json:
         return to_json(current)
@@ -122,9 +120,19 @@ def _render_field(field: Field, value: Mapping[str, Any]) -> str:
         return ""
     if isinstance(current, bool):
         return "true" if current else "false"
-    return (
-        current if isinstance(current, str) else str(current) if isinstance(current, (int, float)) else to_json(current)
-    )
+    if isinstance(current, str):
+        return current
+    if isinstance(current, (int, float)):
+        return str(current)
+    return to_json(current)
+
+
+def _available_fields(value: Any) -> str:
+    if isinstance(value, Mapping):
+        return ", ".join(value)
+    if isinstance(value, (list, tuple)):
+        return "none, it is a list"
+    return "none, it is a plain value"
 
 
 def listing_lines(listing: Listing, form: Format, *, quiet: bool, width: int | None) -> list[str]:
@@ -173,9 +181,9 @@ def _shrinkable_columns(columns: Sequence[Column]) -> tuple[int, ...]:
 def table_lines(rows: Sequence[Sequence[str]], shrinkable: Sequence[int], width: int | None) -> list[str]:
     """Align rows as Docker does: each column but the last is padded by three spaces and is at least ten wide."""
     column_count = max((len(row) for row in rows), default=0)
-    widths = [
-        max((cell_width(row[column]) for row in rows if column < len(row)), default=0) for column in range(column_count)
-    ]
+    widths = []
+    for column in range(column_count):
+        widths.append(max((cell_width(row[column]) for row in rows if column < len(row)), default=0))
     if width is not None:
         _shrink_columns(widths, shrinkable, width)
     lines = []
@@ -212,7 +220,8 @@ def cell_width(text: str) -> int:
     """Return the text's width on a terminal, where wide characters take two columns and combining ones none."""
     if text.isascii():
         return len(text)
-    return sum(
-        0 if unicodedata.combining(character) else 2 if unicodedata.east_asian_width(character) in "WF" else 1
-        for character in text
-    )
+    width = 0
+    for character in text:
+        if not unicodedata.combining(character):
+            width += 2 if unicodedata.east_asian_width(character) in "WF" else 1
+    return width

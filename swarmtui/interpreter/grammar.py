@@ -120,13 +120,15 @@ def _parse_command(options: Mapping[str, Any], words: list[str]) -> Parsed:
         flag = words[0].partition("=")[0]
         if reason := find_alternative("", flag):
             raise UsageProblem(_unsupported_message(flag, reason))
-        raise UsageProblem(
-            f"no such option: {flag}{_suggestion_text(flag, [name for name in BY_FLAG if name.startswith('--')])}"
-        )
-    cluster, form, help_asked = options.get("cluster"), options.get("format"), "help" in options
+        long_flags = [name for name in BY_FLAG if name.startswith("--")]
+        raise UsageProblem(f"no such option: {flag}{_suggestion_text(flag, long_flags)}")
+    cluster = options.get("cluster")
+    form = options.get("format")
+    help_asked = "help" in options
     project = {option.name: options[option.name] for option in PROJECT_OPTIONS if option.name in options}
     if words[:1] == ["help"]:
-        help_asked, words = True, words[1:]
+        help_asked = True
+        words = words[1:]
     command, rest = _find_command(words)
     if command is None:
         shows_help = help_asked or bool(words)
@@ -138,8 +140,13 @@ def _parse_command(options: Mapping[str, Any], words: list[str]) -> Parsed:
         command = _with_detach_off(command)
     command = _with_progress_default(with_hidden_options(command), options.get("progress"))
     parsed = _parse_arguments(_with_docker_advice(command, options.get("docker")), rest, cluster, form)
-    is_plain = "no_ansi" in options or options.get("ansi") == "never" or options.get("progress") == "plain"
-    return parsed._replace(project=project, is_plain=is_plain or bool(parsed.values.get("no_color")))
+    is_plain = (
+        "no_ansi" in options
+        or options.get("ansi") == "never"
+        or options.get("progress") == "plain"
+        or bool(parsed.values.get("no_color"))
+    )
+    return parsed._replace(project=project, is_plain=is_plain)
 
 
 def _with_detach_off(command: IndexedCommand) -> IndexedCommand:
@@ -161,8 +168,9 @@ def _with_progress_default(command: IndexedCommand, progress: str | None) -> Ind
 
 
 def _with_docker_advice(command: IndexedCommand, context: str | None) -> IndexedCommand:
-    """Fill in the command line that has the options which only docker has."""
-    advice = f"use: {f'docker --context {context}' if context else f'{PROGRAM} docker'} {command.words}"
+    """Give each option that only docker supports the advice to run the same command with docker."""
+    program = f"docker --context {context}" if context else f"{PROGRAM} docker"
+    advice = f"use: {program} {command.words}"
     foreign = {flag: advice if reason == USE_DOCKER_COMMAND else reason for flag, reason in command.foreign.items()}
     return command._replace(foreign=foreign)
 
@@ -173,7 +181,8 @@ def _find_command(words: list[str]) -> tuple[IndexedCommand | None, list[str]]:
     while True:
         command = INDEX.get(prefix)
         next_word = words[len(prefix) : len(prefix) + 1]
-        if command is not None and not (next_word and next_word[0] in subcommands(prefix)):
+        has_subcommand = bool(next_word) and next_word[0] in subcommands(prefix)
+        if command is not None and not has_subcommand:
             return command, words[len(prefix) :]
         if len(prefix) == len(words):
             return None, []
@@ -185,9 +194,10 @@ def _find_command(words: list[str]) -> tuple[IndexedCommand | None, list[str]]:
         if word not in choices:
             if not prefix and word in COMPOSE_COMMANDS:
                 raise UsageProblem(_unsupported_message(f"{word} command", COMPOSE_COMMANDS[word]))
-            what = " ".join(prefix)
-            kind = f"unknown {what} command" if prefix else "unknown command"
-            raise UsageProblem(f"{kind} {word!r}{_suggest_command(prefix, word, choices)}", prefix)
+            suggestion = _suggest_command(prefix, word, choices)
+            if prefix:
+                raise UsageProblem(f"unknown {' '.join(prefix)} command {word!r}{suggestion}", prefix)
+            raise UsageProblem(f"unknown command {word!r}{suggestion}")
         prefix = (*prefix, word)
 
 
@@ -198,6 +208,7 @@ def subcommands(prefix: tuple[str, ...]) -> tuple[str, ...]:
 
 
 def _suggest_command(prefix: tuple[str, ...], word: str, choices: Sequence[str]) -> str:
+    """Return advice to append to the error for an unknown command, or ""."""
     if not prefix and word in SYNONYMS:
         return f"; use: {PROGRAM} {SYNONYMS[word]}"
     if (words := " ".join((*prefix, word))) in DOCKER_COMMANDS:
@@ -221,12 +232,12 @@ def _may_suggest(word: str, name: tuple[str, ...]) -> bool:
 
 
 def _suggestion_text(word: str, choices: Sequence[str]) -> str:
+    """Return `; did you mean …?` for a mistyped word, or "" if no choice is close."""
     prefix_matches = [choice for choice in choices if len(word) >= 2 and choice.startswith(word)]
-    suggestion = (
-        did_you_mean(word, prefix_matches, repr, cutoff=0)
-        if len(prefix_matches) == 1
-        else did_you_mean(word, choices, repr)
-    )
+    if len(prefix_matches) == 1:
+        suggestion = did_you_mean(word, prefix_matches, repr, cutoff=0)
+    else:
+        suggestion = did_you_mean(word, choices, repr)
     return f"; {suggestion}" if suggestion else ""
 
 
@@ -237,7 +248,8 @@ def _parse_arguments(command: IndexedCommand, words: list[str], cluster: str | N
         words, program_words = _split_off_program(command, words)
     elif rest_parameter is not None and "--" in words:
         position = words.index("--")
-        words, program_words = words[:position], tuple(words[position + 1 :])
+        program_words = tuple(words[position + 1 :])
+        words = words[:position]
     bytes_allowed = any(parameter.is_bytes for parameter in command.parameters)
     for word in (*words, *program_words):
         if not bytes_allowed and not _is_utf8(word):
@@ -257,13 +269,12 @@ def _parse_arguments(command: IndexedCommand, words: list[str], cluster: str | N
             text = f"the command to run goes after --: {usage(command)}"
         raise UsageProblem(text, command.name) from None
     values: dict[str, Any] = {**context.params, **flag_values}
-    values |= {
-        parameter.name: program_words if parameter is rest_parameter else ()
-        for parameter in command.parameters
-        if parameter.rest
-    }
+    for parameter in command.parameters:
+        if parameter.rest:
+            values[parameter.name] = program_words if parameter is rest_parameter else ()
     cluster_after_command = values.pop("cluster", None)
-    cluster = cluster if cluster_after_command is None else cluster_after_command
+    if cluster_after_command is not None:
+        cluster = cluster_after_command
     if cluster == "":  # probably an unset shell variable, which must not select the default cluster
         raise UsageProblem("--cluster needs a value", command.name)
     form = values.pop("format", None) or form
@@ -282,9 +293,11 @@ def _choose_rest_parameter(command: IndexedCommand, words: list[str]) -> Indexed
     if len(parameter_by_bare) < 2:
         return next(iter(parameter_by_bare.values()), None)
     if "--" not in words:
-        return parameter_by_bare[_split_off_program(command, words)[1] not in (("-h",), ("--help",))]
+        _, program = _split_off_program(command, words)
+        is_bare = program not in (("-h",), ("--help",))
+        return parameter_by_bare[is_bare]
     position = words.index("--")
-    program = _split_off_program(command, words[:position])[1]
+    _, program = _split_off_program(command, words[:position])
     is_bare = bool(program) and not program[0].startswith("-")
     if not is_bare and not words[position + 1 :]:
         raise UsageProblem("missing command after --", command.name)
@@ -296,9 +309,8 @@ def _extract_boolean_flags(command: IndexedCommand, words: list[str]) -> tuple[l
 
     Return the remaining arguments, and the values of those flags and of the flags that are on by default.
     """
-    options = {
-        name: parameter for parameter in (*command.parameters, *common_options(command)) for name in parameter.flags
-    }
+    parameters = (*command.parameters, *common_options(command))
+    options = {name: parameter for parameter in parameters for name in parameter.flags}
     flag_values = {parameter.name: True for parameter in command.parameters if parameter.is_flag and parameter.default}
     other_words: list[str] = []
     remaining_words = iter(words)
@@ -330,9 +342,12 @@ def _split_off_program(command: IndexedCommand, words: list[str]) -> tuple[list[
     while position < len(words) and positionals_left:
         word = words[position]
         position += 2 if _takes_next_word(word, options) else 1
-        positionals_left -= not word.startswith("-")
+        if not word.startswith("-"):
+            positionals_left -= 1
     program_words = words[position:]
-    return words[:position], tuple(program_words[1:] if program_words[:1] == ["--"] else program_words)
+    if program_words[:1] == ["--"]:
+        del program_words[0]
+    return words[:position], tuple(program_words)
 
 
 def _takes_next_word(word: str, options: Mapping[str, IndexedParameter]) -> bool:
@@ -387,14 +402,14 @@ class _ReaderType(click.ParamType):  # type: ignore[type-arg] # generic only sin
 
     def __init__(self, command: IndexedCommand, parameter: IndexedParameter) -> None:
         self.name = parameter.metavar or parameter.name
-        self._command, self._word = command.name, parameter.name
+        self._command_name = command.name
+        self._parameter_name = parameter.name
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
         if not isinstance(value, str):
             return value
-        (reader,) = (
-            parameter.reader for parameter in _load_command(self._command).parameters if parameter.name == self._word
-        )
+        parameters = _load_command(self._command_name).parameters
+        (reader,) = (parameter.reader for parameter in parameters if parameter.name == self._parameter_name)
         assert reader is not None
         try:
             return reader(value)

@@ -42,7 +42,8 @@ def usage(command: IndexedCommand | Command) -> str:
         word = parameter.metavar + ("..." if parameter.repeated else "")
         if parameter.rest:
             word = parameter.metavar if parameter.bare else f"-- {parameter.metavar}"
-            word = word if parameter.required else f"[{word}]"
+            if not parameter.required:
+                word = f"[{word}]"
         elif not parameter.required:
             word = f"[{word}]"
         words.append(word)
@@ -77,8 +78,9 @@ def command_help(command: IndexedCommand | Command) -> str:
 def _option_syntax(parameter: IndexedParameter | Parameter) -> str:
     short_flags = [name for name in parameter.flags if not name.startswith("--")]
     long_flags = [name for name in parameter.flags if name.startswith("--")]
-    text = (f"{short_flags[0]}, " if short_flags else "    ") + ", ".join(long_flags)
-    return text.rstrip(", ") + ("" if parameter.is_flag else f" {parameter.metavar}")
+    short_column = f"{short_flags[0]}, " if short_flags else "    "
+    flags = (short_column + ", ".join(long_flags)).rstrip(", ")
+    return flags if parameter.is_flag else f"{flags} {parameter.metavar}"
 
 
 def _option_help(parameter: IndexedParameter | Parameter) -> str:

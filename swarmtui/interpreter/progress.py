@@ -20,18 +20,21 @@ from swarmtui.interpreter.formats import table_lines
 from swarmtui.util.screen_text import one_line
 
 SLOTS_SHOWN_MAX = 20  # with more slots, only the total is shown, as in Docker
-DEFAULT_COLUMNS, DEFAULT_ROWS = 80, 24  # used if the terminal does not report its size
+DEFAULT_COLUMNS = 80  # used if the terminal does not report its size
+DEFAULT_ROWS = 24
 SPINNER_STEP_S = 0.1
 
 _UP = "\x1b[{count}F"
-_CLEAR_LINE, _CLEAR_BELOW = "\x1b[K", "\x1b[J"
+_CLEAR_LINE = "\x1b[K"
+_CLEAR_BELOW = "\x1b[J"
 _RESET = "\x1b[0m"
 _COLOURS: Mapping[SlotMark, str] = {
     SlotMark.RUNNING: "\x1b[32m",
     SlotMark.FAILED: "\x1b[31m",
     SlotMark.MOVING: "\x1b[33m",
 }
-_SPINNER, _ASCII_SPINNER = "⠋⠙⠹⠸⠼⠴⠦⠧⠇⠏", "|/-\\"
+_SPINNER = "⠋⠙⠹⠸⠼⠴⠦⠧⠇⠏"
+_ASCII_SPINNER = "|/-\\"
 _SIGNS: Mapping[SlotMark, str] = {SlotMark.RUNNING: "✔", SlotMark.FAILED: "✘"}
 _ASCII_SIGNS: Mapping[SlotMark, str] = {SlotMark.RUNNING: "+", SlotMark.FAILED: "x"}
 _BY_URGENCY = (SlotMark.FAILED, SlotMark.MOVING, SlotMark.WAITING, SlotMark.RUNNING)
@@ -55,7 +58,8 @@ class PlainProgress:
                     detail = "" if line.mark is SlotMark.FAILED else line.detail  # the error follows in full
                     self._write_line(f"{line.name}: {line.state}{_in_parentheses(detail)}")
             return
-        text = progress.text or next((f"{slot.name}: {slot.text}" for slot in progress.slots if slot.trouble), "")
+        troubles = (f"{slot.name}: {slot.text}" for slot in progress.slots if slot.trouble)
+        text = progress.text or next(troubles, "")
         summary = f"{progress.title}: {progress.running} of {progress.wanted} {progress.word}{_in_parentheses(text)}"
         if summary != self._summaries.get(progress.title):
             self._summaries[progress.title] = summary
@@ -78,9 +82,12 @@ class LiveProgress:
         columns: int | None = None,
         clock: Callable[[], float] = time.monotonic,
     ) -> None:
-        self._stream, self._colours, self._clock = stream, colours, clock
+        self._stream = stream
+        self._colours = colours
+        self._clock = clock
         self._default_size = os.terminal_size((columns or DEFAULT_COLUMNS, DEFAULT_ROWS))
-        self._spinner, self._signs = (_ASCII_SPINNER, _ASCII_SIGNS) if ascii_only else (_SPINNER, _SIGNS)
+        self._spinner = _ASCII_SPINNER if ascii_only else _SPINNER
+        self._signs = _ASCII_SIGNS if ascii_only else _SIGNS
         self._ellipsis = "..." if ascii_only else "…"
         self._drawn: list[_Row] = []
         self._project: ProjectProgress | None = None  # the latest project progress, until it is done
@@ -122,23 +129,25 @@ class LiveProgress:
 
     def _record_durations(self, progress: ProjectProgress) -> None:
         if self._project is None or self._project.title != progress.title:
-            self._began, self._took_s = self._clock(), {}
+            self._began = self._clock()
+            self._took_s = {}
         elapsed_s = self._clock() - self._began
         finished = (line.name for line in progress.lines if line.mark in _SIGNS)
         self._took_s = {name: self._took_s.get(name, elapsed_s) for name in finished}
 
     def _project_rows(self, progress: ProjectProgress, height: int) -> list[_Row]:
-        lines, elapsed_s = progress.lines, self._clock() - self._began
+        lines = progress.lines
+        elapsed_s = self._clock() - self._began
         rows_available = len(lines) if progress.done else height - 2  # the heading and the cursor take a row each
         shown_lines = lines if len(lines) <= rows_available else _most_urgent_lines(lines, max(0, rows_available - 1))
         spinner = "-" if progress.done else self._spinner[int(elapsed_s / SPINNER_STEP_S) % len(self._spinner)]
         name_width = max((len(line.name) for line in lines), default=0)
         state_width = max((len(line.state) for line in lines), default=0)
-        rows: list[_Row] = [
-            (f"[+] {progress.title} {sum(line.mark is SlotMark.RUNNING for line in lines)}/{len(lines)}", None)
-        ]
+        running_count = sum(line.mark is SlotMark.RUNNING for line in lines)
+        rows: list[_Row] = [(f"[+] {progress.title} {running_count}/{len(lines)}", None)]
         for line in shown_lines:
-            sign, took_s = self._signs.get(line.mark, spinner), self._took_s.get(line.name, elapsed_s)
+            sign = self._signs.get(line.mark, spinner)
+            took_s = self._took_s.get(line.name, elapsed_s)
             text = f"{line.name:<{name_width}}  {line.state:<{state_width}} {took_s:5.1f}s  {line.detail}"
             rows.append((f" {sign} {one_line(text).rstrip()}", line.mark))
         if len(shown_lines) < len(lines) and rows_available > 0:
@@ -153,12 +162,16 @@ class LiveProgress:
     def _cursor_to_top_sequence(self) -> str:
         """Return the escape sequence that moves the cursor to the top of the block, allowing for rewrapped lines."""
         columns = self._size().columns
-        count = sum(max(1, -(-sum(map(_cell_width, text)) // columns)) for text, _ in self._drawn)
-        return _UP.format(count=count)
+        row_count = 0
+        for text, _ in self._drawn:
+            width = sum(map(_cell_width, text))
+            row_count += max(1, (width + columns - 1) // columns)
+        return _UP.format(count=row_count)
 
     def _size(self) -> os.terminal_size:
         with suppress(OSError, ValueError):
-            if all(size := os.get_terminal_size(self._stream.fileno())):
+            size = os.get_terminal_size(self._stream.fileno())
+            if size.columns and size.lines:
                 return size
         return self._default_size
 

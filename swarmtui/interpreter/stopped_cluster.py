@@ -45,7 +45,7 @@ async def run_without_cluster(context: Context, command: Command, arguments: Arg
 
 
 async def _can_answer(context: Context, command: Command, arguments: Arguments, run: LastRun) -> bool:
-    """After `run`, the project is down for every purpose but the output of the services that it has started."""
+    """Whether the last run's records can answer the command. After `run`, only the started services' logs remain."""
     if not run.only_logs:
         return True
     if command.words != "logs":
@@ -62,7 +62,8 @@ def accept_teardown(context: Context, command: Command, arguments: Arguments, re
     """Let `stop`, `kill` and `rm` succeed in a project that is down, as in Compose. Return False for other commands."""
     if command.words not in _TEARDOWN or _is_fault(command, arguments):
         return False
-    if names := arguments.get_texts("names" if command.words == "rm" else "targets"):
+    parameter_name = "names" if command.words == "rm" else "targets"
+    if names := arguments.get_texts(parameter_name):
         from swarmtui.commands.loading.project import read_project  # slow to import
 
         file, _ = read_project(context, UpOptions())
@@ -116,13 +117,10 @@ async def _run_rm(context: Context, arguments: Arguments, run: LastRun) -> None:
     tables = await fetch(context, "service", "task")
     named_services = [find_service(word, tables.services) for word in arguments.get_texts("names")]
     tasks = tables.tasks_by_service()
-    manifest, stopped = (
-        context.machine.manifest(run.directory),
-        [service for service in named_services or tables.services if tasks[service.id]],
-    )
-    services = {
-        service.name: service.id for service in choose_services(context, arguments, run.directory, manifest, stopped)
-    }
+    manifest = context.machine.manifest(run.directory)
+    stopped_services = [service for service in named_services or tables.services if tasks[service.id]]
+    chosen_services = choose_services(context, arguments, run.directory, manifest, stopped_services)
+    services = {service.name: service.id for service in chosen_services}
     if not services:
         return
     await remove_stopped_containers(run.directory, manifest.id, services)

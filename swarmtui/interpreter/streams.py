@@ -65,7 +65,8 @@ def reopen_outputs(encoding: str, errors: str) -> None:
 
 
 def _open_output(descriptor: int, encoding: str, errors: str) -> io.TextIOWrapper:
-    file = (io.FileIO if os.get_blocking(descriptor) else _NonBlockingFile)(descriptor, "w", closefd=False)
+    file_class = io.FileIO if os.get_blocking(descriptor) else _NonBlockingFile
+    file = file_class(descriptor, "w", closefd=False)
     is_line_buffered = descriptor == 2 or file.isatty()
     return io.TextIOWrapper(io.BufferedWriter(file), encoding, errors, newline="\n", line_buffering=is_line_buffered)
 

@@ -123,15 +123,17 @@ class Terminal:
 
     def _write_document(self, item: Document) -> None:
         is_for_people = self.form.style in (Style.TABLE, Style.PLAIN)
-        if item.is_partial if is_for_people else not item.value:
+        has_nothing_to_print = item.is_partial if is_for_people else not item.value
+        if has_nothing_to_print:
             return
+        prefers_text = bool(item.text) and self.width is not None  # a terminal gets the text, and a pipe the bytes
         if is_for_people and item.to_error:
             self.out.flush()
             if item.data is None or self.error_is_terminal:
                 self._write_error(item.text, item.prefix_length)
             else:
                 _write_raw(self.error, item.data)
-        elif is_for_people and item.data is not None and not (item.text and self.width is not None):
+        elif is_for_people and item.data is not None and not prefers_text:
             self._write_bytes(item.data)
         elif item.escapable and self.form.ascii_only:
             self._write_value(item.value, escape_non_ascii(item.text))
@@ -170,16 +172,18 @@ class Terminal:
             _write_raw(self.out, data)
 
     def _write(self, text: str, prefix_length: int = 0, shade: int | None = None) -> None:
-        head, rest = text[:prefix_length], text[prefix_length:]
+        head = text[:prefix_length]
+        rest = text[prefix_length:]
         if shade is not None and head:
             head = f"\x1b[{_SHADES[shade % len(_SHADES)]}m{head}{_RESET}"
-        self.out.write(head + (rest if self.width is None else sanitize_for_terminal(rest)) + "\n")
+        if self.width is not None:
+            rest = sanitize_for_terminal(rest)
+        self.out.write(head + rest + "\n")
 
     def _write_error(self, text: str, prefix_length: int = 0) -> None:
-        self.error.write(
-            (text[:prefix_length] + sanitize_for_terminal(text[prefix_length:]) if self.error_is_terminal else text)
-            + "\n"
-        )
+        if self.error_is_terminal:
+            text = text[:prefix_length] + sanitize_for_terminal(text[prefix_length:])
+        self.error.write(text + "\n")
         self.error.flush()
 
     def _sanitise(self, value: Any) -> Any:
@@ -190,7 +194,9 @@ class Terminal:
             return sanitize_for_terminal(value)
         if isinstance(value, Mapping):
             return {key: self._sanitise(item) for key, item in value.items()}
-        return [self._sanitise(item) for item in value] if isinstance(value, (list, tuple)) else value
+        if isinstance(value, (list, tuple)):
+            return [self._sanitise(item) for item in value]
+        return value
 
 
 def _write_raw(stream: IO[str], data: bytes) -> None:
