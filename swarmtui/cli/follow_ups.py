@@ -77,12 +77,12 @@ def _open_console(
 ) -> int:
     from swarmtui.console.start import open_console  # Textual is slow to import
 
-    rest = console.rest_of_up
+    rest_of_up = console.rest_of_up
 
     def finish_command() -> int:
-        return DONE if rest is None else run(replace(command, run=rest.finish), context, Arguments({}))
+        return DONE if rest_of_up is None else run(replace(command, run=rest_of_up.finish), context, Arguments({}))
 
-    return open_console(console.directory, console.watch, rest, finish_command, share, selecting_options(context))
+    return open_console(console.directory, console.watch, rest_of_up, finish_command, share, selecting_options(context))
 
 
 def _record_or_replay(request: MakeRecording | OpenReplay, terminal: Terminal, share: Share | None) -> int:

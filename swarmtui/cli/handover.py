@@ -52,8 +52,8 @@ def run_in_warm_process(argv: list[str]) -> int | None:
         paths = _warm_sockets()
         deadline = time.monotonic() + RESPONSE_TIMEOUT_S
         for path in paths:
-            if (ready := _request_fork(path, argv, deadline)) is not None:
-                return _run_in_fork(*ready)
+            if (fork := _request_fork(path, argv, deadline)) is not None:
+                return _run_in_fork(*fork)
     except (EOFError, OSError):
         pass  # The command was declined, or we are out of descriptors. Another warm process would not help.
     except KeyboardInterrupt:
@@ -63,8 +63,8 @@ def run_in_warm_process(argv: list[str]) -> int | None:
 
 def _warm_sockets() -> list[str]:
     """Return the sockets of all compatible warm processes, this cluster's first: it has the certificate loaded."""
-    ours = f"-{interpreter_hash()}-"
-    paths = [path for path in socket_paths() if ours in path]
+    interpreter_tag = f"-{interpreter_hash()}-"
+    paths = [path for path in socket_paths() if interpreter_tag in path]
     if len(paths) > 1 and os.path.isfile(HOST_INFO):
         with open(HOST_INFO, "rb") as file:
             info = os.fsdecode(file.read(HOST_INFO_BYTES_MAX))
@@ -88,17 +88,17 @@ def _request_fork(path: str, argv: list[str], deadline: float) -> tuple[socket, 
         connection.connect(path)
         if is_peer_same_user(connection):
             _send_request(connection, argv)
-            files = installed_code_hash()  # computed while the warm process prepares the fork
+            installed_hash = installed_code_hash()  # computed while the warm process prepares the fork
             connection.settimeout(max(0.001, deadline - time.monotonic()))
             answer = connection.recv(ANSWER_BYTES_MAX)
             if answer == STARTING:
                 connection.settimeout(START_TIMEOUT_S)
                 answer = connection.recv(ANSWER_BYTES_MAX)
-            pid, _, imported = answer.removeprefix(STARTING).decode().partition(" ")
+            pid, _, imported_hash = answer.removeprefix(STARTING).decode().partition(" ")
             if not pid:
                 connection.close()
                 raise EOFError
-            if imported == files:
+            if imported_hash == installed_hash:
                 return connection, int(pid)
     except OSError:
         pass  # the warm process has exited or timed out
@@ -121,17 +121,19 @@ def _run_in_fork(connection: socket, pid: int) -> int | None:
 
     If the command never began, return None or raise OSError.
     """
-    here = open_path(".")
-    files = b"".join(number.to_bytes(4, sys.byteorder) for number in (0, 1, 2, here))
+    directory_descriptor = open_path(".")
+    descriptors = b"".join(number.to_bytes(4, sys.byteorder) for number in (0, 1, 2, directory_descriptor))
     connection.settimeout(None)
-    blocked = signal.pthread_sigmask(signal.SIG_BLOCK, FORWARDED_SIGNALS)  # until the forwarding handlers are installed
+    previous_mask = signal.pthread_sigmask(
+        signal.SIG_BLOCK, FORWARDED_SIGNALS
+    )  # until the forwarding handlers are installed
     try:
-        connection.sendmsg([GO], [(SOL_SOCKET, SCM_RIGHTS, files)])
-        before = {number: signal.getsignal(number) for number in FORWARDED_SIGNALS}
+        connection.sendmsg([GO], [(SOL_SOCKET, SCM_RIGHTS, descriptors)])
+        previous_handlers = {number: signal.getsignal(number) for number in FORWARDED_SIGNALS}
         _forward_signals(pid)
     finally:
-        os.close(here)
-        signal.pthread_sigmask(signal.SIG_SETMASK, blocked)
+        os.close(directory_descriptor)
+        signal.pthread_sigmask(signal.SIG_SETMASK, previous_mask)
     try:
         answer = connection.recv(ANSWER_BYTES_MAX)
     except OSError:
@@ -141,7 +143,7 @@ def _run_in_fork(connection: socket, pid: int) -> int | None:
         sys.stderr.write("swarmtui: the process running this command exited unexpectedly; the outcome is unknown\n")
         return UNKNOWN
     if answer == NOT_BEGUN:
-        for number, handler in before.items():
+        for number, handler in previous_handlers.items():
             signal.signal(number, handler)
         return None
     status = int(answer)
@@ -153,12 +155,12 @@ def _run_in_fork(connection: socket, pid: int) -> int | None:
     return status
 
 
-def _forward_signals(fork: int) -> None:
+def _forward_signals(fork_pid: int) -> None:
     """Forward Ctrl-C and Ctrl-Z to the fork, unless our parent made us ignore them."""
 
     def forward(number: int) -> None:
         try:
-            os.kill(fork, number)  # Safe even if the fork has exited: pids are not reused that soon.
+            os.kill(fork_pid, number)  # Safe even if the fork has exited: pids are not reused that soon.
         except OSError:
             pass
 

@@ -51,7 +51,8 @@ def run_lab(context: Context, request: ListLab | OpenLab, share: Share | None) -
 def _scene_listing(request: ListLab) -> Listing:
     if request.challenges:
         rows = [
-            Row({"name": name, "rule": one.rule, "goal": one.goal, "par": one.par}) for name, one in CHALLENGES.items()
+            Row({"name": name, "rule": challenge.rule, "goal": challenge.goal, "par": challenge.par})
+            for name, challenge in CHALLENGES.items()
         ]
     else:
         rows = [Row({"name": rule.scene, "rule": name, "summary": rule.summary}) for name, rule in RULES.items()]
@@ -60,11 +61,16 @@ def _scene_listing(request: ListLab) -> Listing:
 
 def _violations_document(run: LabRun) -> Document:
     script = run.script
-    violations = [{"name": one.name, "move": run.violating_move(one), "detail": one.detail} for one in run.violations]
+    violations = [
+        {"name": violation.name, "move": run.violating_move(violation), "detail": violation.detail}
+        for violation in run.violations
+    ]
     value = {"name": script.name, "without": script.without, "moves": run.position, "violations": violations}
     rules = f"without {script.without}" if script.without else "with all rules"
     lines = [f"{script.name}: {counted(run.position, 'move')} {rules}"]
-    lines += ["VIOLATION at move {move}: {name}\n  {detail}".format_map(one) for one in violations] or ["no violation"]
+    lines += ["VIOLATION at move {move}: {name}\n  {detail}".format_map(violation) for violation in violations] or [
+        "no violation"
+    ]
     if run.challenge:
         value |= {"challenge": script.challenge, "solved_in": run.moves_to_solve, "par": run.challenge.par}
         lines.append(f"{script.challenge}: {run.challenge.grade(run.moves_to_solve)}")

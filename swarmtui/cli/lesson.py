@@ -55,8 +55,8 @@ def open_lesson(context: Context, request: OpenLesson, share: Share | None) -> i
             code = _show_in_console(directory, lesson, player, request, share)
     if code == DONE:
         has_next = 0 < lesson.number < len(packaged_lessons())
-        after = f"; next: swarmtui lesson run {lesson.number + 1}" if has_next else ""
-        context.out.show(Line(f"deleted the {lesson.noun}'s cluster{after}"))
+        next_advice = f"; next: swarmtui lesson run {lesson.number + 1}" if has_next else ""
+        context.out.show(Line(f"deleted the {lesson.noun}'s cluster{next_advice}"))
     return code
 
 
@@ -96,14 +96,14 @@ def _interrupt_on_signals() -> Iterator[None]:
     def interrupt(*_: object) -> None:
         signal.raise_signal(signal.SIGINT)
 
-    before = {
+    previous_handlers = {
         signal.SIGTERM: signal.signal(signal.SIGTERM, interrupt),
         signal.SIGHUP: signal.signal(signal.SIGHUP, lambda *_: None),
     }
     try:
         yield
     finally:
-        for number, handler in before.items():
+        for number, handler in previous_handlers.items():
             signal.signal(number, handler)
 
 

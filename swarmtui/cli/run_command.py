@@ -194,10 +194,10 @@ def _report_unexpected(error: Exception, terminal: Terminal) -> int:
         handle, name = tempfile.mkstemp(prefix=f"swarmtui-error-{time.strftime('%Y%m%d-%H%M%S')}-", suffix=".txt")
         with os.fdopen(handle, "w", encoding="utf-8", errors="replace") as file:
             file.write(f"swarmtui {' '.join(sys.argv[1:])}\n\n{details}")
-        where = f"details are in {name}"
+        details_note = f"details are in {name}"
     except OSError:
-        where = "details could not be written"
-    terminal.fail(f"{internal_error_text(error)}; {where}, please report it")
+        details_note = "details could not be written"
+    terminal.fail(f"{internal_error_text(error)}; {details_note}, please report it")
     return FAILED
 
 

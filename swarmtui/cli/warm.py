@@ -79,14 +79,14 @@ class Server:
         while self._forks or self._spare is not None:
             self._wait_readable()
 
-    def _wait_readable(self, *more: int, limit_s: float | None = None) -> set[int]:
+    def _wait_readable(self, *descriptors: int, limit_s: float | None = None) -> set[int]:
         """Return the descriptors that become readable. Also reap exited forks, and kill those whose client has gone."""
-        waiting = select.poll()
-        for descriptor in (self._signals, *more):
-            waiting.register(descriptor, select.POLLIN)
+        poller = select.poll()
+        for descriptor in (self._signals, *descriptors):
+            poller.register(descriptor, select.POLLIN)
         for connection in self._forks.values():
-            waiting.register(connection, 0)  # poll reports a hangup even with an empty mask
-        ready = {descriptor for descriptor, _ in waiting.poll(None if limit_s is None else limit_s * 1000)}
+            poller.register(connection, 0)  # poll reports a hangup even with an empty mask
+        ready = {descriptor for descriptor, _ in poller.poll(None if limit_s is None else limit_s * 1000)}
         for pid, connection in self._forks.items():
             if connection.fileno() in ready:
                 os.kill(pid, signal.SIGKILL)  # the fork is not reaped yet, so the pid is still valid
@@ -110,12 +110,12 @@ class Server:
 
     def _fork(self, *, is_spare: bool) -> Fork:
         """Fork a process for one command. `is_spare` means that no client is waiting for it yet. Raises OSError."""
-        ours, theirs = socket.socketpair()
-        with theirs:
+        our_end, fork_end = socket.socketpair()
+        with fork_end:
             pid = os.fork()
             if pid == 0:
-                run_command_and_exit(theirs, self._code_id, is_spare=is_spare)
-        return Fork(pid, ours)
+                run_command_and_exit(fork_end, self._code_id, is_spare=is_spare)
+        return Fork(pid, our_end)
 
     def _reap_forks(self) -> None:
         with contextlib.suppress(ChildProcessError):  # no children are left

@@ -70,9 +70,9 @@ def _exit_with(connection: socket.socket, code: int) -> NoReturn:
         for stream in (sys.stdout, sys.stderr):
             with contextlib.suppress(OSError, ValueError):
                 stream.flush()
-        for standard in range(3):
+        for standard_descriptor in range(3):
             with contextlib.suppress(OSError):
-                os.close(standard)
+                os.close(standard_descriptor)
         os.chdir("/")  # the caller may unmount its directory before we have exited
         connection.send(str(code).encode())
     finally:
@@ -85,8 +85,8 @@ def _run_dummy_command() -> None:
     Otherwise, copying the memory pages that a command writes to would double the command's run time.
     """
     streams = sys.stdout, sys.stderr
-    with open(os.devnull, "w") as nowhere:
-        sys.stdout = sys.stderr = nowhere
+    with open(os.devnull, "w") as null_device:
+        sys.stdout = sys.stderr = null_device
         run_parsed(parse(["--cluster", os.devnull, "status"]))
     sys.stdout, sys.stderr = streams
 
@@ -102,20 +102,20 @@ def _reset_signals() -> None:
 def _run(connection: socket.socket, code_id: str) -> int:
     """Run the caller's command and return its exit code. Raises Declined or OSError before the command begins."""
     connection.settimeout(REQUEST_TIMEOUT_S)
-    mask, encoding, errors, reads_terminal, count, *rest = _receive_request(connection)
-    argv, environment = rest[: int(count)], rest[int(count) :]
+    mask, encoding, errors, reads_terminal, argument_count, *rest = _receive_request(connection)
+    argv, environment = rest[: int(argument_count)], rest[int(argument_count) :]
     os.umask(int(mask))
     _adopt_environment(environment)
     _adopt_limits(connection)
     sys.argv = ["swarmtui", *argv]
     command = _prepare_command(argv, lambda: _exit_with(connection, DONE), reads_terminal=bool(reads_terminal))
     connection.send(f"{os.getpid()} {code_id}".encode())
-    go, files, _, _ = socket.recv_fds(connection, 1, 4)
+    go, descriptors, _, _ = socket.recv_fds(connection, 1, 4)
     if go != GO:
         raise Declined
     connection.settimeout(None)
     try:
-        _adopt_stdio_and_cwd(files, keep_open=connection.fileno())
+        _adopt_stdio_and_cwd(descriptors, keep_open=connection.fileno())
         _open_streams(encoding, errors)
     except OSError:
         connection.send(NOT_BEGUN)
@@ -156,8 +156,8 @@ def _receive_request(connection: socket.socket) -> list[str]:
 def _adopt_stdio_and_cwd(descriptors: list[int], *, keep_open: int) -> None:
     if len(descriptors) < 4:
         raise OSError(errno.EMFILE, os.strerror(errno.EMFILE))
-    for standard, descriptor in enumerate(descriptors[:3]):
-        os.dup2(descriptor, standard)
+    for standard_descriptor, descriptor in enumerate(descriptors[:3]):
+        os.dup2(descriptor, standard_descriptor)
     os.fchdir(descriptors[3])
     close_files(keep_open)
 
