@@ -80,7 +80,9 @@ def _open_console(
     rest_of_up = console.rest_of_up
 
     def finish_command() -> int:
-        return DONE if rest_of_up is None else run(replace(command, run=rest_of_up.finish), context, Arguments({}))
+        if rest_of_up is None:
+            return DONE
+        return run(replace(command, run=rest_of_up.finish), context, Arguments({}))
 
     return open_console(console.directory, console.watch, rest_of_up, finish_command, share, selecting_options(context))
 

@@ -68,9 +68,10 @@ def _violations_document(run: LabRun) -> Document:
     value = {"name": script.name, "without": script.without, "moves": run.position, "violations": violations}
     rules = f"without {script.without}" if script.without else "with all rules"
     lines = [f"{script.name}: {counted(run.position, 'move')} {rules}"]
-    lines += ["VIOLATION at move {move}: {name}\n  {detail}".format_map(violation) for violation in violations] or [
-        "no violation"
-    ]
+    for violation in violations:
+        lines.append("VIOLATION at move {move}: {name}\n  {detail}".format_map(violation))
+    if not violations:
+        lines.append("no violation")
     if run.challenge:
         value |= {"challenge": script.challenge, "solved_in": run.moves_to_solve, "par": run.challenge.par}
         lines.append(f"{script.challenge}: {run.challenge.grade(run.moves_to_solve)}")

@@ -32,9 +32,10 @@ if TYPE_CHECKING:
 
 
 def open_lesson(context: Context, request: OpenLesson, share: Share | None) -> int:
-    lesson = (
-        load_tour(check_command) if request.is_tour else find_lesson(request.word, context.place.start, check_command)
-    )
+    if request.is_tour:
+        lesson = load_tour(check_command)
+    else:
+        lesson = find_lesson(request.word, context.place.start, check_command)
     if request.only_read:
         steps = counted(len(lesson.steps), "step")
         advice = f"test it with: swarmtui lesson run --check {request.word}"
@@ -63,6 +64,7 @@ def open_lesson(context: Context, request: OpenLesson, share: Share | None) -> i
 def _show_in_console(
     directory: Path, lesson: Lesson, player: Player, request: OpenLesson, share: Share | None
 ) -> int | None:
+    """Show the lesson and return the exit code, or None if the user asked for a restart."""
     from swarmtui.console.lesson_app import LessonApp, show_lesson  # --check does not need Textual
     from swarmtui.console.tour_app import TourApp
 
@@ -72,6 +74,7 @@ def _show_in_console(
 
 
 def check_command(argv: Sequence[str]) -> None:
+    """Raise ValueError unless a lesson may run this command line."""
     try:
         parsed = parse(argv)
     except UsageProblem as problem:
@@ -81,9 +84,12 @@ def check_command(argv: Sequence[str]) -> None:
 
 
 async def run_command(cluster: Cluster, argv: Sequence[str], request_log: RequestLog) -> str:
+    """Run a lesson's command and return its error message, or "" if it succeeded."""
     # `stays_connected` is off because the cluster ends with the lesson, so nothing needs to outlast the command.
     answer = await run_captured(cluster, argv, stays_connected=False, request_log=request_log)
-    return (answer.error or f"exit code {answer.exit_code}") if answer.exit_code else ""
+    if not answer.exit_code:
+        return ""
+    return answer.error or f"exit code {answer.exit_code}"
 
 
 @contextmanager
@@ -112,7 +118,8 @@ async def _check_lesson(context: Context, directory: Path, lesson: Lesson, playe
     async with connect_to(directory) as cluster, trio.open_nursery() as nursery:
         await nursery.start(player.run_client, cluster)
         while not (page := course.page).is_last:
-            context.out.show(Line(" ".join(filter(None, (f"{page.place}:", page.verdict, page.text)))))
+            parts = (f"{page.place}:", page.verdict, page.text)
+            context.out.show(Line(" ".join(part for part in parts if part)))
             for step in page.steps:
                 try:
                     await player.play(step, cluster)

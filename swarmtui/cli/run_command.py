@@ -81,8 +81,10 @@ def run(
     if machine is None:
         machine = ThisMachine()
     context = Context(out=terminal, place=place, machine=machine, read_input=cache(_read_standard_input))
-    # With --docker, ask for confirmation even if standard output is a pipe.
-    can_ask = sys.stdin.isatty() and sys.stderr.isatty() if parsed.docker else place.is_terminal
+    if parsed.docker:  # ask for confirmation even if standard output is a pipe
+        can_ask = sys.stdin.isatty() and sys.stderr.isatty()
+    else:
+        can_ask = place.is_terminal
     context.confirm = _confirm if can_ask else None
     try:
         code = _run_in_trio(command, context, arguments, when_done)
@@ -179,7 +181,8 @@ async def execute(
     if reads_project(command):  # the command must read the selected cluster's project
         context.place = attrs.evolve(context.place, selector=str(directory))
     async with context.machine.connect(directory) as cluster:
-        context.connected_cluster, context.interrupted = cluster, command.interrupted
+        context.connected_cluster = cluster
+        context.interrupted = command.interrupted
         await run_with_prompt(command, context, arguments)
         if when_done is not None and context.follow_up is None:
             assert isinstance(context.out, Terminal)

@@ -62,7 +62,9 @@ def may_start_host(argv: list[str]) -> bool:
         options, words = split_global_options(argv)
     except ValueError:
         return False
-    return words[:1] == ["up"] and "docker" not in options and (bool(options) or not os.path.exists(HOST_INFO))
+    if words[:1] != ["up"] or "docker" in options:
+        return False
+    return bool(options) or not os.path.exists(HOST_INFO)
 
 
 def is_completion_request(argv: list[str]) -> bool:

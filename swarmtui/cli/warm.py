@@ -68,7 +68,8 @@ class Server:
             if self._spare is None and not self._forks:
                 with contextlib.suppress(OSError):  # out of processes
                     self._spare = self._fork(is_spare=True)
-            ready = self._wait_readable(self._listener.fileno(), self._parent, limit_s=None if self._forks else idle_s)
+            limit_s = None if self._forks else idle_s
+            ready = self._wait_readable(self._listener.fileno(), self._parent, limit_s=limit_s)
             if self._parent in ready or not ready:
                 break
             if self._listener.fileno() in ready:
@@ -86,7 +87,8 @@ class Server:
             poller.register(descriptor, select.POLLIN)
         for connection in self._forks.values():
             poller.register(connection, 0)  # poll reports a hangup even with an empty mask
-        ready = {descriptor for descriptor, _ in poller.poll(None if limit_s is None else limit_s * 1000)}
+        timeout_ms = None if limit_s is None else limit_s * 1000
+        ready = {descriptor for descriptor, _ in poller.poll(timeout_ms)}
         for pid, connection in self._forks.items():
             if connection.fileno() in ready:
                 os.kill(pid, signal.SIGKILL)  # the fork is not reaped yet, so the pid is still valid
@@ -100,7 +102,8 @@ class Server:
             connection.close()
             return
         try:
-            spare, self._spare = self._spare or self._fork(is_spare=False), None
+            spare = self._spare or self._fork(is_spare=False)
+            self._spare = None
             with spare.channel:
                 socket.send_fds(spare.channel, [GO], [connection.fileno()])
         except OSError:  # out of processes, or the spare fork was killed
@@ -119,8 +122,10 @@ class Server:
 
     def _reap_forks(self) -> None:
         with contextlib.suppress(ChildProcessError):  # no children are left
-            while (ended := os.waitpid(-1, os.WNOHANG))[0]:
-                pid, status = ended
+            while True:
+                pid, status = os.waitpid(-1, os.WNOHANG)
+                if not pid:
+                    break
                 if self._spare is not None and self._spare.pid == pid:
                     self._spare.channel.close()
                     self._spare = None

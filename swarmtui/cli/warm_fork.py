@@ -103,7 +103,8 @@ def _run(connection: socket.socket, code_id: str) -> int:
     """Run the caller's command and return its exit code. Raises Declined or OSError before the command begins."""
     connection.settimeout(REQUEST_TIMEOUT_S)
     mask, encoding, errors, reads_terminal, argument_count, *rest = _receive_request(connection)
-    argv, environment = rest[: int(argument_count)], rest[int(argument_count) :]
+    argv = rest[: int(argument_count)]
+    environment = rest[int(argument_count) :]
     os.umask(int(mask))
     _adopt_environment(environment)
     _adopt_limits(connection)
