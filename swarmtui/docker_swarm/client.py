@@ -60,7 +60,9 @@ Query = Mapping[str, str] | None
 
 def filters(**values: Collection[str]) -> dict[str, str]:
     """Return the query for a filtered listing: `filters(service=[id], desired_state=["running"])`."""
-    return {"filters": json.dumps({name.replace("_", "-"): dict.fromkeys(one, True) for name, one in values.items()})}
+    return {
+        "filters": json.dumps({name.replace("_", "-"): dict.fromkeys(words, True) for name, words in values.items()})
+    }
 
 
 @asynccontextmanager
@@ -156,7 +158,9 @@ class DockerSwarm:
         names = self._network_names
         if any(target not in names for target in targets):
             with suppress(SwarmRefused):
-                names |= {one[key]: one["Name"] for one in await self.get("/networks") for key in ("Id", "Name")}
+                names |= {
+                    network[key]: network["Name"] for network in await self.get("/networks") for key in ("Id", "Name")
+                }
         for target in sorted({*targets} - names.keys()):
             try:  # the listing omits the swarm's own `host` and `bridge` networks
                 names[target] = JsonFields(await self.get(f"/networks/{target}")).text("Name") or target
@@ -237,7 +241,7 @@ class DockerSwarm:
         arguments, environment = docker_invocation(self.context, "version", "--format", "{{.Client.APIVersion}}")
         version = ""
         with trio.move_on_after(RESPONSE_LIMIT_S):
-            done = await trio.run_process(
+            process = await trio.run_process(
                 arguments,
                 env=environment,
                 capture_stdout=True,
@@ -245,7 +249,7 @@ class DockerSwarm:
                 check=False,
                 start_new_session=True,
             )
-            version = done.stdout.decode(errors="replace").strip()
+            version = process.stdout.decode(errors="replace").strip()
         if not () < version_numbers(version) < version_numbers(self.api_version):
             return ""
         engine = f"the engine of {self.context} (API {self.api_version})"
@@ -357,7 +361,9 @@ class DockerSwarm:
             raise NoSwarmLeader(f"{name} is still connecting to its swarm")
         if state == "error":
             raise NotAManager(f"swarm mode has failed on {name}: {one_line(swarm.text('Error'))}")
-        managers = ", ".join(sorted(one.text("Addr").rpartition(":")[0] for one in swarm.object_list("RemoteManagers")))
+        managers = ", ".join(
+            sorted(manager.text("Addr").rpartition(":")[0] for manager in swarm.object_list("RemoteManagers"))
+        )
         hint = f" ({managers})" if managers else ""
         raise NotAManager(f"{name} is a worker node; use a context for a manager" + hint)
 

@@ -69,12 +69,14 @@ def is_credential_option(key: str, value: Any) -> bool:
 def find_in_text(text: str) -> Iterator[re.Match[str]]:
     """Yield a match for each credential in the text. The group `value` is the credential, possibly in quotes."""
     for notation in (*_NOTATIONS, *_SETTINGS) if _SEPARATOR.search(text) else ():
-        yield from (found for found in notation.finditer(text) if not _REFERENCE.fullmatch(_shortest_value(found)))
+        yield from (match for match in notation.finditer(text) if not _REFERENCE.fullmatch(_shortest_value(match)))
 
 
-def find_in_error(text: str, known: Collection[str]) -> Iterator[re.Match[str]]:
+def find_in_error(text: str, known_credentials: Collection[str]) -> Iterator[re.Match[str]]:
     """Like `find_in_text`, but what looks like a setting counts only if its value is a known credential."""
-    return (found for found in find_in_text(text) if found.re in _NOTATIONS or _shortest_value(found) in known)
+    return (
+        match for match in find_in_text(text) if match.re in _NOTATIONS or _shortest_value(match) in known_credentials
+    )
 
 
 def is_credential_pair(name: str, value: str) -> bool:
@@ -111,13 +113,13 @@ def _as_shell_word(word: str) -> str:
 
 
 def _credential_values(text: str) -> Iterator[str]:
-    return (value for found in find_in_text(text) for value in (_unquoted(found["value"]), _shortest_value(found)))
+    return (value for match in find_in_text(text) for value in (_unquoted(match["value"]), _shortest_value(match)))
 
 
-def _shortest_value(found: re.Match[str]) -> str:
+def _shortest_value(match: re.Match[str]) -> str:
     """Return the value without quotes. If it has none, return its first word, as the rest may not belong to it."""
-    value = _unquoted(found["value"])
-    return value.partition(" ")[0] if value == found["value"] else value
+    value = _unquoted(match["value"])
+    return value.partition(" ")[0] if value == match["value"] else value
 
 
 def _unquoted(value: str) -> str:

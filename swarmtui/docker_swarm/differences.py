@@ -29,15 +29,17 @@ class Differences:
         self._before, self._after = before, after
         self._old = old = _by_id(before) if before else {}
         new = _by_id(after)
-        self.changed = tuple(one for id, one in new.items() if (was := old.get(id)) is not one and was != one)
-        self.removed = tuple((one.TABLE, id) for id, one in old.items() if id not in new)
+        self.changed = tuple(
+            record for id, record in new.items() if (was := old.get(id)) is not record and was != record
+        )
+        self.removed = tuple((record.TABLE, id) for id, record in old.items() if id not in new)
 
     def events(self, serials: Iterator[int]) -> Iterator[Event]:
         """Yield the events, numbered from `serials`. The first snapshot has none."""
         if self._before is None:
             return
         after = self._after
-        names = {node.id: node.name for node in after.nodes}
+        node_names = {node.id: node.name for node in after.nodes}
 
         def event(kind: str, id: str, text: str, **data: Any) -> Event:
             data["derived"] = True
@@ -51,7 +53,7 @@ class Differences:
                 yield from (event("node", new.id, text) for text in _node_changes(old, new))
             elif isinstance(new, Service):
                 yield from (event("service", new.id, text, name=new.name) for text in _service_changes(old, new))
-            elif isinstance(new, Task) and (text := _task_change(old, new, names.get(new.node_id, ""))):
+            elif isinstance(new, Task) and (text := _task_change(old, new, node_names.get(new.node_id, ""))):
                 yield event("task", new.id, text, state=new.status.state.name.lower(), exit_code=new.status.exit_code)
         for table, id in self.removed:
             if table in (Node.TABLE, Service.TABLE):

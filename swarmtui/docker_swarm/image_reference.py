@@ -21,5 +21,5 @@ def is_image_reference(text: str) -> bool:
     first, slash, rest = text.partition("/")
     # Without a dot, a port or a capital, the first part is a user of Docker Hub.
     has_registry = slash and _REGISTRY.fullmatch(first) and re.search(r"[.:A-Z]", first)
-    found = _IMAGE.fullmatch(rest if has_registry else text)
-    return found is not None and len(found["name"]) <= NAME_LENGTH_MAX and not _IMAGE_ID.fullmatch(text)
+    match = _IMAGE.fullmatch(rest if has_registry else text)
+    return match is not None and len(match["name"]) <= NAME_LENGTH_MAX and not _IMAGE_ID.fullmatch(text)

@@ -100,14 +100,14 @@ class LogParser:
 
     def _parse_frames(self) -> Iterator[SwarmLogLine | LogGap]:
         buffer, start = self._buffer, 0
-        while (body := start + STREAM_HEAD_BYTES) <= len(buffer):
-            size = int.from_bytes(buffer[start + 4 : body])
+        while (body_start := start + STREAM_HEAD_BYTES) <= len(buffer):
+            size = int.from_bytes(buffer[start + 4 : body_start])
             if size > LINE_BYTES_MAX:
                 raise SwarmError("Docker sent logs in an unknown format")
-            if body + size > len(buffer):
+            if body_start + size > len(buffer):
                 break
-            yield from self._parse_message(buffer[start], buffer[body : body + size])
-            start = body + size
+            yield from self._parse_message(buffer[start], buffer[body_start : body_start + size])
+            start = body_start + size
         self._buffer = buffer[start:]
 
     def _parse_unframed(self) -> Iterator[SwarmLogLine | LogGap]:
@@ -115,13 +115,13 @@ class LogParser:
         for line in lines:
             yield from self._split_at_headers(line + b"\n")
         if len(self._buffer) > LINE_BYTES_MAX:
-            last = max((found.start() for found in _HEADER.finditer(self._buffer)), default=0) or len(self._buffer)
+            last = max((header.start() for header in _HEADER.finditer(self._buffer)), default=0) or len(self._buffer)
             yield from self._split_at_headers(self._buffer[:last])
             self._buffer = self._buffer[last:]
 
     def _split_at_headers(self, data: bytes) -> Iterator[SwarmLogLine | LogGap]:
         """Split unframed data before each `TIMESTAMP ATTRIBUTES` header, since a partial message has no newline."""
-        starts = [found.start() for found in _HEADER.finditer(data)]
+        starts = [header.start() for header in _HEADER.finditer(data)]
         for start, end in zip([0, *starts], [*starts, len(data)], strict=True):
             yield from self._parse_message(STDOUT, data[start:end])
 
@@ -135,12 +135,12 @@ class LogParser:
         line, text = self._partial.pop(
             (task, stream), (SwarmLogLine(parse_time(time), node, service, task, stream, ""), b"")
         )
-        *whole, rest = (text + data[header.end() :]).split(b"\n")
+        *whole_lines, rest = (text + data[header.end() :]).split(b"\n")
         if len(rest) >= LINE_BYTES_MAX:
-            whole.append(rest)
+            whole_lines.append(rest)
         elif rest:
             self._partial[task, stream] = line, rest
-        yield from (_with_text(line, one) for one in whole)
+        yield from (_with_text(line, line_text) for line_text in whole_lines)
 
 
 def _with_text(line: SwarmLogLine, text: bytes) -> SwarmLogLine:
@@ -220,26 +220,26 @@ class _Follower:
 
     async def supervise(self) -> None:
         """Poll for failures that leave a stream open but silent: a dead node, a new leader or a removed service."""
-        known_down: set[str] = set()
-        known_leader = None
+        previous_down_ids: set[str] = set()
+        previous_leader_ids = None
         while True:
             try:
                 await self._swarm.get(f"/{self._kind}s/{self._id}")
                 nodes = {node.text("ID"): node for node in map(JsonFields, await self._swarm.get("/nodes"))}
-                leader = [id for id, node in nodes.items() if node["ManagerStatus"].get("Leader", False)]
-                down = {id for id, node in nodes.items() if node["Status"].text("State") == "down"}
-                if known_leader not in (None, leader):
+                leader_ids = [id for id, node in nodes.items() if node["ManagerStatus"].get("Leader", False)]
+                down_ids = {id for id, node in nodes.items() if node["Status"].text("State") == "down"}
+                if previous_leader_ids not in (None, leader_ids):
                     self._attempt.cancel()
-                if down - known_down:
-                    for id in sorted((down - known_down) & await self._fetch_task_node_ids()):
+                if down_ids - previous_down_ids:
+                    for id in sorted((down_ids - previous_down_ids) & await self._fetch_task_node_ids()):
                         await self._report(
                             LogGap(f"node {read_node(nodes[id]).name} is down; its logs are not available", (id,))
                         )
-                known_down, known_leader = down, leader
+                previous_down_ids, previous_leader_ids = down_ids, leader_ids
             except SwarmError as error:
                 if isinstance(error, SwarmRefused) and error.status == 404:
                     return
-                known_leader = []  # counts as a leader change, so the next successful poll reopens the stream
+                previous_leader_ids = []  # counts as a leader change, so the next successful poll reopens the stream
             await trio.sleep(CHECK_INTERVAL_S)
 
     async def _fetch_task_node_ids(self) -> set[str]:

@@ -108,16 +108,18 @@ class SwarmPoller:
         if self._last.state is not PollState.LIVE:
             await swarm.verify()
         nodes_changed = await self._timed_request("nodes", swarm.read_nodes(builder))
-        changed = await self._timed_request("services", swarm.read_services(builder))
+        changed_ids = await self._timed_request("services", swarm.read_services(builder))
         now = trio.current_time()
         self._active_until = {id: until for id, until in self._active_until.items() if until > now}
         if nodes_changed or now >= self._all_tasks_due:
-            changed |= await self._timed_request("tasks", swarm.refresh_tasks(builder, None))
+            changed_ids |= await self._timed_request("tasks", swarm.refresh_tasks(builder, None))
             self._all_tasks_due = now + max(timing.all_tasks_min_s, timing.all_tasks_factor * self._took_s["tasks"])
-        elif wanted := {*changed, *self._focus, *self._active_until}:
-            changed |= await self._timed_request("tasks", swarm.refresh_tasks(builder, wanted), is_typical=False)
+        elif service_ids := {*changed_ids, *self._focus, *self._active_until}:
+            changed_ids |= await self._timed_request(
+                "tasks", swarm.refresh_tasks(builder, service_ids), is_typical=False
+            )
         if self._last.snapshot is not None:
-            self._active_until |= dict.fromkeys(changed, now + timing.active_s)
+            self._active_until |= dict.fromkeys(changed_ids, now + timing.active_s)
         if not swarm.is_verified:
             await self._timed_request("info", swarm.verify())
         return builder.build(swarm.cluster)
@@ -133,26 +135,26 @@ class SwarmPoller:
     async def _diagnose_slow_request(self) -> None:
         """Use a second connection to distinguish an unresponsive engine or leader from a slow response."""
         swarm = self._swarm
-        suspected: SwarmError = SwarmUnreachable(f"{swarm.context} does not respond")
+        suspected_error: SwarmError = SwarmUnreachable(f"{swarm.context} does not respond")
 
         async def report() -> None:
-            self._report_failure(suspected)
+            self._report_failure(suspected_error)
 
         try:
             await _await_with_overdue_action(swarm.ping(), self._timing.probe_s, report)
-            suspected = NoSwarmLeader(f"{swarm.context} responds, but the swarm's leader does not")
+            suspected_error = NoSwarmLeader(f"{swarm.context} responds, but the swarm's leader does not")
             await _await_with_overdue_action(swarm.get(f"/nodes/{swarm.node_id}"), self._timing.probe_s, report)
             await trio.sleep(self._timing.slow_s)
-            suspected = SwarmUnreachable(f"{swarm.context} is slow to respond")
+            suspected_error = SwarmUnreachable(f"{swarm.context} is slow to respond")
         except SwarmError as error:
-            suspected = error
+            suspected_error = error
         await report()
 
     def _report_snapshot(self, snapshot: Snapshot) -> None:
-        found = Differences(self._last.snapshot, snapshot)
-        events = tuple(found.events(self._event_numbers))
+        differences = Differences(self._last.snapshot, snapshot)
+        events = tuple(differences.events(self._event_numbers))
         self._last = PollResult(
-            self._last.number + 1, PollState.LIVE, "", snapshot, found.changed, found.removed, events
+            self._last.number + 1, PollState.LIVE, "", snapshot, differences.changed, differences.removed, events
         )
         self._report(self._last)
 

@@ -150,8 +150,10 @@ def with_update_failure(service: Service, tasks: Sequence[Task]) -> Service:
         return service
     causes = [task for task in tasks if task.id in status.message]
     if status.state is UpdateState.ROLLBACK_COMPLETED and service.previous_spec is None:  # a manual rollback keeps it
-        failed = (task for task in tasks if task.status.state in (TaskState.FAILED, TaskState.REJECTED))
-        causes = [task for task in failed if task.created_at >= status.started_at and not matches_spec(task, service)]
+        failed_tasks = (task for task in tasks if task.status.state in (TaskState.FAILED, TaskState.REJECTED))
+        causes = [
+            task for task in failed_tasks if task.created_at >= status.started_at and not matches_spec(task, service)
+        ]
     task = min(causes, key=lambda task: task.status.timestamp, default=None)
     if task is None or not task.status.state.is_terminal:
         return service
@@ -164,10 +166,10 @@ def _has_passed_monitor(service: Service, tasks: Sequence[Task], now: float) -> 
     """Whether all wanted tasks match the spec, and have run for as long as Docker would watch them."""
     if not tasks:  # they may not have been listed
         return False
-    wanted = [task for task in tasks if task.desired_state <= TaskState.RUNNING]
-    if not all(task.status.state is TaskState.RUNNING and matches_spec(task, service) for task in wanted):
+    desired_tasks = [task for task in tasks if task.desired_state <= TaskState.RUNNING]
+    if not all(task.status.state is TaskState.RUNNING and matches_spec(task, service) for task in desired_tasks):
         return False
-    changed_at = max([service.updated_at, *(task.status.timestamp for task in wanted)])
+    changed_at = max([service.updated_at, *(task.status.timestamp for task in desired_tasks)])
     # The swarm's clock may be ahead of this machine's.
     return abs(now - changed_at) >= service.spec.rollback_config.monitor_ns / SECOND_NS
 

@@ -66,21 +66,21 @@ def redacted_error(error: str, specs: Any) -> str:
 
 
 def without_tokens(text: str) -> str:
-    return _TOKEN.sub(lambda found: _placeholder(found[0]), text) if "SWM" in text else text
+    return _TOKEN.sub(lambda match: _placeholder(match[0]), text) if "SWM" in text else text
 
 
 def credentials_in(value: Any) -> set[str]:
-    found: set[str] = set()
+    values: set[str] = set()
     for name, item in _sensitive_fields(value):
         if name == "Env":
-            found.update(credentials.find_in_pairs(dict(str(entry).partition("=")[::2] for entry in item)))
+            values.update(credentials.find_in_pairs(dict(str(entry).partition("=")[::2] for entry in item)))
         elif name in COMMANDS:
-            found.update(credentials.find_in_command(list(map(str, item))))
+            values.update(credentials.find_in_command(list(map(str, item))))
         elif name == "Source":
-            found.update(credentials.find_in_pairs({name: item}))
+            values.update(credentials.find_in_pairs({name: item}))
         elif isinstance(item, dict):
-            found.update(credentials.find_in_options(item) if name in OPTIONS else credentials.find_in_pairs(item))
-    return found
+            values.update(credentials.find_in_options(item) if name in OPTIONS else credentials.find_in_pairs(item))
+    return values
 
 
 def replaced_credentials(old: Any, new: Any) -> Iterator[str]:
@@ -88,11 +88,11 @@ def replaced_credentials(old: Any, new: Any) -> Iterator[str]:
 
     For example, if `login abc` became `login <hidden>`, then `abc` is the old password, which must be hidden too.
     """
-    before, after = _split_into_words(old), _split_into_words(new)
-    for _, start, end, new_start, new_end in SequenceMatcher(None, before, after, autojunk=False).get_opcodes():
-        for word in (word for word in after[new_start:new_end] if re.search(_TAG, word)):
+    old_words, new_words = _split_into_words(old), _split_into_words(new)
+    for _, start, end, new_start, new_end in SequenceMatcher(None, old_words, new_words, autojunk=False).get_opcodes():
+        for word in (word for word in new_words[new_start:new_end] if re.search(_TAG, word)):
             pattern = "([^-].*)".join(map(re.escape, re.split(_TAG, word)))  # a word that starts with "-" is an option
-            found = [one for text in before[start:end] if (one := re.fullmatch(pattern, text))]
+            found = [one for text in old_words[start:end] if (one := re.fullmatch(pattern, text))]
             if not any(re.search(_TAG, one[0]) for one in found):
                 yield from (value for one in found for value in one.groups())
 
@@ -147,8 +147,11 @@ def _redact_field(name: str, value: Any, owner: dict[str, Any], also_hide: Colle
 
 
 def _redact_command(words: list[str], also_hide: Collection[str]) -> list[str]:
-    own = set(credentials.find_in_command(words))
-    return [_hide_credentials(_hide_trailing_credential(word, own), {*also_hide, *own}) for word in words]
+    command_credentials = set(credentials.find_in_command(words))
+    return [
+        _hide_credentials(_hide_trailing_credential(word, command_credentials), {*also_hide, *command_credentials})
+        for word in words
+    ]
 
 
 def _hide_trailing_credential(word: str, values: Collection[str]) -> str:
@@ -178,13 +181,13 @@ def _hide_credentials(text: str, also_hide: Collection[str], *, is_error: bool =
     if spellings:
         pattern = "|".join([_TAG, *map(re.escape, sorted(spellings, key=len, reverse=True))])
         text = re.sub(
-            pattern, lambda found: _placeholder(spellings[found[0]]) if found[0] in spellings else found[0], text
+            pattern, lambda match: _placeholder(spellings[match[0]]) if match[0] in spellings else match[0], text
         )
     matches = credentials.find_in_error(text, also_hide) if is_error else credentials.find_in_text(text)
-    for found in sorted(matches, key=lambda found: found.start("value"), reverse=True):
-        start, end = found.span("value")
-        if text[start:end] == found["value"]:  # otherwise another pattern has already hidden it
-            text = text[:start] + _placeholder(found["value"]) + text[end:]
+    for match in sorted(matches, key=lambda match: match.start("value"), reverse=True):
+        start, end = match.span("value")
+        if text[start:end] == match["value"]:  # otherwise another pattern has already hidden it
+            text = text[:start] + _placeholder(match["value"]) + text[end:]
     return without_tokens(text)
 
 

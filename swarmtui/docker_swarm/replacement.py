@@ -36,10 +36,10 @@ def predict_replacement(spec: Mapping[str, Any], tasks: Sequence[CurrentTask]) -
     """Predict which tasks an update to `spec` replaces. `spec` must be in Docker's stored form."""
     if any(mode.endswith("Job") for mode in spec["Mode"]):
         return Replacement.JOB
-    replaced = sum(_needs_replacement(task, spec) for task in tasks)
-    if not replaced or spec["Mode"].get("Replicated") == {"Replicas": 0}:
+    replaced_count = sum(_needs_replacement(task, spec) for task in tasks)
+    if not replaced_count or spec["Mode"].get("Replicated") == {"Replicas": 0}:
         return Replacement.NONE
-    return Replacement.ALL if replaced == len(tasks) else Replacement.SOME
+    return Replacement.ALL if replaced_count == len(tasks) else Replacement.SOME
 
 
 def may_keep_old_ports(spec: Mapping[str, Any], tasks: Sequence[CurrentTask]) -> bool:

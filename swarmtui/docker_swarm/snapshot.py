@@ -61,43 +61,48 @@ class SnapshotBuilder:
         if keys == self._node_keys:
             return False
         decoded = [_decode(raw) for raw in listing]
-        nodes = with_unique_names([read_node(one) for one in decoded])
+        nodes = with_unique_names([read_node(fields) for fields in decoded])
         pairs = sorted(zip(nodes, decoded, strict=True), key=lambda pair: pair[0].name)
-        managers = (read_manager(node, one["ManagerStatus"]) for node, one in pairs if "ManagerStatus" in one)
+        managers = (read_manager(node, fields["ManagerStatus"]) for node, fields in pairs if "ManagerStatus" in fields)
         self._node_keys, self._nodes = keys, tuple(node for node, _ in pairs)
         self._quorum = SwarmQuorum(tuple(managers))
         return True
 
     def set_services(self, listing: Listing, network_names: Mapping[str, str] = {}) -> set[str]:
         """Replace the services. Return the IDs of those that changed, even if only in Docker's task counts."""
-        known, self._network_names = self._services, network_names
+        old_services, self._network_names = self._services, network_names
         self._services = {
-            (key := _content_hash(raw)): known.get(key) or read_service(_decode(raw, network_names)) for raw in listing
+            (key := _content_hash(raw)): old_services.get(key) or read_service(_decode(raw, network_names))
+            for raw in listing
         }
         self._tasks = {service.id: self._tasks.get(service.id, {}) for service in self._services.values()}
-        return {service.id for key, service in self._services.items() if key not in known}
+        return {service.id for key, service in self._services.items() if key not in old_services}
 
     async def set_tasks(self, listing: Listing, service_ids: Collection[str] | None = None) -> set[str]:
         """Replace the tasks of these services, or of all. Return the IDs of the services whose tasks changed.
 
         Tasks without a service are skipped: network attachments of plain containers, and tasks of a removed service.
         """
-        services = {one.id: one for one in self._services.values() if service_ids is None or one.id in service_ids}
-        known = {key: task for id in services for key, task in self._tasks[id].items()}
-        found: dict[str, dict[int, Task]] = {id: {} for id in services}
+        services = {
+            service.id: service
+            for service in self._services.values()
+            if service_ids is None or service.id in service_ids
+        }
+        old_tasks = {key: task for id in services for key, task in self._tasks[id].items()}
+        new_tasks: dict[str, dict[int, Task]] = {id: {} for id in services}
         for number, raw in enumerate(listing):
             key = _content_hash(raw)
-            if task := known.get(key):
-                found[task.service_id][key] = task
+            if task := old_tasks.get(key):
+                new_tasks[task.service_id][key] = task
                 continue
             fields = _decode(raw, self._network_names)
             if service := services.get(fields.text("ServiceID")):
-                found[service.id][key] = read_task(fields, service)
+                new_tasks[service.id][key] = read_task(fields, service)
             if number % TASKS_PER_CHECKPOINT == 0:
                 await trio.lowlevel.checkpoint()
-        changed = {id for id, tasks in found.items() if tasks.keys() != self._tasks[id].keys()}
-        self._tasks.update(found)
-        return changed
+        changed_ids = {id for id, tasks in new_tasks.items() if tasks.keys() != self._tasks[id].keys()}
+        self._tasks.update(new_tasks)
+        return changed_ids
 
     def known_services(self, service_ids: Collection[str]) -> set[str]:
         return self._tasks.keys() & service_ids

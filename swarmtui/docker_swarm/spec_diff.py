@@ -51,8 +51,8 @@ def changed_fields(
         return []
     also_hide = {*also_hide, *credentials_in([old, new])}
     changes = _redacted_changes(old, new, also_hide)
-    replaced = {value for change in changes for value in replaced_credentials(change.old, change.new)}
-    return _redacted_changes(old, new, also_hide | replaced) if replaced else changes
+    old_credentials = {value for change in changes for value in replaced_credentials(change.old, change.new)}
+    return _redacted_changes(old, new, also_hide | old_credentials) if old_credentials else changes
 
 
 def _redacted_changes(old: Mapping[str, Any], new: Mapping[str, Any], also_hide: Collection[str]) -> list[FieldChange]:

@@ -70,7 +70,9 @@ def read_task_spec(spec: JsonFields) -> TaskSpec:
         ),
         placement=Placement(
             constraints=placement.text_list("Constraints"),
-            preferences=tuple(one["Spread"].text("SpreadDescriptor") for one in placement.object_list("Preferences")),
+            preferences=tuple(
+                preference["Spread"].text("SpreadDescriptor") for preference in placement.object_list("Preferences")
+            ),
             max_replicas=placement.get("MaxReplicas", 0),
         ),
         force_update=spec.get("ForceUpdate", 0),
@@ -110,12 +112,12 @@ def _read_container_spec(task: JsonFields) -> ContainerSpec:
         mounts=tuple(map(_read_mount, spec.object_list("Mounts"))),
         tty=spec.get("TTY", False),
         open_stdin=spec.get("OpenStdin", False),
-        secrets=tuple(_read_file_reference("Secret", one) for one in spec.object_list("Secrets")),
-        configs=tuple(_read_file_reference("Config", one) for one in spec.object_list("Configs")),
+        secrets=tuple(_read_file_reference("Secret", secret) for secret in spec.object_list("Secrets")),
+        configs=tuple(_read_file_reference("Config", config) for config in spec.object_list("Configs")),
         engine_options=_read_engine_options(spec) | _read_log_driver(task["LogDriver"]),
         networks=tuple(
-            NetworkAttachment(NetworkSpec(key=one.text("Target")), one.text_list("Aliases"))
-            for one in task.object_list("Networks")
+            NetworkAttachment(NetworkSpec(key=network.text("Target")), network.text_list("Aliases"))
+            for network in task.object_list("Networks")
         ),
     )
 

@@ -61,7 +61,7 @@ class StoredForm:
     """Normalizes specs as one engine version does. `network_names` maps network IDs to the names that were posted."""
 
     def __init__(self, api_version: tuple[int, ...], network_names: Mapping[str, str]) -> None:
-        self._unknown = {field for field, first in FIRST_API_VERSIONS.items() if api_version < first}
+        self._unknown = {field for field, first_version in FIRST_API_VERSIONS.items() if api_version < first_version}
         self._parses_addresses = api_version >= PARSES_ADDRESSES
         self._network_names = network_names
 
@@ -82,8 +82,8 @@ class StoredForm:
 
     def _normalize_object(self, name: str, fields: Mapping[str, Any]) -> dict[str, Any]:
         stored = dict(DEFAULTS.get(name, {}))
-        for key, given in fields.items():
-            value = self._normalize_value(key, given)
+        for key, posted_value in fields.items():
+            value = self._normalize_value(key, posted_value)
             if value is None or key in LEFT_OUT or (name, key) in self._unknown:
                 continue
             is_object = isinstance(value, dict) and key not in (*TEXT_TABLES, "BindOptions")

@@ -37,8 +37,8 @@ def docker_invocation(context: str, *words: str) -> tuple[list[str], dict[str, s
     if not _CONTEXT_NAME.fullmatch(context):  # for an empty name, docker would use the current context
         raise SwarmUnreachable(f"invalid Docker context name {context!r}; see: docker context ls")
     # The default context is defined by these variables, so keep them for it.
-    kept = DEFAULT_CONTEXT_VARIABLES if context == DEFAULT_CONTEXT else ()
-    return ["docker", "--context", context, *words], docker_environment(kept)
+    kept_names = DEFAULT_CONTEXT_VARIABLES if context == DEFAULT_CONTEXT else ()
+    return ["docker", "--context", context, *words], docker_environment(kept_names)
 
 
 def docker_environment(kept_names: Collection[str] = ()) -> dict[str, str]:
@@ -70,24 +70,24 @@ class _Connection(httpcore.AsyncNetworkStream):
             environment["SSH_ASKPASS_REQUIRE"] = "never"  # Otherwise each retry could open a password dialog.
         self._context = context
         self._stderr = tempfile.TemporaryFile()  # noqa: SIM115  # closed with the connection
-        ours, theirs = socket.socketpair()
+        our_end, child_end = socket.socketpair()
         try:
             self._process = subprocess.Popen(
                 arguments,
-                stdin=theirs.fileno(),
-                stdout=theirs.fileno(),
+                stdin=child_end.fileno(),
+                stdout=child_end.fileno(),
                 stderr=self._stderr,
                 env=environment,
                 start_new_session=not may_prompt,
             )
         except OSError as error:
-            ours.close()
+            our_end.close()
             self._stderr.close()
             reason = "it is not installed or not on PATH" if isinstance(error, FileNotFoundError) else error.strerror
             raise SwarmUnreachable(f"cannot run the docker command: {reason}") from None
         finally:
-            theirs.close()
-        self._stream = trio.SocketStream(trio.socket.from_stdlib_socket(ours))
+            child_end.close()
+        self._stream = trio.SocketStream(trio.socket.from_stdlib_socket(our_end))
 
     async def read(self, max_bytes: int, timeout: float | None = None) -> bytes:  # noqa: ASYNC109
         data = b""

@@ -42,8 +42,8 @@ def service_refusals(json: Any) -> Iterator[str]:
     yield from _choice_refusals("RestartPolicy", task["RestartPolicy"], "Condition", ("none", "on-failure", "any"))
     yield from _negative_refusals("RestartPolicy", task["RestartPolicy"], "Delay", "Window")
     for constraint in task["Placement"].text_list("Constraints"):
-        if why := why_docker_refuses(constraint):
-            yield f"invalid constraint {constraint!r}: {why}"
+        if reason := why_docker_refuses(constraint):
+            yield f"invalid constraint {constraint!r}: {reason}"
     if sum(mode in spec["Mode"] for mode in MODES) > 1:
         yield "a service has only one mode"
     yield from _update_refusals(spec)
@@ -79,7 +79,7 @@ def _container_refusals(container: JsonFields) -> Iterator[str]:
     yield from _mount_refusals(container.object_list("Mounts"))
     yield from _health_refusals(container["Healthcheck"])
     for kind in ("secret", "config"):
-        files = [one["File"] for one in container.object_list(f"{kind}s") if "File" in one]
+        files = [reference["File"] for reference in container.object_list(f"{kind}s") if "File" in reference]
         targets = [file.text("Name") for file in files]
         if "" in targets:
             yield f"a {kind} needs a target"
