@@ -59,7 +59,11 @@ class SwarmChange:
 def _describe_change(change: FieldChange) -> str:
     if change.field[-2:-1] != ("Env",) or change.field[-1] == ORDER:
         return change.text
-    return f"{change.name}: {'added' if change.old is None else 'removed' if change.new is None else 'changed'}"
+    if change.old is None:
+        return f"{change.name}: added"
+    if change.new is None:
+        return f"{change.name}: removed"
+    return f"{change.name}: changed"
 
 
 async def begin_change(swarm: DockerSwarm, table: str, id: str, name: str) -> SwarmChange:
@@ -69,10 +73,12 @@ async def begin_change(swarm: DockerSwarm, table: str, id: str, name: str) -> Sw
 
 
 async def apply_change(swarm: DockerSwarm, change: SwarmChange) -> list[str]:
-    """Write the change and return Docker's warnings. Raises Conflict."""
+    """Write the change and return Docker's warnings. Raises SwarmConflict."""
     current = change.seen
     for _ in range(ATTEMPTS_MAX):
-        query = {"version": str(current["Version"]["Index"])} | ({"rollback": "previous"} if change.is_rollback else {})
+        query = {"version": str(current["Version"]["Index"])}
+        if change.is_rollback:
+            query["rollback"] = "previous"
         try:
             answer = await swarm.post(f"{change.path}/update", query, _patch_spec(current["Spec"], change.values))
         except SwarmRefused as error:

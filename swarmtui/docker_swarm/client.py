@@ -60,9 +60,8 @@ Query = Mapping[str, str] | None
 
 def filters(**values: Collection[str]) -> dict[str, str]:
     """Return the query for a filtered listing: `filters(service=[id], desired_state=["running"])`."""
-    return {
-        "filters": json.dumps({name.replace("_", "-"): dict.fromkeys(words, True) for name, words in values.items()})
-    }
+    conditions = {name.replace("_", "-"): dict.fromkeys(words, True) for name, words in values.items()}
+    return {"filters": json.dumps(conditions)}
 
 
 @asynccontextmanager
@@ -79,7 +78,8 @@ class DockerSwarm:
     """The swarm behind a Docker context. The next request replaces a broken connection. Methods raise SwarmError."""
 
     def __init__(self, context: str, write: bool = False) -> None:
-        self.context, self.write = context, write
+        self.context = context
+        self.write = write
         self.api_version = self.engine_version = self.node_id = ""
         self.cluster = Cluster(id="", name=context)
         self._dialer = Dialer(context)
@@ -115,7 +115,8 @@ class DockerSwarm:
         """Fetch the engine's API version. This works without a leader."""
         async with self._exchange("GET", "/_ping") as response:
             await self._read_body(response)
-        version = {name.lower(): value for name, value in response.headers}.get(b"api-version", b"").decode("latin-1")
+        headers = {name.lower(): value for name, value in response.headers}
+        version = headers.get(b"api-version", b"").decode("latin-1")
         if version_numbers(version) < API_VERSION_MIN:
             raise SwarmError(f"{self.context} does not run Docker Engine 20.10 or later (API version {version!r})")
         self.api_version = version
@@ -125,13 +126,15 @@ class DockerSwarm:
         await self.ping()
         info = JsonFields(await self.get("/info"))
         swarm = info["Swarm"]
-        self.engine_version, self.node_id = info.text("ServerVersion"), swarm.text("NodeID")
+        self.engine_version = info.text("ServerVersion")
+        self.node_id = swarm.text("NodeID")
         self._require_manager(swarm)
         cluster = read_cluster(swarm["Cluster"], self.context)
         if not cluster.id:
             raise self._no_leader_error()
         self._require_same_swarm(cluster)
-        self.cluster, self._verified_dials = cluster, self._dialer.dials
+        self.cluster = cluster
+        self._verified_dials = self._dialer.dials
 
     @property
     def is_verified(self) -> bool:
@@ -158,9 +161,8 @@ class DockerSwarm:
         names = self._network_names
         if any(target not in names for target in targets):
             with suppress(SwarmRefused):
-                names |= {
-                    network[key]: network["Name"] for network in await self.get("/networks") for key in ("Id", "Name")
-                }
+                networks = await self.get("/networks")
+                names |= {network[key]: network["Name"] for network in networks for key in ("Id", "Name")}
         for target in sorted({*targets} - names.keys()):
             try:  # the listing omits the swarm's own `host` and `bridge` networks
                 names[target] = JsonFields(await self.get(f"/networks/{target}")).text("Name") or target
@@ -174,20 +176,29 @@ class DockerSwarm:
         await self.read_nodes(builder)
         await self.read_services(builder, with_counts=False)
         if tasks:
-            await self.refresh_tasks(builder, None if tasks is True else tasks)
+            service_ids = None if tasks is True else tasks
+            await self.refresh_tasks(builder, service_ids)
         return builder.build(self.cluster)
 
     async def read_nodes(self, builder: SnapshotBuilder) -> bool:
+        """Read the nodes into the builder, and return whether anything changed."""
         return builder.set_nodes(await self._get_listing("/nodes"))
 
     async def read_services(self, builder: SnapshotBuilder, *, with_counts: bool = True) -> set[str]:
-        listing = await self._get_listing("/services", {"status": "true"} if with_counts else None)
+        """Read the services into the builder, and return the IDs of those that changed."""
+        query = {"status": "true"} if with_counts else None
+        listing = await self._get_listing("/services", query)
         return builder.set_services(listing, await self.network_names(network_ids(listing)))
 
     async def refresh_tasks(self, builder: SnapshotBuilder, service_ids: Collection[str] | None) -> set[str]:
-        if service_ids is not None and len(service_ids := builder.known_services(service_ids)) <= FILTERED_SERVICES_MAX:
+        """Read the tasks of these services, or of all. Return the IDs of the services whose tasks changed."""
+        if service_ids is not None:
+            service_ids = builder.known_services(service_ids)
+        if service_ids is not None and len(service_ids) <= FILTERED_SERVICES_MAX:
             try:
-                listing = await self._get_listing("/tasks", filters(service=sorted(service_ids))) if service_ids else []
+                listing: Listing = []
+                if service_ids:
+                    listing = await self._get_listing("/tasks", filters(service=sorted(service_ids)))
                 return await builder.set_tasks(listing, service_ids)
             except SwarmRefused as error:
                 if error.status != 404:  # 404: one of the services has just been removed
@@ -200,7 +211,8 @@ class DockerSwarm:
         until = min(until, JsonFields(await self.get("/info")).time("SystemTime") or until)
         query = {"since": f"{min(max(since, 1), until):.9f}", "until": f"{until:.9f}", **filters(scope=["swarm"])}
         async with self._exchange("GET", "/events", query) as response:
-            return [redacted(parse_json_object(line)) for line in bytes(await self._read_body(response)).splitlines()]
+            body = bytes(await self._read_body(response))
+            return [redacted(parse_json_object(line)) for line in body.splitlines()]
 
     @asynccontextmanager
     async def stream(self, path: str, query: Query = None) -> AsyncIterator[AsyncIterator[bytes]]:
@@ -250,7 +262,8 @@ class DockerSwarm:
                 start_new_session=True,
             )
             version = process.stdout.decode(errors="replace").strip()
-        if not () < version_numbers(version) < version_numbers(self.api_version):
+        client_version = version_numbers(version)
+        if not client_version or client_version >= version_numbers(self.api_version):
             return ""
         engine = f"the engine of {self.context} (API {self.api_version})"
         return f"the docker command (API {version}) is older than {engine} and may drop settings that it does not know"
@@ -291,9 +304,10 @@ class DockerSwarm:
         is_slow = path.startswith(REGISTRY_ROUTE) or not self._dialer.dials
         limit_s = SLOW_RESPONSE_LIMIT_S if is_slow else RESPONSE_LIMIT_S
         limits = {"write": limit_s, "pool": limit_s, "read": None if is_stream else limit_s}
+        pool = self._streams if is_stream else self._requests
         try:
             with self._translate_connection_errors():
-                async with (self._streams if is_stream else self._requests).stream(
+                async with pool.stream(
                     method,
                     url,
                     headers=[("Content-Type", "application/json"), *(headers or {}).items()],
@@ -350,7 +364,8 @@ class DockerSwarm:
             raise WrongSwarm(f"{self.context} now leads to a different swarm; start swarmtui again to use it")
 
     def _require_manager(self, swarm: JsonFields) -> None:
-        name, state = self.context, swarm.text("LocalNodeState")
+        name = self.context
+        state = swarm.text("LocalNodeState")
         if state == "locked":
             raise NotAManager(f"the swarm at {name} is locked; unlock it with: docker --context {name} swarm unlock")
         if state in ("", "inactive"):
@@ -361,12 +376,12 @@ class DockerSwarm:
             raise NoSwarmLeader(f"{name} is still connecting to its swarm")
         if state == "error":
             raise NotAManager(f"swarm mode has failed on {name}: {one_line(swarm.text('Error'))}")
-        managers = ", ".join(
-            sorted(manager.text("Addr").rpartition(":")[0] for manager in swarm.object_list("RemoteManagers"))
-        )
+        addresses = (manager.text("Addr") for manager in swarm.object_list("RemoteManagers"))
+        managers = ", ".join(sorted(address.rpartition(":")[0] for address in addresses))
         hint = f" ({managers})" if managers else ""
         raise NotAManager(f"{name} is a worker node; use a context for a manager" + hint)
 
 
 def version_numbers(version: str) -> tuple[int, ...]:
+    """Parse an API version such as `1.41`. Return () if it is invalid."""
     return tuple(map(int, version.split("."))) if re.fullmatch(r"\d{1,4}\.\d{1,4}", version) else ()

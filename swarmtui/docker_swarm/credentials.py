@@ -68,8 +68,12 @@ def is_credential_option(key: str, value: Any) -> bool:
 
 def find_in_text(text: str) -> Iterator[re.Match[str]]:
     """Yield a match for each credential in the text. The group `value` is the credential, possibly in quotes."""
-    for notation in (*_NOTATIONS, *_SETTINGS) if _SEPARATOR.search(text) else ():
-        yield from (match for match in notation.finditer(text) if not _REFERENCE.fullmatch(_shortest_value(match)))
+    if not _SEPARATOR.search(text):
+        return
+    for notation in (*_NOTATIONS, *_SETTINGS):
+        for match in notation.finditer(text):
+            if not _REFERENCE.fullmatch(_shortest_value(match)):
+                yield match
 
 
 def find_in_error(text: str, known_credentials: Collection[str]) -> Iterator[re.Match[str]]:
@@ -85,7 +89,10 @@ def is_credential_pair(name: str, value: str) -> bool:
 
 def find_in_pairs(pairs: Mapping[str, Any]) -> Iterator[str]:
     for name, value in pairs.items():
-        yield from [value] if is_credential_pair(name, str(value)) else _credential_values(str(value))
+        if is_credential_pair(name, str(value)):
+            yield value
+        else:
+            yield from _credential_values(str(value))
 
 
 def find_in_options(options: Mapping[str, Any]) -> Iterator[str]:
@@ -96,13 +103,22 @@ def find_in_options(options: Mapping[str, Any]) -> Iterator[str]:
             # Mount options, as in `o=password=…`.
             if name == key and not is_credential_option(name, "") and "=" in text:
                 name, _, text = text.partition("=")
-            yield from (text, *text.split(",")) if is_credential_option(name, "") else _credential_values(text)
+            if is_credential_option(name, ""):
+                yield text
+                yield from text.split(",")
+            else:
+                yield from _credential_values(text)
 
 
 def find_in_command(words: Sequence[str]) -> Iterator[str]:
     """Yield the credentials in a command. An argument is a whole value, even if it contains spaces."""
-    pairs = [*pairwise(words), *(word.partition("=")[::2] for word in words)]
-    yield from (value for flag, value in pairs if flag[:1] == "-" != value[:1] and is_credential_pair(flag, value))
+    pairs = list(pairwise(words))  # as in `--password secret`
+    for word in words:  # as in `--password=secret`
+        flag, _, value = word.partition("=")
+        pairs.append((flag, value))
+    for flag, value in pairs:
+        if flag.startswith("-") and not value.startswith("-") and is_credential_pair(flag, value):
+            yield value
     for text in (*words, " ".join(map(_as_shell_word, words))):
         yield from _credential_values(text)
 
@@ -113,7 +129,9 @@ def _as_shell_word(word: str) -> str:
 
 
 def _credential_values(text: str) -> Iterator[str]:
-    return (value for match in find_in_text(text) for value in (_unquoted(match["value"]), _shortest_value(match)))
+    for match in find_in_text(text):
+        yield _unquoted(match["value"])
+        yield _shortest_value(match)
 
 
 def _shortest_value(match: re.Match[str]) -> str:
@@ -123,4 +141,8 @@ def _shortest_value(match: re.Match[str]) -> str:
 
 
 def _unquoted(value: str) -> str:
-    return (value[2:-1].removesuffix("\\") if value.startswith('\\"') else value.strip("\"'")) or value
+    if value.startswith('\\"'):
+        content = value[2:-1].removesuffix("\\")
+    else:
+        content = value.strip("\"'")
+    return content or value

@@ -26,12 +26,16 @@ class Differences:
     """The differences between two snapshots. `changed` includes new records, and `removed` holds (table, ID) pairs."""
 
     def __init__(self, before: Snapshot | None, after: Snapshot) -> None:
-        self._before, self._after = before, after
+        self._before = before
+        self._after = after
         self._old = old = _by_id(before) if before else {}
         new = _by_id(after)
-        self.changed = tuple(
-            record for id, record in new.items() if (was := old.get(id)) is not record and was != record
-        )
+        changed = []
+        for id, record in new.items():
+            old_record = old.get(id)
+            if old_record is not record and old_record != record:  # most are the same object, which is cheap to test
+                changed.append(record)
+        self.changed = tuple(changed)
         self.removed = tuple((record.TABLE, id) for id, record in old.items() if id not in new)
 
     def events(self, serials: Iterator[int]) -> Iterator[Event]:
@@ -53,8 +57,10 @@ class Differences:
                 yield from (event("node", new.id, text) for text in _node_changes(old, new))
             elif isinstance(new, Service):
                 yield from (event("service", new.id, text, name=new.name) for text in _service_changes(old, new))
-            elif isinstance(new, Task) and (text := _task_change(old, new, node_names.get(new.node_id, ""))):
-                yield event("task", new.id, text, state=new.status.state.name.lower(), exit_code=new.status.exit_code)
+            elif isinstance(new, Task):
+                if text := _task_change(old, new, node_names.get(new.node_id, "")):
+                    state = new.status.state.name.lower()
+                    yield event("task", new.id, text, state=state, exit_code=new.status.exit_code)
         for table, id in self.removed:
             if table in (Node.TABLE, Service.TABLE):
                 yield event(table, id, f"{table} {self._old[id].name} removed", name=self._old[id].name)
@@ -66,6 +72,7 @@ def _by_id(snapshot: Snapshot) -> dict[str, SwarmRecord]:
 
 
 def _manager_changes(before: SwarmQuorum, after: SwarmQuorum) -> Iterator[tuple[str, str]]:
+    """Yield a node ID and an event's text for each change of reachability or leadership."""
     for new in after.managers:
         old = before.find_manager(new.node_id)
         if old and old.reachability != new.reachability:
@@ -96,13 +103,14 @@ def _service_changes(old: Service | None, new: Service) -> Iterator[str]:
         yield f"service {new.name} scaled from {replicas_of(old.mode)} to {replicas_of(new.mode)}"
     if old.spec_version != new.spec_version or attrs.evolve(old.spec, mode=new.mode) != new.spec:
         yield f"service {new.name} updated"
-    # The failure comes from the tasks, which may be listed later. It is no news of the service.
-    before = old.update_status and attrs.evolve(old.update_status, failure=None)
-    if new.update_status and attrs.evolve(new.update_status, failure=None) != before:
+    # Ignore the failure: it is derived from the tasks, which may be listed later, and is not a change of the service.
+    old_status = old.update_status and attrs.evolve(old.update_status, failure=None)
+    if new.update_status and attrs.evolve(new.update_status, failure=None) != old_status:
         yield f"service {new.name}: {new.update_status.message or new.update_status.state}"
 
 
 def _task_change(old: Task | None, new: Task, node: str) -> str:
+    """Return the text of the task's event, or "" if the change is not worth one."""
     status = new.status
     if old and (old.status.state, old.status.error) == (status.state, status.error):
         return ""

@@ -27,7 +27,8 @@ class JsonFields:
     """
 
     def __init__(self, value: Any, strict: bool = False, path: str = "") -> None:
-        self._strict, self._path = strict, path
+        self._strict = strict
+        self._path = path
         self.json: dict[str, Any] = self._value_or_default("", value, {})
         self._values = {name.lower(): item for name, item in self.json.items()}
 

@@ -31,7 +31,8 @@ RETRY_MAX_S = 8.0
 CHECK_INTERVAL_S = 5.0
 OVERLAP_S = 10.0  # how much is read again after a reconnect, because the nodes' clocks differ
 SILENCE_LIMIT_S = 15.0
-STDOUT, DOCKER_ERRORS = 1, 3
+STDOUT = 1
+DOCKER_ERRORS = 3
 READABLE_DRIVERS = ("", "json-file", "local", "journald")  # for the others, Docker reads a local cache
 
 _HEADER = re.compile(
@@ -99,7 +100,8 @@ class LogParser:
         yield from (_with_text(line, text) for line, text in self._partial.values())
 
     def _parse_frames(self) -> Iterator[SwarmLogLine | LogGap]:
-        buffer, start = self._buffer, 0
+        buffer = self._buffer
+        start = 0
         while (body_start := start + STREAM_HEAD_BYTES) <= len(buffer):
             size = int.from_bytes(buffer[start + 4 : body_start])
             if size > LINE_BYTES_MAX:
@@ -115,9 +117,10 @@ class LogParser:
         for line in lines:
             yield from self._split_at_headers(line + b"\n")
         if len(self._buffer) > LINE_BYTES_MAX:
-            last = max((header.start() for header in _HEADER.finditer(self._buffer)), default=0) or len(self._buffer)
-            yield from self._split_at_headers(self._buffer[:last])
-            self._buffer = self._buffer[last:]
+            last_header_start = max((header.start() for header in _HEADER.finditer(self._buffer)), default=0)
+            end = last_header_start or len(self._buffer)
+            yield from self._split_at_headers(self._buffer[:end])
+            self._buffer = self._buffer[end:]
 
     def _split_at_headers(self, data: bytes) -> Iterator[SwarmLogLine | LogGap]:
         """Split unframed data before each `TIMESTAMP ATTRIBUTES` header, since a partial message has no newline."""
@@ -128,13 +131,13 @@ class LogParser:
     def _parse_message(self, stream: int, data: bytes) -> Iterator[SwarmLogLine | LogGap]:
         header = _HEADER.match(data)
         if header is None:
-            if reason := data.removeprefix(_ERROR).decode(errors="replace").rpartition("desc = ")[2].strip():
+            error = data.removeprefix(_ERROR).decode(errors="replace")
+            if reason := error.rpartition("desc = ")[2].strip():
                 yield LogGap(one_line(without_tokens(reason)), tuple(_MISSING_NODE.findall(reason)))
             return
         time, node, service, task = (group.decode() for group in header.groups())
-        line, text = self._partial.pop(
-            (task, stream), (SwarmLogLine(parse_time(time), node, service, task, stream, ""), b"")
-        )
+        new_line = SwarmLogLine(parse_time(time), node, service, task, stream, "")
+        line, text = self._partial.pop((task, stream), (new_line, b""))
         *whole_lines, rest = (text + data[header.end() :]).split(b"\n")
         if len(rest) >= LINE_BYTES_MAX:
             whole_lines.append(rest)
@@ -189,8 +192,13 @@ async def follow_logs(
 
 
 class _Follower:
+    """Follows the logs of a service or task across reconnects, without repeating lines."""
+
     def __init__(self, swarm: DockerSwarm, kind: Kind, id: str, report: Report) -> None:
-        self._swarm, self._kind, self._id, self._report = swarm, kind, id, report
+        self._swarm = swarm
+        self._kind = kind
+        self._id = id
+        self._report = report
         # The newest timestamp and the lines that have it, by task and stream.
         self._newest: dict[tuple[str, int], tuple[float, set[str]]] = {}
         self._attempt = trio.CancelScope()
@@ -208,13 +216,16 @@ class _Follower:
                             if isinstance(line, LogGap):
                                 await self._report_gap(attrs.evolve(line, text=f"logs interrupted: {line.text}"))
                             elif self._is_new(line):
-                                self._last_gap, pause_s = None, RETRY_S
+                                self._last_gap = None
+                                pause_s = RETRY_S
                                 await self._report(line)
                                 self._remember_line(line)
                 except SwarmError as error:
                     await self._report_gap(LogGap(str(error)))
             if self._newest:
-                tail, since = None, max(since, max(time for time, _ in self._newest.values()) - OVERLAP_S)
+                newest_time = max(time for time, _ in self._newest.values())
+                tail = None
+                since = max(since, newest_time - OVERLAP_S)
             await trio.sleep(pause_s)
             pause_s = min(2 * pause_s, RETRY_MAX_S)
 
@@ -225,17 +236,19 @@ class _Follower:
         while True:
             try:
                 await self._swarm.get(f"/{self._kind}s/{self._id}")
-                nodes = {node.text("ID"): node for node in map(JsonFields, await self._swarm.get("/nodes"))}
+                listing = await self._swarm.get("/nodes")
+                nodes = {node.text("ID"): node for node in map(JsonFields, listing)}
                 leader_ids = [id for id, node in nodes.items() if node["ManagerStatus"].get("Leader", False)]
                 down_ids = {id for id, node in nodes.items() if node["Status"].text("State") == "down"}
                 if previous_leader_ids not in (None, leader_ids):
                     self._attempt.cancel()
-                if down_ids - previous_down_ids:
-                    for id in sorted((down_ids - previous_down_ids) & await self._fetch_task_node_ids()):
-                        await self._report(
-                            LogGap(f"node {read_node(nodes[id]).name} is down; its logs are not available", (id,))
-                        )
-                previous_down_ids, previous_leader_ids = down_ids, leader_ids
+                if newly_down_ids := down_ids - previous_down_ids:
+                    task_node_ids = await self._fetch_task_node_ids()
+                    for id in sorted(newly_down_ids & task_node_ids):
+                        name = read_node(nodes[id]).name
+                        await self._report(LogGap(f"node {name} is down; its logs are not available", (id,)))
+                previous_down_ids = down_ids
+                previous_leader_ids = leader_ids
             except SwarmError as error:
                 if isinstance(error, SwarmRefused) and error.status == 404:
                     return
@@ -244,7 +257,8 @@ class _Follower:
 
     async def _fetch_task_node_ids(self) -> set[str]:
         query = filters(service=[self._id]) if self._kind == "service" else filters(id=[self._id])
-        return {JsonFields(task).text("NodeID") for task in await self._swarm.get("/tasks", query)}
+        tasks = await self._swarm.get("/tasks", query)
+        return {JsonFields(task).text("NodeID") for task in tasks}
 
     def _is_new(self, line: SwarmLogLine) -> bool:
         """Whether the line is new. Docker repeats lines when we reconnect, or when a node reconnects to the leader."""
@@ -253,7 +267,9 @@ class _Follower:
 
     def _remember_line(self, line: SwarmLogLine) -> None:
         time, texts = self._newest.get((line.task_id, line.stream), (0.0, set()))
-        self._newest[line.task_id, line.stream] = line.time, {line.text, *(texts if line.time == time else ())}
+        if line.time != time:
+            texts = set()
+        self._newest[line.task_id, line.stream] = line.time, {line.text, *texts}
 
     async def _report_gap(self, gap: LogGap) -> None:
         if gap != self._last_gap:

@@ -66,7 +66,8 @@ class SwarmPoller:
     """Polls the swarm and reports each update. Call `watch_services` and `poll_soon` in the thread of `run`."""
 
     def __init__(self, swarm: DockerSwarm, timing: PollTiming | None = None) -> None:
-        self._swarm, self._timing = swarm, timing or PollTiming()
+        self._swarm = swarm
+        self._timing = timing or PollTiming()
         self._builder = SnapshotBuilder()
         self._last = PollResult(0, PollState.LIVE)
         self._report: Callable[[PollResult], object] = lambda _: None
@@ -86,12 +87,14 @@ class SwarmPoller:
 
     async def run(self, report: Callable[[PollResult], object]) -> NoReturn:
         """Poll forever. `report` is called after each poll, and when a poll is overdue."""
-        self._report, timing = report, self._timing
+        self._report = report
+        timing = self._timing
         pause_s = timing.interval_s
         async with open_unwrapping_nursery() as nursery:
             nursery.start_soon(self._follow_events)
             while True:
-                self._wake, started = trio.Event(), trio.current_time()
+                self._wake = trio.Event()
+                started = trio.current_time()
                 try:
                     self._report_snapshot(await self._poll())
                 except SwarmError as error:
@@ -104,7 +107,9 @@ class SwarmPoller:
                 pause_s = min(2 * pause_s, timing.retry_max_s) if is_unreachable else timing.interval_s
 
     async def _poll(self) -> Snapshot:
-        swarm, builder, timing = self._swarm, self._builder, self._timing
+        swarm = self._swarm
+        builder = self._builder
+        timing = self._timing
         if self._last.state is not PollState.LIVE:
             await swarm.verify()
         nodes_changed = await self._timed_request("nodes", swarm.read_nodes(builder))
@@ -126,7 +131,8 @@ class SwarmPoller:
 
     async def _timed_request(self, name: str, request: Awaitable[T], is_typical: bool = True) -> T:
         """Await a request, and diagnose it if it is overdue. Without a leader, Docker takes 20 s to return an error."""
-        started, limit_s = trio.current_time(), self._timing.overdue_s + 2 * self._took_s.get(name, math.inf)
+        started = trio.current_time()
+        limit_s = self._timing.overdue_s + 2 * self._took_s.get(name, math.inf)
         result = await _await_with_overdue_action(request, limit_s, self._diagnose_slow_request)
         if is_typical:  # cap the duration, or one slow request would delay noticing the next outage
             self._took_s[name] = min(trio.current_time() - started, limit_s)

@@ -56,7 +56,8 @@ def read_cluster(cluster: JsonFields, context: str) -> Cluster:
 
 
 def read_node(node: JsonFields) -> Node:
-    description, status = node["Description"], node["Status"]
+    description = node["Description"]
+    status = node["Status"]
     address = status.text("Addr")
     if address == "0.0.0.0":  # Docker reports this for a manager connected to itself
         address = node["ManagerStatus"].text("Addr").rpartition(":")[0] or address
@@ -111,7 +112,8 @@ def with_job_result(service: Service, tasks: Sequence[Task]) -> Service:
     if service.job_status is None or not tasks:
         return service
     run = run_progress(service, tasks)
-    if run.active or not 0 < run.total <= run.completed + run.failed:
+    has_ended = not run.active and 0 < run.total <= run.completed + run.failed
+    if not has_ended:
         return service
     ended_at = max(task.status.timestamp for task in tasks)
     status = attrs.evolve(
@@ -126,7 +128,7 @@ def with_job_result(service: Service, tasks: Sequence[Task]) -> Service:
 
 
 def with_rollback_result(service: Service, tasks: Sequence[Task], now: float) -> Service:
-    """Return the service with its rollback completed, if that is over although Docker may never say so.
+    """Return the service with its rollback marked as completed if it has ended, which Docker may never report.
 
     Only Docker's updater ends a rollback. It does not run for a job, nor for a global service that has no task to keep
     or to replace.
@@ -177,11 +179,12 @@ def _has_passed_monitor(service: Service, tasks: Sequence[Task], now: float) -> 
 def read_task(task: JsonFields, service: Service) -> Task:
     spec, checksum = _read_template_and_checksum(task["Spec"])
     created_at = task.time("CreatedAt")
-    status, desired = _task_status(task["Status"], created_at), _task_state(task.text("DesiredState"))
+    status = _task_status(task["Status"], created_at)
+    desired = _task_state(task.text("DesiredState"))
     if desired is TaskState.COMPLETE and not status.state.is_terminal:
         desired = TaskState.RUNNING  # a job's task; our code would read COMPLETE as "should stop"
     # Docker numbers a replicated job's slots from 0, but for us slot 0 means a global service.
-    first_slot = int(isinstance(service.mode, ReplicatedJobMode))
+    first_slot = 1 if isinstance(service.mode, ReplicatedJobMode) else 0
     return Task(
         id=task.text("ID"),
         version=task["Version"].get("Index", 0),
@@ -236,7 +239,8 @@ def _update_status(status: JsonFields) -> UpdateStatus | None:
 
 def _task_status(status: JsonFields, created_at: float) -> TaskStatus:
     """Convert a task's status, without the PID, which belongs to another machine."""
-    state, timestamp = _task_state(status.text("State")), status.time("Timestamp")
+    state = _task_state(status.text("State"))
+    timestamp = status.time("Timestamp")
     has_exited = state.is_terminal and bool(status["ContainerStatus"].text("ContainerID"))
     return TaskStatus(
         state=state,

@@ -60,9 +60,9 @@ def redacted_error(error: str, specs: Any) -> str:
     images = "|".join(re.escape(str(item)) for name, item in _sensitive_fields(specs) if name == "Image" and item)
     parts = re.split(rf"(\bimage:? (?:{images})(?!\S))", error) if images else [error]
     values = credentials_in(specs)
-    return "".join(
-        part if number % 2 else _hide_credentials(part, values, is_error=True) for number, part in enumerate(parts)
-    )
+    for position in range(0, len(parts), 2):  # the parts between the images
+        parts[position] = _hide_credentials(parts[position], values, is_error=True)
+    return "".join(parts)
 
 
 def without_tokens(text: str) -> str:
@@ -70,6 +70,7 @@ def without_tokens(text: str) -> str:
 
 
 def credentials_in(value: Any) -> set[str]:
+    """Return the credentials that occur anywhere in unredacted Engine JSON."""
     values: set[str] = set()
     for name, item in _sensitive_fields(value):
         if name == "Env":
@@ -88,13 +89,18 @@ def replaced_credentials(old: Any, new: Any) -> Iterator[str]:
 
     For example, if `login abc` became `login <hidden>`, then `abc` is the old password, which must be hidden too.
     """
-    old_words, new_words = _split_into_words(old), _split_into_words(new)
+    old_words = _split_into_words(old)
+    new_words = _split_into_words(new)
     for _, start, end, new_start, new_end in SequenceMatcher(None, old_words, new_words, autojunk=False).get_opcodes():
-        for word in (word for word in new_words[new_start:new_end] if re.search(_TAG, word)):
+        for word in new_words[new_start:new_end]:
+            if not re.search(_TAG, word):
+                continue
             pattern = "([^-].*)".join(map(re.escape, re.split(_TAG, word)))  # a word that starts with "-" is an option
-            found = [one for text in old_words[start:end] if (one := re.fullmatch(pattern, text))]
-            if not any(re.search(_TAG, one[0]) for one in found):
-                yield from (value for one in found for value in one.groups())
+            attempts = (re.fullmatch(pattern, old_word) for old_word in old_words[start:end])
+            matches = [match for match in attempts if match]
+            if not any(re.search(_TAG, match[0]) for match in matches):
+                for match in matches:
+                    yield from match.groups()
 
 
 def _split_into_words(value: Any) -> list[str]:
@@ -104,13 +110,16 @@ def _split_into_words(value: Any) -> list[str]:
 
 def _sensitive_fields(value: Any) -> Iterator[tuple[str, Any]]:
     """Yield the fields that may hold credentials, and the images, at any depth."""
-    for item in value if isinstance(value, list) else ():
-        yield from _sensitive_fields(item)
-    for name, item in value.items() if isinstance(value, dict) else ():
-        if name in (("Env", *COMMANDS) if isinstance(item, list) else ("Labels", "Source", "Image", *OPTIONS)):
-            yield name, item
-        else:
+    if isinstance(value, list):
+        for item in value:
             yield from _sensitive_fields(item)
+    elif isinstance(value, dict):
+        for name, item in value.items():
+            sensitive_names = ("Env", *COMMANDS) if isinstance(item, list) else ("Labels", "Source", "Image", *OPTIONS)
+            if name in sensitive_names:
+                yield name, item
+            else:
+                yield from _sensitive_fields(item)
 
 
 @lru_cache(TEMPLATES_CACHED_MAX)
@@ -139,7 +148,7 @@ def _redact_field(name: str, value: Any, owner: dict[str, Any], also_hide: Colle
             return {key: _redact_label(key, item, also_hide) for key, item in value.items()}
         case dict() if name in ("Status", "UpdateStatus"):
             specs = msgspec.json.encode([owner.get("Spec"), owner.get("PreviousSpec")])
-            messages = {key: text for key in MESSAGES if isinstance(text := value.get(key), str)}
+            messages = {key: value[key] for key in MESSAGES if isinstance(value.get(key), str)}
             return redacted(value) | {key: _redacted_message(text, specs) for key, text in messages.items()}
         case str() if name == "Source":
             return _hide_credentials(value, ())
@@ -157,8 +166,10 @@ def _redact_command(words: list[str], also_hide: Collection[str]) -> list[str]:
 def _hide_trailing_credential(word: str, values: Collection[str]) -> str:
     """Hide a credential, however short, if `word` has the form `VALUE`, `-pVALUE` or `user:VALUE`."""
     for value in sorted(values, key=len, reverse=True):
-        if word.endswith(value) and _BEFORE_VALUE.fullmatch(before := word.removesuffix(value)):
-            return before + _placeholder(value)
+        if word.endswith(value):
+            prefix = word.removesuffix(value)
+            if _BEFORE_VALUE.fullmatch(prefix):
+                return prefix + _placeholder(value)
     return word
 
 
@@ -177,7 +188,11 @@ def _redact_label(key: str, value: Any, also_hide: Collection[str]) -> Any:
 def _hide_credentials(text: str, also_hide: Collection[str], *, is_error: bool = False) -> str:
     """Hide the credentials that match a known pattern, and any value in `also_hide` long enough to search for."""
     values = [value for value in also_hide if len(value) >= SEARCHED_LENGTH_MIN]
-    spellings = {one: value for value in values for one in _escaped_and_raw_forms(value) if one in text}
+    spellings = {}
+    for value in values:
+        for spelling in _escaped_and_raw_forms(value):
+            if spelling in text:
+                spellings[spelling] = value
     if spellings:
         pattern = "|".join([_TAG, *map(re.escape, sorted(spellings, key=len, reverse=True))])
         text = re.sub(

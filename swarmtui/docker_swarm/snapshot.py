@@ -47,6 +47,8 @@ class Snapshot:
 
 
 class SnapshotBuilder:
+    """Holds the latest listing of each kind as records, and builds snapshots from them."""
+
     def __init__(self) -> None:
         self._node_keys: set[int] = set()
         self._nodes: tuple[Node, ...] = ()
@@ -64,17 +66,20 @@ class SnapshotBuilder:
         nodes = with_unique_names([read_node(fields) for fields in decoded])
         pairs = sorted(zip(nodes, decoded, strict=True), key=lambda pair: pair[0].name)
         managers = (read_manager(node, fields["ManagerStatus"]) for node, fields in pairs if "ManagerStatus" in fields)
-        self._node_keys, self._nodes = keys, tuple(node for node, _ in pairs)
+        self._node_keys = keys
+        self._nodes = tuple(node for node, _ in pairs)
         self._quorum = SwarmQuorum(tuple(managers))
         return True
 
     def set_services(self, listing: Listing, network_names: Mapping[str, str] = {}) -> set[str]:
         """Replace the services. Return the IDs of those that changed, even if only in Docker's task counts."""
-        old_services, self._network_names = self._services, network_names
-        self._services = {
-            (key := _content_hash(raw)): old_services.get(key) or read_service(_decode(raw, network_names))
-            for raw in listing
-        }
+        old_services = self._services
+        self._network_names = network_names
+        services = {}
+        for raw in listing:
+            key = _content_hash(raw)
+            services[key] = old_services.get(key) or read_service(_decode(raw, network_names))
+        self._services = services
         self._tasks = {service.id: self._tasks.get(service.id, {}) for service in self._services.values()}
         return {service.id for key, service in self._services.items() if key not in old_services}
 
@@ -120,7 +125,7 @@ class SnapshotBuilder:
         )
 
     def _with_results(self, service: Service, now: float) -> Service:
-        """Add what Docker does not record, and only the tasks show."""
+        """Add the results of a job, a rollback or an update, which Docker does not record but the tasks show."""
         tasks = list(self._tasks[service.id].values())
         service = with_job_result(service, tasks)
         service = with_rollback_result(service, tasks, now)
@@ -137,6 +142,7 @@ def network_ids(listing: Listing) -> set[str]:
 
 def _decode(raw: msgspec.Raw, network_names: Mapping[str, str] = {}) -> JsonFields:
     def with_network_name(match: re.Match[bytes]) -> bytes:
-        return b'"Target":' + msgspec.json.encode(network_names.get(id := match[1].decode(), id))
+        id = match[1].decode()
+        return b'"Target":' + msgspec.json.encode(network_names.get(id, id))
 
     return JsonFields(redacted(msgspec.json.decode(_NETWORK_ID.sub(with_network_name, bytes(raw)))))

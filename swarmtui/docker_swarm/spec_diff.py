@@ -56,14 +56,15 @@ def changed_fields(
 
 
 def _redacted_changes(old: Mapping[str, Any], new: Mapping[str, Any], also_hide: Collection[str]) -> list[FieldChange]:
-    shown = redacted([old, new], also_hide)
-    return list(_compare((), (old, new), (shown[0], shown[1])))
+    redacted_old, redacted_new = redacted([old, new], also_hide)
+    return list(_compare((), (old, new), (redacted_old, redacted_new)))
 
 
 def _compare(field: Field, values: tuple[Any, Any], redacted_values: tuple[Any, Any]) -> Iterator[FieldChange]:
     if values[0] == values[1]:
         return
-    old, new, shown_old, shown_new = (_children_by_key(field, value) for value in (*values, *redacted_values))
+    old, new = (_children_by_key(field, value) for value in values)
+    shown_old, shown_new = (_children_by_key(field, value) for value in redacted_values)
     if not old and not new:
         yield FieldChange(field, *redacted_values)
         return
@@ -71,7 +72,9 @@ def _compare(field: Field, values: tuple[Any, Any], redacted_values: tuple[Any, 
         yield from _compare((*field, key), (old.get(key), new.get(key)), (shown_old.get(key), shown_new.get(key)))
     is_reordered = [key for key in old if key in new] != [key for key in new if key in old]
     if is_reordered and isinstance(values[0], list):  # Docker also replaces tasks if only the order changes
-        yield FieldChange((*field, ORDER), *([key.strip("[]") for key in side] for side in (shown_old, shown_new)))
+        old_order = [key.strip("[]") for key in shown_old]
+        new_order = [key.strip("[]") for key in shown_new]
+        yield FieldChange((*field, ORDER), old_order, new_order)
 
 
 def _children_by_key(field: Field, value: Any) -> Mapping[str, Any]:
@@ -80,9 +83,17 @@ def _children_by_key(field: Field, value: Any) -> Mapping[str, Any]:
         return value
     if not isinstance(value, list) or field[-1] not in _ITEM_KEYS:
         return {}
-    parts, uses = {}, Counter[str]()
+    children = {}
+    uses = Counter[str]()
     for item in value:
-        uses[key := _ITEM_KEYS[field[-1]](item)] += 1
-        part = item if not isinstance(item, str) else item.partition("=")[2] if "=" in item else NO_VALUE
-        parts[key if uses[key] == 1 else f"{key}#{uses[key]}"] = part
-    return parts
+        key = _ITEM_KEYS[field[-1]](item)
+        uses[key] += 1
+        if uses[key] > 1:
+            key = f"{key}#{uses[key]}"
+        if not isinstance(item, str):
+            children[key] = item
+        elif "=" in item:
+            children[key] = item.partition("=")[2]
+        else:
+            children[key] = NO_VALUE
+    return children

@@ -30,7 +30,8 @@ def leaf_fields(value: Any, field: Field = ()) -> Iterator[tuple[Field, Any]]:
 def field_name(field: Field) -> str:
     if field[:3] == (*IMPLIED, "Labels"):
         return ".".join(field[1:])  # keep the prefix, to tell container labels from service labels
-    return ".".join([*(key for key in field[:2] if key not in IMPLIED), *field[2:]]).replace(".[", "[")
+    leading_keys = [key for key in field[:2] if key not in IMPLIED]
+    return ".".join([*leading_keys, *field[2:]]).replace(".[", "[")
 
 
 def value_text(field: Field, value: Any) -> str:

@@ -30,7 +30,8 @@ from swarmtui.objects.specs import (
 )
 from swarmtui.objects.states import Availability, MountType, NodeRole, PublishMode, RestartCondition, Runtime
 
-LOG_DRIVER, LOG_OPTIONS = "HostConfig.LogConfig.Type", "HostConfig.LogConfig.Config"
+LOG_DRIVER = "HostConfig.LogConfig.Type"
+LOG_OPTIONS = "HostConfig.LogConfig.Config"
 
 
 def read_service_spec(json: Any, strict: bool = False) -> ServiceSpec:
@@ -58,7 +59,9 @@ def read_node_spec(json: Any, strict: bool = False) -> NodeSpec:
 
 
 def read_task_spec(spec: JsonFields) -> TaskSpec:
-    resources, restart, placement = spec["Resources"], spec["RestartPolicy"], spec["Placement"]
+    resources = spec["Resources"]
+    restart = spec["RestartPolicy"]
+    placement = spec["Placement"]
     return TaskSpec(
         container_spec=_read_container_spec(spec),
         resources=ResourceRequirements(read_resources(resources["Limits"]), read_resources(resources["Reservations"])),
@@ -97,7 +100,8 @@ def read_ports(owner: JsonFields) -> tuple[PortConfig, ...]:
 
 
 def _read_container_spec(task: JsonFields) -> ContainerSpec:
-    spec, default = task["ContainerSpec"], ContainerSpec()
+    spec = task["ContainerSpec"]
+    default = ContainerSpec()
     return ContainerSpec(
         image=spec.text("Image") or task["PluginSpec"].text("Remote"),
         command=spec.text_list("Command"),
@@ -126,7 +130,8 @@ def _read_engine_options(spec: JsonFields) -> dict[str, Any]:
     options = {}
     for option, path in SWARM_NAMES.items():
         parent, _, name = path.rpartition(".")
-        value = (spec[parent] if parent else spec).raw_value(name)
+        owner = spec[parent] if parent else spec
+        value = owner.raw_value(name)
         if value and (name, value) != ("Isolation", "default"):
             options[option] = value
     lines = map(str.split, spec.text_list("Hosts"))

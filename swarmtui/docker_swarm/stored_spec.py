@@ -75,10 +75,12 @@ class StoredForm:
         """Yield the fields of a posted spec that this engine version does not support."""
         if field[-2:] in self._unknown and value:
             yield field
-        for item in value if isinstance(value, list) else ():
-            yield from self.unsupported_fields(item, field)
-        for key, item in value.items() if isinstance(value, dict) else ():
-            yield from self.unsupported_fields(item, (*field, key))
+        if isinstance(value, list):
+            for item in value:
+                yield from self.unsupported_fields(item, field)
+        elif isinstance(value, dict):
+            for key, item in value.items():
+                yield from self.unsupported_fields(item, (*field, key))
 
     def _normalize_object(self, name: str, fields: Mapping[str, Any]) -> dict[str, Any]:
         stored = dict(DEFAULTS.get(name, {}))
@@ -87,7 +89,8 @@ class StoredForm:
             if value is None or key in LEFT_OUT or (name, key) in self._unknown:
                 continue
             is_object = isinstance(value, dict) and key not in (*TEXT_TABLES, "BindOptions")
-            if (value or is_object or (name, key) in ZERO_IS_A_VALUE) and value != IMPLIED_VALUES.get((name, key)):
+            is_set = value or is_object or (name, key) in ZERO_IS_A_VALUE
+            if is_set and value != IMPLIED_VALUES.get((name, key)):
                 stored[key] = value
         return self._with_derived_values(name, stored, fields)
 
@@ -97,11 +100,11 @@ class StoredForm:
             stored.setdefault("TotalCompletions", stored["MaxConcurrent"])
         if name == "Networks" and "Target" in stored:
             stored["Target"] = self._network_names.get(stored["Target"], stored["Target"])
-        if name == "ContainerSpec" and (credential := stored.get("Privileges", {}).get("CredentialSpec", {})).get(
-            "Config"
-        ):
-            names = {config.get("ConfigID"): config.get("ConfigName") for config in fields.get("Configs") or ()}
-            credential["Config"] = names.get(credential["Config"], credential["Config"])
+        if name == "ContainerSpec":
+            credential = stored.get("Privileges", {}).get("CredentialSpec", {})
+            if credential.get("Config"):
+                names = {config.get("ConfigID"): config.get("ConfigName") for config in fields.get("Configs") or ()}
+                credential["Config"] = names.get(credential["Config"], credential["Config"])
         return stored
 
     def _normalize_value(self, name: str, value: Any) -> Any:

@@ -54,10 +54,13 @@ def network_refusals(json: Any, api_version: tuple[int, ...]) -> Iterator[str]:
     network = JsonFields(json)
     yield from name_refusals("network", network.text("Name"))
     for pool in network["IPAM"].object_list("Config"):
-        if not _is_subnet(subnet := pool.text("Subnet")):
+        subnet = pool.text("Subnet")
+        if not _is_subnet(subnet):
             yield f"invalid subnet {subnet!r}: expected an address and a prefix length, as in 10.1.0.0/24"
-        elif api_version >= EXACT_SUBNETS_SINCE and (one := ipaddress.ip_interface(subnet)).ip != one.network[0]:
-            yield f"invalid subnet {subnet!r}: write {one.network}"
+        elif api_version >= EXACT_SUBNETS_SINCE:
+            interface = ipaddress.ip_interface(subnet)
+            if interface.ip != interface.network[0]:
+                yield f"invalid subnet {subnet!r}: write {interface.network}"
 
 
 def name_refusals(kind: str, name: str) -> Iterator[str]:
@@ -69,7 +72,8 @@ def name_refusals(kind: str, name: str) -> Iterator[str]:
 
 
 def _container_refusals(container: JsonFields) -> Iterator[str]:
-    if not is_image_reference(image := container.text("Image")):
+    image = container.text("Image")
+    if not is_image_reference(image):
         yield f"invalid image {image!r}: expected [REGISTRY/]NAME[:TAG][@DIGEST], with NAME in lower case"
     for place, text in _templates(container):
         if not is_docker_template(text):
@@ -120,9 +124,11 @@ def _health_refusals(check: JsonFields) -> Iterator[str]:
 
 def _resource_refusals(resources: JsonFields) -> Iterator[str]:
     for group, word in (("Limits", "limit"), ("Reservations", "reservation")):
-        if _is_set_below(cpus := resources[group].get("NanoCPUs", 0), NANO_CPUS_MIN):
+        cpus = resources[group].get("NanoCPUs", 0)
+        if _is_set_below(cpus, NANO_CPUS_MIN):
             yield f"the CPU {word} is {cpus / 10**9:g}, and must be at least {NANO_CPUS_MIN / 10**9:g}"
-        if _is_set_below(memory := resources[group].get("MemoryBytes", 0), MEMORY_BYTES_MIN):
+        memory = resources[group].get("MemoryBytes", 0)
+        if _is_set_below(memory, MEMORY_BYTES_MIN):
             yield f"the memory {word} is {memory} bytes, and must be at least {MEMORY_BYTES_MIN // 1024**2} MiB"
 
 
@@ -134,7 +140,8 @@ def _update_refusals(spec: JsonFields) -> Iterator[str]:
         yield "a job cannot have an UpdateConfig"
     # Docker does not check the numbers of RollbackConfig.
     yield from _negative_refusals("UpdateConfig", spec["UpdateConfig"], "Delay", "Monitor")
-    if not 0 <= (ratio := spec["UpdateConfig"].get("MaxFailureRatio", 0.0)) <= 1:
+    ratio = spec["UpdateConfig"].get("MaxFailureRatio", 0.0)
+    if not 0 <= ratio <= 1:
         yield f"UpdateConfig.MaxFailureRatio is {ratio:g}, and must be from 0 to 1"
 
 
@@ -144,7 +151,7 @@ def _endpoint_refusals(endpoint: JsonFields) -> Iterator[str]:
     if endpoint.text("Mode") == "dnsrr" and any(port.text("PublishMode").lower() != "host" for port in ports):
         yield "with the endpoint mode dnsrr, a port can only be published in host mode"
     published = ((port.get("PublishedPort", 0), port.text("Protocol").lower() or "tcp") for port in ports)
-    for number, protocol in _repeated(one for one in published if one[0]):
+    for number, protocol in _repeated((number, protocol) for number, protocol in published if number):
         yield f"port {number}/{protocol} is published twice"
 
 
@@ -152,7 +159,8 @@ def _choice_refusals(
     path: str, owner: JsonFields, name: str, choices: tuple[str, ...], any_case: bool = False
 ) -> Iterator[str]:
     word = owner.text(name)
-    if word and (word.lower() if any_case else word) not in choices:
+    compared_word = word.lower() if any_case else word
+    if word and compared_word not in choices:
         yield f"invalid {path}.{name} {word!r}: expected one of {', '.join(choices)}"
 
 
