@@ -37,10 +37,12 @@ def main(arguments: list[str] | None = None) -> int:
         return run_soak(options.first, options.minutes * 60, options.jobs)
     if options.seeds:
         first, _, last = options.seeds.partition("..")
-        failed = [seed for seed in range(int(first), int(last or first) + 1) if not run_one_seed(seed, options.trace)]
-        if failed:
-            print(f"failed seeds: {' '.join(map(str, failed))}", file=sys.stderr)
-        return 1 if failed else 0
+        failed_seeds = [
+            seed for seed in range(int(first), int(last or first) + 1) if not run_one_seed(seed, options.trace)
+        ]
+        if failed_seeds:
+            print(f"failed seeds: {' '.join(map(str, failed_seeds))}", file=sys.stderr)
+        return 1 if failed_seeds else 0
     seed = 1 if options.seed is None else options.seed
     if not options.brief:
         print(parameters_for_seed(seed))

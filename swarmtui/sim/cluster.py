@@ -45,7 +45,7 @@ class RunSummary:
     counts: tuple[tuple[str, int], ...]
 
     def __str__(self) -> str:
-        counts = ", ".join(f"{count} {what}" for what, count in self.counts)
+        counts = ", ".join(f"{count} {label}" for label, count in self.counts)
         totals = f"{self.simulated_s:.1f} s, {self.events} events, term {self.term}, {self.committed} committed"
         return f"seed {self.seed}: {totals}, state {self.digest:08x}; {counts}"
 
@@ -96,8 +96,8 @@ class SimulatedCluster(Testbed):
         """Start all nodes, make the first one campaign, and start the faults, the clients and the scheduling."""
         for node in list(self.nodes.values()):
             node.start()
-        first = next(iter(self.nodes.values()))
-        first.feed(CampaignAsked())
+        first_node = next(iter(self.nodes.values()))
+        first_node.feed(CampaignAsked())
         self.faults.begin()
         self.clients.begin()
         self.watchers.begin()
@@ -105,13 +105,13 @@ class SimulatedCluster(Testbed):
         self.scheduling.begin()
 
     def outcome(self) -> RunSummary:
-        last = self.observer.last_committed_index
+        last_index = self.observer.last_committed_index
         return RunSummary(
             seed=self.seed,
             simulated_s=self.now,
             events=self.events,
             term=max((node.core.term for node in self.nodes.values() if node.core), default=0),
-            committed=last,
-            digest=self.observer.committed[last].digest if last else 0,
+            committed=last_index,
+            digest=self.observer.committed[last_index].digest if last_index else 0,
             counts=tuple(sorted(self.counts.items())),
         )

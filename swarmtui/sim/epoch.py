@@ -54,7 +54,7 @@ class NewEpoch:
         self._force_new_cluster(survivor)
         self._retire_other_nodes(survivor)
         survivor.start()
-        highest = max((one.version or 0 for one in self.clients.history), default=0)
+        highest_version = max((operation.version or 0 for operation in self.clients.history), default=0)
         self.clients.history.clear()
         self._ask_others_to_join(survivor)
         cluster.run_until(cluster.now + GHOSTS_LATE_S)
@@ -63,7 +63,12 @@ class NewEpoch:
         self.healing.check_clients_are_served()
         for operation in self.clients.history:
             if operation.may_have_written and operation.version is not None:
-                require(operation.version > highest, "a version never comes up twice", operation=operation, old=highest)
+                require(
+                    operation.version > highest_version,
+                    "a version never comes up twice",
+                    operation=operation,
+                    old=highest_version,
+                )
 
     # ---- the end of the old one ----
 
@@ -109,7 +114,11 @@ class NewEpoch:
         assert isinstance(disk, StoredDisk)
         member = summarize_log(disk.restore()).configuration.member(survivor.id)
         assert member is not None
-        knew = {id for known in disk.configurations() for id in (*known.removed, *member_ids(known.members))}
+        former_ids = {
+            id
+            for configuration in disk.configurations()
+            for id in (*configuration.removed, *member_ids(configuration.members))
+        }
         machine = self._replay_log(disk)
         frozen = machine.store.freeze()
 
@@ -125,7 +134,7 @@ class NewEpoch:
         observer = self.cluster.observer = Observer(self.cluster.nodes, base=mark.index - 1)
         entry = Entry(mark.index, mark.term, EntryKind.NOOP)
         observer.committed[mark.index] = Committed(mark.term, mark.term, entry, machine.digest)
-        observer.removed = knew - {survivor.id}
+        observer.removed = former_ids - {survivor.id}
         observer.on_quorum = mark.index
 
     @staticmethod
@@ -144,18 +153,18 @@ class NewEpoch:
 
         A ghost must know `survivor` as a voter, because it learns of its removal only by requesting that node's vote.
         """
-        others = [node for node in self.cluster.nodes.values() if node is not survivor and not node.cannot_restart]
-        self.rng.shuffle(others)
+        other_nodes = [node for node in self.cluster.nodes.values() if node is not survivor and not node.cannot_restart]
+        self.rng.shuffle(other_nodes)
         ghosts: set[str] = set()
-        for node in others:
-            wider = ghosts | {node.id}
-            asks_survivor = all(survivor.id in known.voter_ids for known in node.disk.configurations())
+        for node in other_nodes:
+            ghosts_with_node = ghosts | {node.id}
+            asks_survivor = all(survivor.id in configuration.voter_ids for configuration in node.disk.configurations())
             if (
                 node.id in self.cluster.observer.removed
                 and asks_survivor
-                and not self._forms_known_quorum(others, wider)
+                and not self._forms_known_quorum(other_nodes, ghosts_with_node)
             ):
-                ghosts = wider
+                ghosts = ghosts_with_node
                 late_s = self.rng.uniform(0, GHOSTS_LATE_S)
                 self.cluster.after(late_s, self.faults.power.start, node)
                 self.cluster.counts["ghosts"] += 1
@@ -166,8 +175,8 @@ class NewEpoch:
     def _forms_known_quorum(others: list[SimulatedNode], ids: set[str]) -> bool:
         """Whether `ids` form a quorum of any configuration known to a node in `others`."""
         for node in others:
-            for known in node.disk.configurations():
-                if Quorum(member_ids(known.voters), member_ids(known.outgoing)).is_reached_by(ids):
+            for configuration in node.disk.configurations():
+                if Quorum(member_ids(configuration.voters), member_ids(configuration.outgoing)).is_reached_by(ids):
                     return True
         return False
 

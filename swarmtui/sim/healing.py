@@ -59,33 +59,35 @@ class Healing:
                     node.resume()
             elif not node.cannot_restart:
                 node.start()
-        for one, other in combinations(cluster.nodes.values(), 2):
-            self.faults.links.connect(one, other)
+        for first, second in combinations(cluster.nodes.values(), 2):
+            self.faults.links.connect(first, second)
 
     # ---- whole ----
 
     def recover(self) -> None:
         """Run until the cluster has recovered. Raises InvariantViolation if that takes too long."""
         cluster, timeout_s = self.cluster, self.cluster.parameters.options.election_timeout_s
-        lost = sum(1 for node in cluster.nodes.values() if node.lost)
+        lost_count = sum(1 for node in cluster.nodes.values() if node.lost)
         began = cluster.now
-        limit = began + max(HEALING_S, HEALING_TIMEOUTS * timeout_s) + REPLACING_S * lost
-        target, term = 0, 0
-        while cluster.now < limit:
+        deadline = began + max(HEALING_S, HEALING_TIMEOUTS * timeout_s) + REPLACING_S * lost_count
+        target_index, term = 0, 0
+        while cluster.now < deadline:
             cluster.run_until(cluster.now + timeout_s / 4)
             leader = cluster.leader
             if leader is None or leader.core is None or self._replace_lost_member(leader):
                 continue
             if leader.core.term != term:  # write again, because a new leader may have overwritten the test entry
-                target, term = 0, leader.core.term
-            if not target:
+                target_index, term = 0, leader.core.term
+            if not target_index:
                 committed = cluster.observer.last_committed_index
                 leader.requests.propose((b"after healing",))
                 if leader.core is not None and leader.core.log.last > committed:
-                    target = leader.core.log.last
-            elif self._has_recovered(leader, target):
+                    target_index = leader.core.log.last
+            elif self._has_recovered(leader, target_index):
                 return
-        raise InvariantViolation("a healed cluster recovers", within_s=limit - began, members=self._describe_members())
+        raise InvariantViolation(
+            "a healed cluster recovers", within_s=deadline - began, members=self._describe_members()
+        )
 
     def _describe_members(self) -> str:
         leader = self.cluster.leader
@@ -96,20 +98,20 @@ class Healing:
         core = leader.core
         assert core is not None
         current = core.members.current
-        lost = [member.id for member in current.members if self.cluster.nodes[member.id].lost]
-        coming = {promotion.id for promotion in current.promotions}
+        lost_ids = [member.id for member in current.members if self.cluster.nodes[member.id].lost]
+        promoted_ids = {promotion.id for promotion in current.promotions}
         # Remove lost learners first. They can never catch up, so their promotions would stay pending forever.
-        lost.sort(key=lambda id: id not in coming)
-        if not lost or core.members.index > core.log.commit or current.is_joint:
-            return bool(lost)
-        leaving: tuple[Change, ...] = (Remove(lost[0]),)
-        waits = any(promotion.instead_of == lost[0] for promotion in current.promotions)
-        if lost[0] in core.members.voters and not waits:
+        lost_ids.sort(key=lambda id: id not in promoted_ids)
+        if not lost_ids or core.members.index > core.log.commit or current.is_joint:
+            return bool(lost_ids)
+        changes: tuple[Change, ...] = (Remove(lost_ids[0]),)
+        awaits_replacement = any(promotion.instead_of == lost_ids[0] for promotion in current.promotions)
+        if lost_ids[0] in core.members.voters and not awaits_replacement:
             newcomer = self.faults.members.choose_newcomer(current)
-            leaving = (AddVoter(newcomer), Remove(lost[0]))
-        elif waits:
+            changes = (AddVoter(newcomer), Remove(lost_ids[0]))
+        elif awaits_replacement:
             return True  # the member leaves once its replacement has caught up
-        leader.requests.change_members(leaving)
+        leader.requests.change_members(changes)
         return True
 
     def _has_recovered(self, leader: SimulatedNode, target_index: int) -> bool:
@@ -146,15 +148,17 @@ class Healing:
             cluster.now + 2 * cluster.parameters.client_patience_s, lambda: not self.clients.busy_clients()
         )
         cluster.run_until(max(cluster.now, cluster.last_replay_at) + seconds)
-        leader, sent = cluster.leader, cluster.messages
+        leader, messages_before = cluster.leader, cluster.messages
         term = leader.core.term if leader is not None and leader.core is not None else 0
         cluster.run_until(cluster.now + seconds)
         if leader is None or cluster.leader is not leader or leader.core is None or leader.core.term != term:
             raise InvariantViolation("a healed cluster keeps its leader", leader=leader and leader.id, term=term)
         peers = len(leader.core.members.current.members) - 1
         heartbeats = (seconds / options.heartbeat_s + 2) * peers
-        if cluster.messages - sent > MESSAGES_PER_HEARTBEAT * heartbeats + OTHER_MESSAGES_MAX:
-            raise InvariantViolation("a healed cluster is quiet", sent=cluster.messages - sent, heartbeats=heartbeats)
+        if cluster.messages - messages_before > MESSAGES_PER_HEARTBEAT * heartbeats + OTHER_MESSAGES_MAX:
+            raise InvariantViolation(
+                "a healed cluster is quiet", sent=cluster.messages - messages_before, heartbeats=heartbeats
+            )
         for id in sorted(cluster.observer.removed & cluster.nodes.keys()):
             core = cluster.nodes[id].core
             if core is not None and core.is_voter and set(core.members.voters) & set(leader.core.members.ids):
@@ -169,10 +173,10 @@ class Healing:
         timeout_s = 2 * cluster.parameters.client_patience_s
         for number, client in enumerate(clients.all):
             node = members[number % len(members)]
-            asked = len(clients.history)
+            history_length = len(clients.history)
             client.start_operation(
                 OperationKind.GET if number % 2 else OperationKind.PUT, clients.keys[number % len(clients.keys)], node
             )
             cluster.run_until(cluster.now + timeout_s, lambda: not clients.busy_clients())
-            if [one.ending for one in clients.history[asked:]] != [OperationEnding.DONE]:
+            if [operation.ending for operation in clients.history[history_length:]] != [OperationEnding.DONE]:
                 raise InvariantViolation("a healed cluster serves every client", client=client.name, by=node.id)

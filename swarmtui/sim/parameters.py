@@ -98,8 +98,8 @@ def draw_parameters(seed: int) -> Parameters:
     rng = random.Random(f"parameters {seed}")
 
     def draw_or_zero(chance: float, low: float, high: float) -> float:
-        present, value = rng.random() < chance, rng.uniform(low, high)
-        return value if present else 0.0
+        is_present, value = rng.random() < chance, rng.uniform(low, high)
+        return value if is_present else 0.0
 
     heartbeat_s = rng.choice([0.05, 0.1])
     options = RaftOptions(
@@ -132,7 +132,7 @@ def draw_parameters(seed: int) -> Parameters:
     )
     with_store, segment_bytes = rng.random() < 0.3, rng.choice([0, 0, 0, 4096, 65536])
     clients = rng.choice([0, 0, 2, 4, 8])
-    drawn = Parameters(
+    parameters = Parameters(
         nodes=rng.choice([1, 2, 3, 3, 3, 4, 5, 5]),
         duration_s=DURATION_MIN_S + (DURATION_MAX_S - DURATION_MIN_S) * rng.random() ** DURATION_SKEW,
         options=options,
@@ -173,7 +173,7 @@ def draw_parameters(seed: int) -> Parameters:
         changes_rate=draw_or_zero(0.4, 0.2, 4.0),
     )
     services = rng.choice([0, 0, 0, 0, 1, 2])
-    return with_services(drawn, services) if services else drawn
+    return with_services(parameters, services) if services else parameters
 
 
 def with_services(base: Parameters, services: int) -> Parameters:

@@ -23,23 +23,26 @@ LOST_MAJORITY_SHARE = 0.1  # chance that a run without services ends with quorum
 
 
 def parameters_for_seed(seed: int) -> Parameters:
-    drawn = draw_parameters(seed)
+    unbiased = draw_parameters(seed)
     if seed < SCENARIOS_FROM:
-        return drawn
+        return unbiased
     rng = random.Random(f"theme {seed}")
     scenario = rng.choice(SCENARIOS)
-    biased = drawn if scenario is None else scenario(attrs.evolve(drawn, services=0), rng)
+    biased = unbiased if scenario is None else scenario(attrs.evolve(unbiased, services=0), rng)
     biased = attrs.evolve(biased, timed_faults=rng.choice([0.1, 0.3, 0.6, 1.0]))
     if seed >= ATTESTED_FROM:
         biased = _with_quorum_reads(biased, random.Random(f"attested {seed}"))
         if biased.clients:
             biased = attrs.evolve(biased, watchers=2, contenders=3 if seed >= LOCKS_FROM else 0)
     biased = attrs.evolve(biased, varied=VARIED_FROM <= seed < UPDATES_FROM, updates=seed >= UPDATES_FROM)
-    end = random.Random(f"end {seed}")
-    if biased.services or end.random() > LOST_MAJORITY_SHARE:
+    ending_rng = random.Random(f"end {seed}")
+    if biased.services or ending_rng.random() > LOST_MAJORITY_SHARE:
         return biased
     return attrs.evolve(
-        biased, loses_majority=True, with_store=True, segment_bytes=biased.segment_bytes or end.choice([4096, 65536])
+        biased,
+        loses_majority=True,
+        with_store=True,
+        segment_bytes=biased.segment_bytes or ending_rng.choice([4096, 65536]),
     )
 
 

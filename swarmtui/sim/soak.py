@@ -42,9 +42,9 @@ class SoakReport:
     failures: list[SeedResult] = attrs.field(factory=list)
 
     def __str__(self) -> str:
-        failed = " ".join(str(one.seed) for one in self.failures)
+        failed_seeds = " ".join(str(failure.seed) for failure in self.failures)
         duration = f"{self.real_s:.0f} s, {self.simulated_s / 60:.0f} cluster-minutes"
-        return f"{self.ran} seeds from {self.first} in {duration}{', failed: ' + failed if failed else ', all passed'}"
+        return f"{self.ran} seeds from {self.first} in {duration}{', failed: ' + failed_seeds if failed_seeds else ', all passed'}"
 
 
 def fresh_seed() -> int:
@@ -85,22 +85,22 @@ def soak(
         for worker in workers:
             worker.terminate()
             worker.join()
-    broken = [worker.exitcode for worker in workers if worker.exitcode not in (0, -15)]
-    if broken:
-        raise RuntimeError(f"a simulator process exited with {broken}")
+    bad_exit_codes = [worker.exitcode for worker in workers if worker.exitcode not in (0, -15)]
+    if bad_exit_codes:
+        raise RuntimeError(f"a simulator process exited with {bad_exit_codes}")
     return report
 
 
 def _collect_result(results: Queue[SeedResult], report: SoakReport, log: Log) -> None:
     try:
-        ran = results.get(timeout=POLL_INTERVAL_S)
+        result = results.get(timeout=POLL_INTERVAL_S)
     except queue.Empty:
         return
     report.ran += 1
-    report.simulated_s += ran.simulated_s
-    if ran.failure:
-        report.failures.append(ran)
-        log(f"{ran.failure}\nagain: python -m swarmtui.sim --seed {ran.seed}")
+    report.simulated_s += result.simulated_s
+    if result.failure:
+        report.failures.append(result)
+        log(f"{result.failure}\nagain: python -m swarmtui.sim --seed {result.seed}")
 
 
 def _run_worker(seed: int, end_seed: int | None, stride: int, seconds: float, results: Queue[SeedResult]) -> None:

@@ -142,8 +142,8 @@ MUTATIONS = (
         name="version-told-to-the-wrong-write",
         rule="which write a reported version belongs to depends on the earlier writes with unknown outcomes",
         file="swarmtui/sim/checkers/linearizability.py",
-        old="        tells = register.version is None\n",
-        new="        tells = False\n",
+        old="        is_version_unknown = register.version is None\n",
+        new="        is_version_unknown = False\n",
         tests=("tests/sim/test_linearizability.py",),
     ),
 )

@@ -24,42 +24,49 @@ def explain(operations: Sequence[Operation], steps_max: int = STEPS_MAX) -> str:
     """Return a multi-line explanation of why the operations on one key are not linearizable."""
     smallest = shrink_history(operations, steps_max)
     judgement = check_key_history(smallest, steps_max)
-    left_out = len(judgement.order) - SHOWN_ORDER_MAX
+    omitted_count = len(judgement.order) - SHOWN_ORDER_MAX
     lines = [
         (
             f"key {judgement.key} is not linearizable: of {len(operations)} operations these {len(smallest)} suffice "
             "to see it"
         ),
-        *([f"  ({left_out} that can be ordered before)"] if left_out > 0 else []),
-        *(f"  then {one}" for one in judgement.order[-SHOWN_ORDER_MAX:]),
+        *([f"  ({omitted_count} that can be ordered before)"] if omitted_count > 0 else []),
+        *(f"  then {operation}" for operation in judgement.order[-SHOWN_ORDER_MAX:]),
         f"  after that: {judgement.register}; one of these had to come next:",
-        *(f"  not  {one}: {why_impossible(judgement.register, one)}" for one in _first_stuck_operations(judgement)),
+        *(
+            f"  not  {operation}: {why_impossible(judgement.register, operation)}"
+            for operation in _first_stuck_operations(judgement)
+        ),
     ]
     return "\n".join(lines)
 
 
 def _first_stuck_operations(judgement: Judgement) -> list[Operation]:
-    return sorted(judgement.stuck, key=lambda one: one.ended)[:SHOWN_STUCK_MAX]
+    return sorted(judgement.stuck, key=lambda operation: operation.ended)[:SHOWN_STUCK_MAX]
 
 
 def shrink_history(operations: Sequence[Operation], steps_max: int = STEPS_MAX) -> list[Operation]:
     """Reduce a non-linearizable history to a small part that is still non-linearizable."""
-    kept = _shortest_violating_prefix(operations, steps_max)
-    size = max(1, len(kept) // 2)
+    history = _shortest_violating_prefix(operations, steps_max)
+    size = max(1, len(history) // 2)
     while size:
-        at = 0
-        while at < len(kept):
-            fewer = kept[:at] + [one for one in kept[at : at + size] if one.may_have_written] + kept[at + size :]
-            if len(fewer) < len(kept) and _violates_linearizability(fewer, steps_max):
-                kept = fewer
+        start = 0
+        while start < len(history):
+            shorter = (
+                history[:start]
+                + [operation for operation in history[start : start + size] if operation.may_have_written]
+                + history[start + size :]
+            )
+            if len(shorter) < len(history) and _violates_linearizability(shorter, steps_max):
+                history = shorter
             else:
-                at += size
+                start += size
         size //= 2
-    return kept
+    return history
 
 
 def _shortest_violating_prefix(operations: Sequence[Operation], steps_max: int) -> list[Operation]:
-    ends = sorted({one.ended for one in operations if one.ended != NEVER})
+    ends = sorted({operation.ended for operation in operations if operation.ended != NEVER})
     low, high = 0, len(ends) - 1
     while low < high:
         middle = (low + high) // 2
@@ -71,15 +78,17 @@ def _shortest_violating_prefix(operations: Sequence[Operation], steps_max: int) 
 
 
 def history_until(operations: Sequence[Operation], end: float) -> list[Operation]:
-    seen: list[Operation] = []
-    for one in operations:
-        if one.began > end:
+    visible_operations: list[Operation] = []
+    for operation in operations:
+        if operation.began > end:
             continue
-        if one.ended <= end:
-            seen.append(one)
-        elif one.may_have_written:
-            seen.append(attrs.evolve(one, ended=NEVER, ending=OperationEnding.UNKNOWN, version=None))
-    return seen
+        if operation.ended <= end:
+            visible_operations.append(operation)
+        elif operation.may_have_written:
+            visible_operations.append(
+                attrs.evolve(operation, ended=NEVER, ending=OperationEnding.UNKNOWN, version=None)
+            )
+    return visible_operations
 
 
 def _violates_linearizability(operations: Sequence[Operation], steps_max: int) -> bool:

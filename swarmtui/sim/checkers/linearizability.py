@@ -62,7 +62,9 @@ def check_history(history: Iterable[Operation], steps_max: int = STEPS_MAX) -> l
 def check_key_history(operations: Sequence[Operation], steps_max: int = STEPS_MAX) -> Judgement:
     """Check the operations on one key, which may be given in any order."""
     key = operations[0].key if operations else ""
-    relevant = [one for one in operations if one.may_have_written or not one.has_unknown_outcome]
+    relevant = [
+        operation for operation in operations if operation.may_have_written or not operation.has_unknown_outcome
+    ]
     search = _OrderSearch(_infer_write_versions(relevant), steps_max)
     verdict = search.run()
     return Judgement(key, verdict, search.steps, tuple(search.best_order), search.best_register, tuple(search.stuck))
@@ -74,11 +76,11 @@ def find_misordered_versions(history: Iterable[Operation]) -> tuple[Operation, O
     Versions are indexes of one log, so a write has a higher version than any operation that ended before it began, even
     on another key.
     """
-    operations = [one for one in history if one.ending is OperationEnding.DONE and one.version]
-    ended = sorted(operations, key=lambda one: one.ended)
+    operations = [operation for operation in history if operation.ending is OperationEnding.DONE and operation.version]
+    ended = sorted(operations, key=lambda operation: operation.ended)
     highest: Operation | None = None
     position = 0
-    for later in sorted(operations, key=lambda one: one.began):
+    for later in sorted(operations, key=lambda operation: operation.began):
         while ended[position].ended < later.began:
             if highest is None or (ended[position].version or 0) > (highest.version or 0):
                 highest = ended[position]
@@ -93,13 +95,17 @@ def find_misordered_versions(history: Iterable[Operation]) -> tuple[Operation, O
 
 def _infer_write_versions(operations: Sequence[Operation]) -> list[Operation]:
     """Infer the version of each write with an unknown outcome from a read of its value, if that value is unique."""
-    writers = Counter(one.value for one in operations if one.may_have_written)
-    read = {one.value: one.version for one in operations if one.kind is OperationKind.GET and one.value is not None}
+    write_counts = Counter(operation.value for operation in operations if operation.may_have_written)
+    read_versions = {
+        operation.value: operation.version
+        for operation in operations
+        if operation.kind is OperationKind.GET and operation.value is not None
+    }
     return [
-        attrs.evolve(one, version=read[one.value])
-        if one.has_unknown_outcome and one.value in read and writers[one.value] == 1
-        else one
-        for one in operations
+        attrs.evolve(operation, version=read_versions[operation.value])
+        if operation.has_unknown_outcome and operation.value in read_versions and write_counts[operation.value] == 1
+        else operation
+        for operation in operations
     ]
 
 
@@ -126,21 +132,21 @@ class _OrderSearch:
     """A depth-first search for a valid order. Operations with an unknown outcome (`open`) may be left out of it."""
 
     def __init__(self, operations: Sequence[Operation], steps_max: int) -> None:
-        ordered = sorted(operations, key=lambda one: (one.began, one.ended))
-        self.closed = [one for one in ordered if not one.has_unknown_outcome]
-        self.open = [one for one in ordered if one.has_unknown_outcome]
+        ordered = sorted(operations, key=lambda operation: (operation.began, operation.ended))
+        self.closed = [operation for operation in ordered if not operation.has_unknown_outcome]
+        self.open = [operation for operation in ordered if operation.has_unknown_outcome]
         self.steps = 0
         self.steps_max = steps_max
         self.order: list[Operation] = []
         self.best_order: list[Operation] = []
         self.best_register = KeyRegister()
         self.stuck: list[Operation] = []
-        self._read = {one.value for one in self.closed if one.kind is OperationKind.GET}
+        self._read = {operation.value for operation in self.closed if operation.kind is OperationKind.GET}
         self._visited: set[tuple[int, int, KeyRegister]] = set()
 
     def run(self) -> LinearizabilityVerdict:
-        first = self._build_next_frame(0, 0, 0, KeyRegister(), 0)
-        stack = [] if first is None else [first]
+        first_frame = self._build_next_frame(0, 0, 0, KeyRegister(), 0)
+        stack = [] if first_frame is None else [first_frame]
         while stack:
             frame = stack[-1]
             if frame.first_unplaced == len(self.closed):
@@ -151,16 +157,16 @@ class _OrderSearch:
             if not frame.choices:
                 stack.pop()
                 continue
-            is_open, at, register = frame.choices.pop()
+            is_open, index, register = frame.choices.pop()
             del self.order[frame.depth :]
-            self.order.append((self.open if is_open else self.closed)[at])
-            placed_known = frame.placed_known | (0 if is_open else 1 << at)
-            placed_unknown = frame.placed_unknown | (1 << at if is_open else 0)
-            arrived = self._build_next_frame(
+            self.order.append((self.open if is_open else self.closed)[index])
+            placed_known = frame.placed_known | (0 if is_open else 1 << index)
+            placed_unknown = frame.placed_unknown | (1 << index if is_open else 0)
+            next_frame = self._build_next_frame(
                 placed_known, placed_unknown, frame.first_unplaced, register, frame.depth + 1
             )
-            if arrived is not None:
-                stack.append(arrived)
+            if next_frame is not None:
+                stack.append(next_frame)
         return LinearizabilityVerdict.VIOLATED
 
     def _build_next_frame(
@@ -172,78 +178,88 @@ class _OrderSearch:
             while first_unplaced < len(closed) and placed_known >> first_unplaced & 1:
                 first_unplaced += 1
             candidates, earliest_end = self._candidates_and_earliest_end(placed_known, first_unplaced)
-            idle = [at for at in candidates if apply_operation(register, closed[at]) == register]
+            unchanging = [index for index in candidates if apply_operation(register, closed[index]) == register]
             self.steps += len(candidates)
-            if not idle:
+            if not unchanging:
                 break
-            for at in idle:
-                placed_known |= 1 << at
-                self.order.append(closed[at])
-            depth += len(idle)
-        met = (placed_known, placed_unknown, register)
-        if met in self._visited:
+            for index in unchanging:
+                placed_known |= 1 << index
+                self.order.append(closed[index])
+            depth += len(unchanging)
+        state = (placed_known, placed_unknown, register)
+        if state in self._visited:
             return None
-        self._visited.add(met)
+        self._visited.add(state)
         if depth > len(self.best_order) or not self.stuck:
             self.best_order, self.best_register = list(self.order), register
-            self.stuck = [closed[at] for at in candidates]
+            self.stuck = [closed[index] for index in candidates]
         choices = self._next_operations_to_try(candidates, earliest_end, placed_unknown, register)
         return _Frame(placed_known, placed_unknown, first_unplaced, register, depth, choices)
 
     def _candidates_and_earliest_end(self, placed_known: int, first_unplaced: int) -> tuple[list[int], float]:
         """Return the operations that began early enough to come next, and the earliest end of any unplaced one."""
         earliest_end = float("inf")
-        found: list[int] = []
-        for at in range(first_unplaced, len(self.closed)):
-            one = self.closed[at]
-            if one.began > earliest_end:
+        unplaced: list[int] = []
+        for index in range(first_unplaced, len(self.closed)):
+            operation = self.closed[index]
+            if operation.began > earliest_end:
                 break
-            if not placed_known >> at & 1:
-                found.append(at)
-                earliest_end = min(earliest_end, one.ended)
-        return [at for at in found if self.closed[at].began <= earliest_end], earliest_end
+            if not placed_known >> index & 1:
+                unplaced.append(index)
+                earliest_end = min(earliest_end, operation.ended)
+        return [index for index in unplaced if self.closed[index].began <= earliest_end], earliest_end
 
     def _next_operations_to_try(
         self, candidates: list[int], earliest_end: float, placed_unknown: int, register: KeyRegister
     ) -> list[tuple[bool, int, KeyRegister]]:
         """Return the placements to try, the most likely last. Low versions and known outcomes are more likely."""
         choices: list[tuple[float, bool, float, int, KeyRegister]] = []
-        for at in candidates:
-            one = self.closed[at]
-            after = apply_operation(register, one)
-            if after is not None:
-                choices.append((_version_sort_key(one), False, one.ended, at, after))
-        for at in self._useful_unknown_outcome_writes(candidates, earliest_end, placed_unknown, register):
-            one = self.open[at]
-            after = apply_operation(register, one)
-            assert after is not None
-            choices.append((_version_sort_key(one), True, one.began, at, after))
+        for index in candidates:
+            operation = self.closed[index]
+            next_register = apply_operation(register, operation)
+            if next_register is not None:
+                choices.append((_version_sort_key(operation), False, operation.ended, index, next_register))
+        for index in self._useful_unknown_outcome_writes(candidates, earliest_end, placed_unknown, register):
+            operation = self.open[index]
+            next_register = apply_operation(register, operation)
+            assert next_register is not None
+            choices.append((_version_sort_key(operation), True, operation.began, index, next_register))
         self.steps += len(choices)
         choices.sort(key=lambda choice: choice[:4], reverse=True)
-        return [(is_open, at, after) for _, is_open, _, at, after in choices]
+        return [(is_open, index, next_register) for _, is_open, _, index, next_register in choices]
 
     def _useful_unknown_outcome_writes(
         self, candidates: list[int], earliest_end: float, placed_unknown: int, register: KeyRegister
     ) -> Iterator[int]:
         """Yield the index of each write with an unknown outcome that could explain another operation's result."""
-        began = [
-            (at, one) for at, one in enumerate(self.open) if not placed_unknown >> at & 1 and one.began <= earliest_end
+        available_writes = [
+            (index, operation)
+            for index, operation in enumerate(self.open)
+            if not placed_unknown >> index & 1 and operation.began <= earliest_end
         ]
-        tells = register.version is None
-        blocked = [self.closed[at] for at in candidates if tells or apply_operation(register, self.closed[at]) is None]
+        is_version_unknown = register.version is None
+        blocked = [
+            self.closed[index]
+            for index in candidates
+            if is_version_unknown or apply_operation(register, self.closed[index]) is None
+        ]
         blocked += [
-            one for _, one in began if one.expected is not None and (tells or apply_operation(register, one) is None)
+            operation
+            for _, operation in available_writes
+            if operation.expected is not None and (is_version_unknown or apply_operation(register, operation) is None)
         ]
-        alike: set[tuple[object, ...]] = set()
-        for at, one in began if blocked else ():
-            observed_value = one.value if one.value in self._read else None
-            same = (one.kind is OperationKind.DELETE, observed_value, one.expected, one.version)
-            after = None if same in alike else apply_operation(register, one)
-            alike.add(same)
-            if after is not None:
+        tried_signatures: set[tuple[object, ...]] = set()
+        for index, operation in available_writes if blocked else ():
+            observed_value = operation.value if operation.value in self._read else None
+            signature = (operation.kind is OperationKind.DELETE, observed_value, operation.expected, operation.version)
+            next_register = None if signature in tried_signatures else apply_operation(register, operation)
+            tried_signatures.add(signature)
+            if next_register is not None:
                 self.steps += len(blocked)
-                if any(apply_operation(after, other) is not None for other in blocked if other is not one):
-                    yield at
+                if any(
+                    apply_operation(next_register, other) is not None for other in blocked if other is not operation
+                ):
+                    yield index
 
 
 def _version_sort_key(operation: Operation) -> float:

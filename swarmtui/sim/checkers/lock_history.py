@@ -25,10 +25,10 @@ class LockHold:
 
 def check_holds(holds: Iterable[LockHold], still_waiting: Collection[str]) -> None:
     """Raise InvariantViolation if the lock broke one of the rules."""
-    for first, then in pairwise(sorted(holds, key=lambda hold: hold.began)):
-        if then.began < first.ended:
-            raise InvariantViolation("a lock has one holder", first=first, then=then)
-        if then.fence <= first.fence:
-            raise InvariantViolation("fencing tokens increase", first=first, then=then)
+    for first, second in pairwise(sorted(holds, key=lambda hold: hold.began)):
+        if second.began < first.ended:
+            raise InvariantViolation("a lock has one holder", first=first, then=second)
+        if second.fence <= first.fence:
+            raise InvariantViolation("fencing tokens increase", first=first, then=second)
     if still_waiting:
         raise InvariantViolation("every waiter gets the lock", waiting=sorted(still_waiting))

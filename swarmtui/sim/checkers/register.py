@@ -26,30 +26,30 @@ class KeyRegister:
     def __str__(self) -> str:
         if self.version == 0:
             return "no such key"
-        shown = "an unknown version" if self.version is None else f"version {self.version}"
-        return f"{shown} = {self.value!r}"
+        version_text = "an unknown version" if self.version is None else f"version {self.version}"
+        return f"{version_text} = {self.value!r}"
 
 
 def apply_operation(register: KeyRegister, operation: Operation) -> KeyRegister | None:
     """Return the register after the operation, or None if the operation's response is impossible in this state."""
     if operation.kind is OperationKind.GET:
-        found = _register_at_version(register, operation.version)
-        return found if found is not None and found.value == operation.value else None
+        at_version = _register_at_version(register, operation.version)
+        return at_version if at_version is not None and at_version.value == operation.value else None
     if operation.ending is OperationEnding.ABSENT:
         return register if register.version == 0 else None
     if operation.ending is OperationEnding.CONFLICT:
-        found = _register_at_version(register, operation.version)
-        return None if found is None or found.version == operation.expected else found
+        at_version = _register_at_version(register, operation.version)
+        return None if at_version is None or at_version.version == operation.expected else at_version
     return _apply_write(register, operation)
 
 
 def _apply_write(register: KeyRegister, operation: Operation) -> KeyRegister | None:
     """Return the register after a write that succeeded or may have, or None if it is impossible in this state."""
     if operation.expected is not None:
-        found = _register_at_version(register, operation.expected)
-        if found is None:
+        at_version = _register_at_version(register, operation.expected)
+        if at_version is None:
             return None
-        register = found
+        register = at_version
     if operation.kind is OperationKind.DELETE and register.version == 0:
         return None
     version = operation.version

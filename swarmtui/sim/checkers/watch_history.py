@@ -34,13 +34,19 @@ class Watched:
 
 def check_watch(watch: Watched, history: Iterable[Operation]) -> None:
     """Raise InvariantViolation if the watch broke one of the rules."""
-    writes = [one for one in history if one.may_have_written and one.key.startswith(watch.prefix)]
+    writes = [write for write in history if write.may_have_written and write.key.startswith(watch.prefix)]
     _check_changes_are_real(watch, writes)
     reported = {(change.key, change.version) for change in watch.changes}
     acknowledged = [
-        (one.version, one.key) for one in writes if one.ending is OperationEnding.DONE and one.version is not None
+        (write.version, write.key)
+        for write in writes
+        if write.ending is OperationEnding.DONE and write.version is not None
     ]
-    unreported = deque(sorted((at, key) for at, key in acknowledged if at > watch.after and (key, at) not in reported))
+    unreported = deque(
+        sorted(
+            (version, key) for version, key in acknowledged if version > watch.after and (key, version) not in reported
+        )
+    )
     copy, is_whole, is_after_gap = dict(watch.listed), True, False
 
     def check_writes_before(end: float) -> None:
@@ -70,13 +76,15 @@ def check_watch(watch: Watched, history: Iterable[Operation]) -> None:
 
 def _check_changes_are_real(watch: Watched, writes: Sequence[Operation]) -> None:
     # A write whose outcome is unknown has no version, and a deletion in a gap gets the version of the gap's end.
-    written = {(one.key, None if one.kind is OperationKind.DELETE else one.value, one.version) for one in writes}
-    deleted = {one.key for one in writes if one.kind is OperationKind.DELETE}
-    previous = watch.after + 1
+    written = {
+        (write.key, None if write.kind is OperationKind.DELETE else write.value, write.version) for write in writes
+    }
+    deleted = {write.key for write in writes if write.kind is OperationKind.DELETE}
+    previous_version = watch.after + 1
     for change in watch.changes:
-        if change.version < previous:
+        if change.version < previous_version:
             raise InvariantViolation("a watch reports changes in order", client=watch.client, change=change)
-        previous = change.version
+        previous_version = change.version
         value = None if change.record is None else change.record.value
         if change.missed and value is None:
             is_real = not change.key or change.key in deleted

@@ -78,14 +78,14 @@ class AttestedReads:
         that leader, to check that its reply alone is not taken for a quorum.
         """
         nodes = list(self.cluster.nodes.values())
-        others = [node for node in nodes if node is not value_node]
-        self.rng.shuffle(others)
-        leading = [node for node in nodes if node.core is not None and node.core.role.kind is Role.LEADER]
-        oldest = min(leading, key=lambda node: node.core.term if node.core else 0, default=None)
-        others.sort(key=lambda node: node is not oldest)
-        enough = majority(self.cluster.parameters.nodes) - 1
-        count = self.rng.choice([enough, enough, len(others), max(0, enough - 1)])
-        return [value_node, *others[:count]] if count or oldest is None else [oldest]
+        other_nodes = [node for node in nodes if node is not value_node]
+        self.rng.shuffle(other_nodes)
+        leaders = [node for node in nodes if node.core is not None and node.core.role.kind is Role.LEADER]
+        oldest_leader = min(leaders, key=lambda node: node.core.term if node.core else 0, default=None)
+        other_nodes.sort(key=lambda node: node is not oldest_leader)
+        others_needed = majority(self.cluster.parameters.nodes) - 1
+        count = self.rng.choice([others_needed, others_needed, len(other_nodes), max(0, others_needed - 1)])
+        return [value_node, *other_nodes[:count]] if count or oldest_leader is None else [oldest_leader]
 
     def _draw_delay(self) -> float:
         return self.rng.expovariate(1.0) * self.rng.choice(DELAYS_S)

@@ -126,12 +126,12 @@ class Contender:
 
         node.requests.read(serve)
 
-    def _write(self, transaction: Transaction, then: Callable[[Result | None], None]) -> None:
+    def _write(self, transaction: Transaction, callback: Callable[[Result | None], None]) -> None:
         """Write once. `then` gets None if the transaction was not applied, or may still be."""
-        answer, node = self._expect_answer(then), self._choose_node()
+        answer, node = self._expect_answer(callback), self._choose_node()
         node.run_when_unpaused(lambda: node.requests.write(transaction, lambda outcome: answer(outcome.result)))
 
-    def _expect_answer(self, then: Callable[[T | None], None]) -> Callable[[T | None], None]:
+    def _expect_answer(self, callback: Callable[[T | None], None]) -> Callable[[T | None], None]:
         """Return the function that takes a new request's answer. `then` is called once: with it, or None if late."""
         self.request += 1
         number = self.request
@@ -139,7 +139,7 @@ class Contender:
         def answer(value: T | None) -> None:
             if number == self.request:
                 self.request += 1
-                self.cluster.after(self.rng.expovariate(1 / PAUSE_S), then, value)
+                self.cluster.after(self.rng.expovariate(1 / PAUSE_S), callback, value)
 
         self.cluster.after(self.rng.expovariate(1 / PATIENCE_S), answer, None)
         return answer

@@ -77,7 +77,7 @@ class Clients:
             raise InvariantViolation("versions follow real time", first=pair[0], then=pair[1])
         for judgement in linearizability.check_history(self.history):
             if judgement.verdict is linearizability.LinearizabilityVerdict.VIOLATED:
-                operations = [one for one in self.history if one.key == judgement.key]
+                operations = [operation for operation in self.history if operation.key == judgement.key]
                 raise InvariantViolation("histories are linearizable", because=explain(operations))
             self.cluster.counts[f"histories {judgement.verdict}"] += 1
 
@@ -191,7 +191,7 @@ class KvClient:
         if node.core is None:
             self._after_network_delay(self._on_refused, number, "nobody listens there")
         elif transaction is None:
-            node.requests.read(lambda why: self._serve_read(node, number, operation, why))
+            node.requests.read(lambda refusal: self._serve_read(node, number, operation, refusal))
         else:
             node.run_when_unpaused(lambda: self._write(node, number, transaction, None))
 
@@ -219,9 +219,9 @@ class KvClient:
         else:
             self.cluster.send_request(node, via, lambda: self._after_network_delay(self._on_outcome, number, outcome))
 
-    def _serve_read(self, node: SimulatedNode, number: int, operation: Operation, why: str) -> None:
-        if why:
-            self._after_network_delay(self._on_refused, number, why)
+    def _serve_read(self, node: SimulatedNode, number: int, operation: Operation, refusal: str) -> None:
+        if refusal:
+            self._after_network_delay(self._on_refused, number, refusal)
         else:
             self._after_network_delay(self._on_value, number, node.machine.read(operation.key))
 
@@ -275,14 +275,14 @@ class KvClient:
         else:
             self._finish_operation(self.operation)
 
-    def _on_refused(self, number: int, why: str) -> None:
+    def _on_refused(self, number: int, refusal: str) -> None:
         """Drop a refused operation without recording it, unless another copy of the write may still be applied."""
         if (
             number == self.number
             and self.operation is not None
             and (self.copies == 1 or self.operation.kind is OperationKind.GET)
         ):
-            self.cluster.note("", f"{self.name} is refused: {why}", None)
+            self.cluster.note("", f"{self.name} is refused: {refusal}", None)
             self.cluster.counts["client refusals"] += 1
             self.operation = None
             self.cluster.after(REFUSAL_BACKOFF_S, self.schedule_next)

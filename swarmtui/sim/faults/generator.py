@@ -12,7 +12,7 @@ from swarmtui.sim.nodes.node import SimulatedNode
 from swarmtui.sim.nodes.testbed import Testbed
 
 
-def _ignore_read_result(why: str) -> None:
+def _ignore_read_result(refusal: str) -> None:
     """Discard a read's result, which the observer has already checked."""
 
 
@@ -106,13 +106,13 @@ class Faults:
         leader = self.cluster.leader
         if leader is None or leader.core is None:
             return
-        others = [id for id in self.cluster.nodes if id != leader.id]
+        other_ids = [id for id in self.cluster.nodes if id != leader.id]
         term = leader.core.term
         if self.cluster.rng.random() < 0.5:
-            self.links.cut({(leader.id, other) for other in others} | {(other, leader.id) for other in others})
+            self.links.cut({(leader.id, other) for other in other_ids} | {(other, leader.id) for other in other_ids})
         else:
             self.power.pause(leader)
-        for other in others:
+        for other in other_ids:
             self.cluster.after(
                 self.cluster.rng.expovariate(200.0), self.cluster.nodes[other].feed, LeaderLost(leader.id, term)
             )

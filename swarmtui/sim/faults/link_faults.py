@@ -37,8 +37,8 @@ class RandomLinkFaults:
         ids = self._shuffled_ids()
         shape = self.rng.choice(["halves", "halves", "ring", "all alone"])
         if shape == "halves":
-            some = set(ids[: self.rng.randint(1, len(ids))])
-            self.cut({(a, b) for a, b in permutations(ids, 2) if (a in some) != (b in some)})
+            group = set(ids[: self.rng.randint(1, len(ids))])
+            self.cut({(a, b) for a, b in permutations(ids, 2) if (a in group) != (b in group)})
         elif shape == "ring":
             reach = len(ids) // 2 // 2
             far = {
@@ -53,10 +53,10 @@ class RandomLinkFaults:
 
     def cut_one_way(self) -> None:
         """Cut one node off from some others, in one direction only."""
-        one, *others = self._shuffled_ids()
-        outward = self.rng.random() < 0.5
-        chosen = [other for other in others if self.rng.random() < 0.7]
-        self.cut({(one, other) if outward else (other, one) for other in chosen})
+        node_id, *other_ids = self._shuffled_ids()
+        is_outward = self.rng.random() < 0.5
+        peer_ids = [other for other in other_ids if self.rng.random() < 0.7]
+        self.cut({(node_id, other) if is_outward else (other, node_id) for other in peer_ids})
 
     def cut(self, paths: Paths) -> None:
         """Cut the paths, and restore them together after a random time."""
@@ -88,34 +88,34 @@ class RandomLinkFaults:
         """Hold back the messages on some paths for a while, then deliver them all at once."""
         network = self.cluster.network
         until = min(self.cluster.now + self._fault_duration(), self.cluster.parameters.duration_s)
-        one, *others = self._shuffled_ids()
-        chosen = [other for other in others if self.rng.random() < 0.5]
+        node_id, *other_ids = self._shuffled_ids()
+        peer_ids = [other for other in other_ids if self.rng.random() < 0.5]
         self.cluster.counts["clogs"] += 1
-        self.cluster.note("", f"clog {one} and {' '.join(chosen)} until {until:.6f}", None)
-        for other in chosen:
-            for path in ((one, other), (other, one)):
+        self.cluster.note("", f"clog {node_id} and {' '.join(peer_ids)} until {until:.6f}", None)
+        for other in peer_ids:
+            for path in ((node_id, other), (other, node_id)):
                 network.clogs[path] = max(network.clogs.get(path, 0.0), until)
 
     def reset(self) -> None:
         """Break one connection and lose its messages in flight. Both ends notice and reconnect."""
         if len(self.cluster.nodes) < 2:
             return
-        one, other, *_ = self._shuffled_ids()
+        first, second, *_ = self._shuffled_ids()
         self.cluster.counts["resets"] += 1
-        self.cluster.note("", f"reset {one} {other}", None)
-        self.cluster.network.reset(one, other)
-        self.cluster.nodes[one].feed(Unreachable(other))
-        self.cluster.nodes[other].feed(Unreachable(one))
-        redialled = self.rng.expovariate(1 / REDIAL_S)
-        self.cluster.after(redialled, self._report_reachable, [(one, other), (other, one)])
+        self.cluster.note("", f"reset {first} {second}", None)
+        self.cluster.network.reset(first, second)
+        self.cluster.nodes[first].feed(Unreachable(second))
+        self.cluster.nodes[second].feed(Unreachable(first))
+        redial_s = self.rng.expovariate(1 / REDIAL_S)
+        self.cluster.after(redial_s, self._report_reachable, [(first, second), (second, first)])
 
     def connect_to_all(self, node: SimulatedNode) -> None:
         for peer in self.cluster.nodes.values():
             if peer is not node:
                 self.connect(node, peer)
 
-    def connect(self, one: SimulatedNode, other: SimulatedNode) -> None:
+    def connect(self, first: SimulatedNode, second: SimulatedNode) -> None:
         """Report two running nodes as reachable to each other, in each direction that is not cut."""
-        for here, there in ((one, other), (other, one)):
-            if here.core is not None and there.core is not None:
-                self._report_reachable([(here.id, there.id)])
+        for source, target in ((first, second), (second, first)):
+            if source.core is not None and target.core is not None:
+                self._report_reachable([(source.id, target.id)])

@@ -45,15 +45,15 @@ class MemberChanges:
         if leader is None or leader.core is None:
             return
         current = leader.core.members.current
-        together = cluster.parameters.changes_together
-        is_joint = together and self.rng.random() < together
+        joint_share = cluster.parameters.changes_together
+        is_joint = joint_share and self.rng.random() < joint_share
         changes = self._draw_joint_change(current) if is_joint else self._draw_changes(current)
         if not changes or not self._keeps_quorum(current, tuple(changes.values())):
             return
-        asked = leader if self.rng.random() < 0.9 else self.rng.choice(list(cluster.nodes.values()))
-        if asked.core is not None:
+        recipient = leader if self.rng.random() < 0.9 else self.rng.choice(list(cluster.nodes.values()))
+        if recipient.core is not None:
             cluster.counts["changes asked"] += 1
-            asked.requests.change_members(tuple(changes.values()))
+            recipient.requests.change_members(tuple(changes.values()))
 
     def _draw_changes(self, current: Configuration) -> dict[str, Change]:
         changes: dict[str, Change] = {}
@@ -101,11 +101,11 @@ class MemberChanges:
     def choose_newcomer(self, current: Configuration) -> Member:
         """Return a node to add: a spare non-member, or else a new node, which may start late."""
         cluster = self.cluster
-        gone = {*cluster.observer.removed, *current.removed}
-        joined = (node for node in cluster.nodes.values() if node.joined_later and not node.cannot_restart)
-        spare = [node.id for node in joined if node.id not in gone and current.member(node.id) is None]
-        if spare:
-            id = self.rng.choice(spare)
+        removed_ids = {*cluster.observer.removed, *current.removed}
+        later_nodes = (node for node in cluster.nodes.values() if node.joined_later and not node.cannot_restart)
+        spare_ids = [node.id for node in later_nodes if node.id not in removed_ids and current.member(node.id) is None]
+        if spare_ids:
+            id = self.rng.choice(spare_ids)
         else:
             node = cluster.add_node(Configuration(current.members))  # a joining node is not told of removed members
             id = node.id
@@ -122,33 +122,35 @@ class MemberChanges:
 
     def _keeps_quorum(self, current: Configuration, changes: tuple[Change, ...]) -> bool:
         try:
-            wanted = next_configuration(current, changes)
+            next_members = next_configuration(current, changes)
         except InvalidChange:
             return True  # harmless, because the leader will refuse an invalid change
-        return self._has_intact_quorum(wanted, set(), 0)
+        return self._has_intact_quorum(next_members, set(), 0)
 
     def can_lose_disk(self, node: SimulatedNode) -> bool:
         """Whether losing this node's disk leaves a quorum in every configuration that may still be in effect.
 
         Runs with membership changes need one spare voter, since members may change before the loss is noticed.
         """
-        spare = 1 if self.cluster.parameters.changes_rate else 0
-        return all(self._has_intact_quorum(known, {node.id}, spare) for known in self._configurations())
+        spare_voters = 1 if self.cluster.parameters.changes_rate else 0
+        return all(
+            self._has_intact_quorum(configuration, {node.id}, spare_voters) for configuration in self._configurations()
+        )
 
     def _has_intact_quorum(self, configuration: Configuration, excluded_ids: set[str], spare_voters: int) -> bool:
         nodes = self.cluster.nodes
-        for half in (configuration.voters, configuration.outgoing):
-            staying = (member.id for member in half if member.id not in excluded_ids)
-            well = [id for id in staying if not nodes[id].lost and not nodes[id].suspect]
-            if half and len(well) < majority(len(half)) + spare_voters:
+        for voters in (configuration.voters, configuration.outgoing):
+            staying_ids = (member.id for member in voters if member.id not in excluded_ids)
+            intact_ids = [id for id in staying_ids if not nodes[id].lost and not nodes[id].suspect]
+            if voters and len(intact_ids) < majority(len(voters)) + spare_voters:
                 return False
         return True
 
     def _configurations(self) -> list[Configuration]:
-        found: list[Configuration] = []
+        configurations: list[Configuration] = []
         for node in self.cluster.nodes.values():
             if node.core is not None:
-                found += [node.core.members.current, node.core.members.previous]
+                configurations += [node.core.members.current, node.core.members.previous]
             elif not node.cannot_restart:
-                found += node.disk.configurations()
-        return found
+                configurations += node.disk.configurations()
+        return configurations

@@ -57,23 +57,31 @@ class NodeFaults:
         if node.core is None:
             return
         cluster = self.cluster
-        term, led = node.core.term, node.core.role.kind is Role.LEADER
+        term, was_leader = node.core.term, node.core.role.kind is Role.LEADER
         node.crash(kind)
         cluster.counts["crashes" if kind is CrashKind.POWER else f"crashes ({kind})"] += 1
         for peer in cluster.nodes.values():
             if peer is not node:
                 delay_s = self.rng.expovariate(500.0)
-                cluster.after(delay_s, self._report_crash, peer, peer.incarnation, node, node.incarnation, led, term)
+                cluster.after(
+                    delay_s, self._report_crash, peer, peer.incarnation, node, node.incarnation, was_leader, term
+                )
         cluster.after(self._fault_duration(), self._restart, node, node.incarnation)
 
     def _report_crash(
-        self, peer: SimulatedNode, incarnation: int, node: SimulatedNode, node_incarnation: int, led: bool, term: int
+        self,
+        peer: SimulatedNode,
+        incarnation: int,
+        node: SimulatedNode,
+        node_incarnation: int,
+        was_leader: bool,
+        term: int,
     ) -> None:
         """Tell a peer that the crashed node is unreachable. Also send LeaderLost if it led and is still down."""
         if peer.incarnation != incarnation or peer.core is None or (peer.id, node.id) in self.cluster.network.cuts:
             return
         peer.feed(Unreachable(node.id))
-        if led and node.incarnation == node_incarnation:
+        if was_leader and node.incarnation == node_incarnation:
             peer.feed(LeaderLost(node.id, term))
 
     def _restart(self, node: SimulatedNode, incarnation: int) -> None:
@@ -113,10 +121,10 @@ class NodeFaults:
         node = self._any_node()
         if node.core is None:
             return
-        how = self.rng.choice(["hangs", CrashKind.IO_ERROR, CrashKind.NO_SPACE])
-        self.cluster.note(node.id, f"disk {how}", None)
-        if isinstance(how, CrashKind):
-            self.crash(node, how)
+        failure = self.rng.choice(["hangs", CrashKind.IO_ERROR, CrashKind.NO_SPACE])
+        self.cluster.note(node.id, f"disk {failure}", None)
+        if isinstance(failure, CrashKind):
+            self.crash(node, failure)
         else:
             node.hung = True
             self.cluster.after(self._fault_duration() * 4, self._crash_hung_node, node, node.incarnation)
@@ -142,14 +150,14 @@ class NodeFaults:
 
         Only a minority is damaged, since no algorithm survives more. A node that detects damage stays down.
         """
-        down = [
+        stopped_nodes = [
             node
             for node in self.cluster.nodes.values()
             if node.core is None and not node.cannot_restart and node.incarnation
         ]
-        if not down:
+        if not stopped_nodes:
             return
-        node = self.rng.choice(down)
+        node = self.rng.choice(stopped_nodes)
         if not self.members.can_lose_disk(node):
             return
         if self.rng.random() < 0.3:

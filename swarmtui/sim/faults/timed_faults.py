@@ -69,10 +69,10 @@ class TimedFaults:
 
     def _inject_faults(self, node: SimulatedNode, state: RareState) -> None:
         if self.faults.is_active and node.core is not None:
-            strike = self.rng.choice(self.strikes)
-            self.cluster.note("", f"timed_faults at {node.id} {state[0]} {state[1]}: {strike.__name__}", None)
+            fault = self.rng.choice(self.strikes)
+            self.cluster.note("", f"timed_faults at {node.id} {state[0]} {state[1]}: {fault.__name__}", None)
             self.cluster.counts["timed_faults"] += 1
-            strike(node)
+            fault(node)
 
     # ---- what strikes ----
 
@@ -86,8 +86,8 @@ class TimedFaults:
         self.faults.power.crash(self.cluster.leader or node)
 
     def _cut_off(self, node: SimulatedNode) -> None:
-        others = [other for other in self.cluster.nodes if other != node.id and self.rng.random() < 0.8]
-        self.faults.links.cut({path for other in others for path in ((node.id, other), (other, node.id))})
+        other_ids = [other for other in self.cluster.nodes if other != node.id and self.rng.random() < 0.8]
+        self.faults.links.cut({path for other in other_ids for path in ((node.id, other), (other, node.id))})
 
     def _make_leader_stale(self, node: SimulatedNode) -> None:
         self.faults.make_leader_stale()
@@ -106,7 +106,7 @@ class TimedFaults:
 
     def _read(self, node: SimulatedNode) -> None:
         for _ in range(READS_AT_ONCE):
-            node.requests.read(lambda why: None)
+            node.requests.read(lambda refusal: None)
 
     def _send_false_leader_lost(self, node: SimulatedNode) -> None:
         """Falsely tell this node and some others that the leader is down."""

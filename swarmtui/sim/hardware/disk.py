@@ -99,9 +99,9 @@ class SimulatedDisk:
 
     def finish_batch(self) -> list[Input]:
         """Make the current batch durable and return its completion reports in order."""
-        done, self.working = self.working, []
+        batch, self.working = self.working, []
         reports: list[Input] = []
-        for operation in done:
+        for operation in batch:
             report = self._perform(operation)
             if report is not None:
                 reports.append(report)
@@ -134,8 +134,8 @@ class SimulatedDisk:
         )
 
     def _log_matches_snapshot(self, mark: SnapshotMark) -> bool:
-        at = mark.index - self.base - 1
-        return at < 0 or self.entries[at].term == mark.term
+        position = mark.index - self.base - 1
+        return position < 0 or self.entries[position].term == mark.term
 
     # ---- operations ----
 
@@ -175,7 +175,9 @@ class SimulatedDisk:
 
     def _keep_snapshot(self, mark: SnapshotMark, data: bytes) -> None:
         if self.newest is None or mark.index > self.newest.index:
-            self.snapshots = {old: kept for old, kept in self.snapshots.items() if old == self.newest}
+            self.snapshots = {
+                old_mark: old_data for old_mark, old_data in self.snapshots.items() if old_mark == self.newest
+            }
             self.snapshots[mark] = data
             self.newest = mark
         else:  # a new leader sent a snapshot older than the one waiting to be installed
@@ -191,17 +193,17 @@ class SimulatedDisk:
         mark = write.mark
         if mark in self.snapshots:
             return ChunkWritten(mark, mark.size_bytes, ChunkOutcome.COMPLETE)
-        have = self.partial.get(mark, b"")
-        if write.offset == len(have):
-            have += write.data
-            self.partial = {mark: have}
-        if len(have) < mark.size_bytes:
-            return ChunkWritten(mark, len(have), ChunkOutcome.STORED)
+        received = self.partial.get(mark, b"")
+        if write.offset == len(received):
+            received += write.data
+            self.partial = {mark: received}
+        if len(received) < mark.size_bytes:
+            return ChunkWritten(mark, len(received), ChunkOutcome.STORED)
         self.partial = {}
-        if checksum(have) != mark.checksum:
+        if checksum(received) != mark.checksum:
             return ChunkWritten(mark, 0, ChunkOutcome.DAMAGED)
-        self._keep_snapshot(mark, have)  # the snapshot is complete, so it survives a restart
-        return ChunkWritten(mark, len(have), ChunkOutcome.COMPLETE)
+        self._keep_snapshot(mark, received)  # the snapshot is complete, so it survives a restart
+        return ChunkWritten(mark, len(received), ChunkOutcome.COMPLETE)
 
     def _install_snapshot(self, install: InstallSnapshot) -> Input:
         self.base = install.mark.index

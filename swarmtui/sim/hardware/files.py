@@ -70,8 +70,8 @@ class StoredDisk(SimulatedDisk):
         self._is_writing_log = False  # true while log writes are being stored
         self.files = simulated.SimulatedFileSystem()
         self.files.draw = rng.random
-        first = None if genesis is None else configuration
-        RaftStorage.create(PATH, node_id, first, file_ops=self.files, segment_bytes=segment_bytes)
+        initial_members = None if genesis is None else configuration
+        RaftStorage.create(PATH, node_id, initial_members, file_ops=self.files, segment_bytes=segment_bytes)
         self.storage = self._open()
         self.counts_starts = counts_starts
         self.seen = self.started = Seen(member=node_id)  # the start count, term and commit index known to be durable
@@ -136,7 +136,7 @@ class StoredDisk(SimulatedDisk):
             self.storage.install(operation.mark, operation.kept)
         elif isinstance(operation, SaveSnapshot):
             mark, data = operation.mark, operation.data
-            pieces = [data[at : at + PIECE_BYTES] for at in range(0, len(data), PIECE_BYTES)]
+            pieces = [data[start : start + PIECE_BYTES] for start in range(0, len(data), PIECE_BYTES)]
             saved = snapshots.save(mark.index, mark.term, mark.configuration, pieces)
             require(saved == mark, "a snapshot is stored as it was made", stored=saved, made=mark)
         elif isinstance(operation, DropLog):
@@ -158,14 +158,19 @@ class StoredDisk(SimulatedDisk):
             self.files.kill_process()
         self._chunk_results.clear()
         self.storage = self._open()
-        found = _comparable_state(self.storage.restored)
-        seen = [self._model_state_after_restart()]
+        stored_state = _comparable_state(self.storage.restored)
+        model_states = [self._model_state_after_restart()]
         for operation in batch:
-            if found == seen[-1]:
+            if stored_state == model_states[-1]:
                 break
             self._perform(operation)
-            seen.append(self._model_state_after_restart())
-        require(found == seen[-1], "the disk holds some first part of what was written", found=found, known=seen)
+            model_states.append(self._model_state_after_restart())
+        require(
+            stored_state == model_states[-1],
+            "the disk holds some first part of what was written",
+            found=stored_state,
+            known=model_states,
+        )
         marks = [*self.partial, *[operation.mark for operation in batch if isinstance(operation, WriteChunk)]]
         self._sync_model_from_storage(marks)
         self.working, self.waiting = [], []
@@ -176,9 +181,9 @@ class StoredDisk(SimulatedDisk):
         `restore` may discard the model's log, so the log is put back afterwards: the rest of the batch still needs it.
         """
         base, entries = self.base, self.entries
-        found = _comparable_state(super().restore())
+        model_state = _comparable_state(super().restore())
         self.base, self.entries = base, entries
-        return found
+        return model_state
 
     def _sync_model_from_storage(self, marks: list[SnapshotMark]) -> None:
         """Copy the compaction point and the surviving snapshot chunks from the real storage into the model.
@@ -198,8 +203,8 @@ class StoredDisk(SimulatedDisk):
 
     def _load_partial_snapshots(self, marks: list[SnapshotMark]) -> None:
         parts = {f"{mark.index:016d}-{mark.term}-{mark.checksum}.part": mark for mark in marks}
-        found = [name for name in self.files.names(PATH) if name in parts]
-        self.partial = {parts[name]: self.files.read(PATH / name)[: parts[name].size_bytes] for name in found}
+        part_names = [name for name in self.files.names(PATH) if name in parts]
+        self.partial = {parts[name]: self.files.read(PATH / name)[: parts[name].size_bytes] for name in part_names}
 
     def _store_with_failure(self, batch: list[Operation], kind: CrashKind) -> None:
         steps_left = self.rng.randint(0, 12 * len(batch))
@@ -254,8 +259,8 @@ class StoredDisk(SimulatedDisk):
         if newest is not None:
             for _ in self.storage.snapshots.open_chunks(newest):
                 continue
-        found, known = _comparable_state(self.storage.restored), _comparable_state(super().restore())
-        require(found == known, "damage on a disk is noticed", found=found, known=known)
+        stored_state, model_state = _comparable_state(self.storage.restored), _comparable_state(super().restore())
+        require(stored_state == model_state, "damage on a disk is noticed", found=stored_state, known=model_state)
         self._sync_model_from_storage([*self.partial])
 
     # ---- a new epoch ----
@@ -265,17 +270,17 @@ class StoredDisk(SimulatedDisk):
 
         If the power fails meanwhile, the command must either be complete, or have had no effect and work when repeated.
         """
-        before = _comparable_state(self.storage.restored)
+        old_state = _comparable_state(self.storage.restored)
 
         def snapshot_chunks(index: int, term: int) -> Iterable[bytes]:
             data = b"".join(state(index, term))
-            return [data[at : at + PIECE_BYTES] for at in range(0, len(data), PIECE_BYTES)]
+            return [data[start : start + PIECE_BYTES] for start in range(0, len(data), PIECE_BYTES)]
 
         self._run_with_power_cut(lambda: recovery.begin_epoch(self.storage, member, snapshot_chunks), EPOCH_STEPS)
         mark = self.storage.restored.snapshot
         if mark is None or mark.index < recovery.INDEXES_SKIPPED:
-            found = _comparable_state(self.storage.restored)
-            require(found == before, "an epoch is begun or not", found=found, before=before)
+            stored_state = _comparable_state(self.storage.restored)
+            require(stored_state == old_state, "an epoch is begun or not", found=stored_state, before=old_state)
             mark = recovery.begin_epoch(self.storage, member, snapshot_chunks)
             self.storage = self._open()
         data = self.storage.snapshots.read(mark, 0, mark.size_bytes)
@@ -314,21 +319,23 @@ class StoredDisk(SimulatedDisk):
 
     def _record_start(self) -> None:
         restored = self.storage.restored
-        snapshot = restored.snapshot.index if restored.snapshot is not None else 0
-        last = restored.entries[-1].index if restored.entries else snapshot
-        commit = max(restored.hard_state.commit, snapshot)
-        now = Seen(member=self.node_id, term=restored.hard_state.term, commit=commit)
-        self.seen = self.started = record_start(PATH.parent, PATH, now, last, self.files)
+        snapshot_index = restored.snapshot.index if restored.snapshot is not None else 0
+        last_index = restored.entries[-1].index if restored.entries else snapshot_index
+        commit = max(restored.hard_state.commit, snapshot_index)
+        progress = Seen(member=self.node_id, term=restored.hard_state.term, commit=commit)
+        self.seen = self.started = record_start(PATH.parent, PATH, progress, last_index, self.files)
 
     def _write_progress_file(self) -> None:
         """Save the term and commit index to the progress file. Until it is synced, a power cut may lose it."""
-        far = attrs.evolve(self.started, term=self.hard_state.term, commit=min(self.hard_state.commit, self.last_index))
+        progress = attrs.evolve(
+            self.started, term=self.hard_state.term, commit=min(self.hard_state.commit, self.last_index)
+        )
         self.seen = self.started
-        record_progress(PATH.parent, far, self.files)
+        record_progress(PATH.parent, progress, self.files)
         if self.rng.random() < NOTE_SYNCED_SHARE:
             self.files.open(progress_path(PATH.parent)).sync()
             self.files.sync_directory(PATH.parent.parent)
-            self.seen = far
+            self.seen = progress
 
     def take_backup(self) -> None:
         self.copy = (attrs.evolve(self.seen, term=self.hard_state.term), self.last_index, self.files.copy())
@@ -340,8 +347,8 @@ class StoredDisk(SimulatedDisk):
         """
         if self.copy is None:
             return False
-        then, last, files = self.copy
-        if then.starts == self.seen.starts and then.term >= self.seen.term and last >= self.seen.commit:
+        backed_up, last_index, files = self.copy
+        if backed_up.starts == self.seen.starts and backed_up.term >= self.seen.term and last_index >= self.seen.commit:
             return False
         self.files.restore_from(files, PATH.parent)
         self.is_older = True
@@ -354,5 +361,5 @@ class StoredDisk(SimulatedDisk):
 def _comparable_state(restored: Restored) -> tuple[object, ...]:
     """Return the restored state in a form that does not depend on how far the log was compacted."""
     log = Log.restore(restored)
-    after = restored.snapshot.index if restored.snapshot else 0
-    return (restored.hard_state, restored.snapshot, log.last, tuple(log.between(after + 1, log.last)))
+    snapshot_index = restored.snapshot.index if restored.snapshot else 0
+    return (restored.hard_state, restored.snapshot, log.last, tuple(log.between(snapshot_index + 1, log.last)))

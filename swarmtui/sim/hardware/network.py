@@ -66,10 +66,10 @@ class SimulatedNetwork:
         path = (message.source, message.target)
         return Packet(message, path, self.connections[path], self.parameters.through_wire)
 
-    def reset(self, one: str, other: str) -> None:
+    def reset(self, first: str, second: str) -> None:
         """Break the connection between two nodes, which loses the messages in flight."""
-        self.connections[one, other] += 1
-        self.connections[other, one] += 1
+        self.connections[first, second] += 1
+        self.connections[second, first] += 1
 
     def arrival_times(self, source: str, target: str, now: float) -> list[float]:
         """Return the arrival times of a message sent now: none, one or two."""
@@ -89,10 +89,10 @@ class SimulatedNetwork:
 
     def arrival_time(self, path: Path, now: float) -> float:
         parameters = self.parameters
-        at = now + parameters.delay_min_s + self.rng.expovariate(1.0) * parameters.delay_mean_s
+        arrival = now + parameters.delay_min_s + self.rng.expovariate(1.0) * parameters.delay_mean_s
         if self.clogs:
-            at = max(at, self.clogs.get(path, 0.0))
+            arrival = max(arrival, self.clogs.get(path, 0.0))
         if parameters.keeps_order:
-            at = max(at, self._last_arrival.get(path, 0.0))
-            self._last_arrival[path] = at
-        return at
+            arrival = max(arrival, self._last_arrival.get(path, 0.0))
+            self._last_arrival[path] = arrival
+        return arrival

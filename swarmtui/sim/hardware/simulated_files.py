@@ -77,8 +77,8 @@ class SimulatedFile:
 
     def write_at(self, data: bytes, offset: int) -> None:
         self._begin_operation("write", len(data))
-        grown = offset + len(data) - len(self._content.seen)
-        self._disk.require_space(max(0, grown), self._path)
+        added_bytes = offset + len(data) - len(self._content.seen)
+        self._disk.require_space(max(0, added_bytes), self._path)
         self._content.write(offset, bytes(data))
 
     def write_durably_at(self, data: bytes, offset: int) -> None:
@@ -218,14 +218,14 @@ class SimulatedFileSystem:
     def copy(self) -> SimulatedFileSystem:
         """Return an independent disk with the same visible, durable and unsynced content."""
         other = SimulatedFileSystem(self.capacity_bytes)
-        known = {*self._seen.values(), *self._durable.values(), *(c for _, c in self._unsynced if c is not None)}
-        twins = {
+        contents = {*self._seen.values(), *self._durable.values(), *(c for _, c in self._unsynced if c is not None)}
+        copies = {
             id(content): Content(bytearray(content.seen), bytearray(content.durable), list(content.unsynced))
-            for content in known
+            for content in contents
         }
-        other._seen = {path: twins[id(content)] for path, content in self._seen.items()}
-        other._durable = {path: twins[id(content)] for path, content in self._durable.items()}
-        other._unsynced = [(path, None if c is None else twins[id(c)]) for path, c in self._unsynced]
+        other._seen = {path: copies[id(content)] for path, content in self._seen.items()}
+        other._durable = {path: copies[id(content)] for path, content in self._durable.items()}
+        other._unsynced = [(path, None if content is None else copies[id(content)]) for path, content in self._unsynced]
         other._directories = set(self._directories)
         return other
 

@@ -79,8 +79,8 @@ class Observer:
         """
         core = node.core
         assert core is not None
-        known = self.leaders.setdefault(term, node.id)
-        require(known == node.id, "one leader in a term", term=term, one=known, other=node.id)
+        first_leader = self.leaders.setdefault(term, node.id)
+        require(first_leader == node.id, "one leader in a term", term=term, one=first_leader, other=node.id)
         if core.term != term:
             return
         for index in range(self.last_committed_index, self.base, -1):
@@ -129,8 +129,8 @@ class Observer:
         assert core is not None
         quorums = [core.members.quorum]
         if core.members.index > commit:
-            before = core.members.previous
-            quorums.append(Quorum(member_ids(before.voters), member_ids(before.outgoing)))
+            previous = core.members.previous
+            quorums.append(Quorum(member_ids(previous.voters), member_ids(previous.outgoing)))
         for index in range(self.on_quorum + 1, commit + 1):
             term = core.term_at(index)
             if term is None:
@@ -149,11 +149,11 @@ class Observer:
                     self.configuration = decode_configuration(entry.data)
                     self.removed |= self.configuration.departed_ids
         self.on_quorum = max(self.on_quorum, commit)
-        known = core.members.configuration_at(commit)
-        if known.removed:
+        configuration = core.members.configuration_at(commit)
+        if configuration.removed:
             barred = core.own_membership.barred
             require(
-                barred == known.departed_ids,
+                barred == configuration.departed_ids,
                 "removed members are barred once the removal commits",
                 node=node.id,
                 commit=commit,
@@ -252,8 +252,8 @@ class Observer:
     def check_state_machine(self, node: ObservedNode) -> None:
         """Check that the state machine's content is the same on every node at the same index."""
         state = node.machine.state()
-        known = self.states.setdefault(node.machine.index, state)
-        require(known == state, "equal index means equal state", node=node.id, index=node.machine.index)
+        first_state = self.states.setdefault(node.machine.index, state)
+        require(first_state == state, "equal index means equal state", node=node.id, index=node.machine.index)
 
     def record_truncation(self, node: ObservedNode, term: int) -> None:
         """Record the term in which a node truncates its log. A delayed message can make this an outdated term."""
@@ -268,9 +268,11 @@ class Observer:
         term = self.truncating.get(node.id, node.core.term)
         for entry in dropped:
             committed = self.committed.get(entry.index)
-            may_go = committed is None or committed.term != entry.term or committed.by_term > term
-            require(may_go, "committed entries stay on disk", node=node.id, entry=entry, by_term=term)
-        if not any(isinstance(each, Write) and each.truncate_after is not None for each in node.disk.waiting):
+            may_be_dropped = committed is None or committed.term != entry.term or committed.by_term > term
+            require(may_be_dropped, "committed entries stay on disk", node=node.id, entry=entry, by_term=term)
+        if not any(
+            isinstance(operation, Write) and operation.truncate_after is not None for operation in node.disk.waiting
+        ):
             self.truncating.pop(node.id, None)
 
     # ---- clients ----
@@ -279,13 +281,15 @@ class Observer:
         """Check that an acknowledged write is committed, and that every quorum of disks has a copy of it."""
         core = node.core
         assert core is not None
-        without = {id for id, other in self.nodes.items() if not other.lost and not other.disk.has_entry(index, term)}
+        lacking_ids = {
+            id for id, other in self.nodes.items() if not other.lost and not other.disk.has_entry(index, term)
+        }
         require(
-            not core.members.quorum.is_reached_by(without),
+            not core.members.quorum.is_reached_by(lacking_ids),
             "an acknowledged write is on every quorum of disks",
             index=index,
             term=term,
-            without=sorted(without),
+            without=sorted(lacking_ids),
         )
         committed = self.committed.get(index)
         is_committed = committed is not None and committed.term == term

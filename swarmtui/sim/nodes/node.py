@@ -140,11 +140,11 @@ class SimulatedNode:
         self.suspect = False
         return True
 
-    def lose_disk(self, why: str) -> None:
+    def lose_disk(self, reason: str) -> None:
         """Take the node out for good, because a voter that has forgotten its vote must not vote again."""
         self.lost = True
         self.suspect = False
-        self.sim.note(self.id, f"lost: {why}", None)
+        self.sim.note(self.id, f"lost: {reason}", None)
         self.sim.counts["disks lost"] += 1
 
     def crash(self, kind: CrashKind) -> None:
@@ -167,13 +167,13 @@ class SimulatedNode:
 
     def resume(self) -> None:
         """Resume a paused node and deliver the inputs held back. A long pause is usually reported first (`Gap`)."""
-        slept = self.sim.now - (self.paused_since or 0.0)
+        paused_s = self.sim.now - (self.paused_since or 0.0)
         self.paused_since = None
-        self.sim.note(self.id, f"resume after {slept:.3f} s", None)
-        held, self.held_back = self.held_back, []
-        if slept > self.sim.parameters.options.election_timeout_s and self.sim.rng.random() < 0.8:
+        self.sim.note(self.id, f"resume after {paused_s:.3f} s", None)
+        held_actions, self.held_back = self.held_back, []
+        if paused_s > self.sim.parameters.options.election_timeout_s and self.sim.rng.random() < 0.8:
             self.feed(Gap())
-        for action in held:
+        for action in held_actions:
             action()
         self.schedule_tick()
 
@@ -320,15 +320,15 @@ class SimulatedNode:
         deadline = None if self.core is None else self.core.deadline
         if deadline is None:
             return
-        at = self.clock.to_simulation_time(deadline)
-        if self.tick_at is None or at < self.tick_at - 1e-9:
-            late = self.sim.parameters.tick_late_s
-            at = max(at, self.sim.now) + (self.sim.rng.uniform(0, late) if late else 0.0)
-            self.tick_at = at
-            self.sim.at(at, self._on_timer, self.incarnation, at)
+        due_at = self.clock.to_simulation_time(deadline)
+        if self.tick_at is None or due_at < self.tick_at - 1e-9:
+            late_s = self.sim.parameters.tick_late_s
+            due_at = max(due_at, self.sim.now) + (self.sim.rng.uniform(0, late_s) if late_s else 0.0)
+            self.tick_at = due_at
+            self.sim.at(due_at, self._on_timer, self.incarnation, due_at)
 
-    def _on_timer(self, incarnation: int, at: float) -> None:
-        if incarnation != self.incarnation or self.tick_at != at:
+    def _on_timer(self, incarnation: int, due_at: float) -> None:
+        if incarnation != self.incarnation or self.tick_at != due_at:
             return
         self.tick_at = None
         if not self.is_running:
@@ -356,13 +356,19 @@ class SimulatedNode:
         """Finish the disk's batch and report it. During a pause the disk works on, but its reports are held back."""
         if incarnation != self.incarnation or self.hung:
             return
-        before, base = list(self.disk.entries), self.disk.base
-        truncates = any(isinstance(op, Write) and op.truncate_after is not None for op in self.disk.working)
+        old_entries, base = list(self.disk.entries), self.disk.base
+        truncates = any(
+            isinstance(operation, Write) and operation.truncate_after is not None for operation in self.disk.working
+        )
         reports = self.disk.finish_batch()
         if truncates:
             self.sim.observer.check_disk_truncation(
                 self,
-                [entry for entry in before if entry.index > base and not self.disk.has_entry(entry.index, entry.term)],
+                [
+                    entry
+                    for entry in old_entries
+                    if entry.index > base and not self.disk.has_entry(entry.index, entry.term)
+                ],
             )
         for report in reports:
             if self.incarnation != incarnation:

@@ -32,8 +32,8 @@ class Testbed(Simulation):
     @property
     def leader(self) -> SimulatedNode | None:
         """The leader with the highest term, if any."""
-        leading = [node for node in self.nodes.values() if node.core and node.core.role.kind is Role.LEADER]
-        return max(leading, key=lambda node: node.core.term if node.core else 0, default=None)
+        leaders = [node for node in self.nodes.values() if node.core and node.core.role.kind is Role.LEADER]
+        return max(leaders, key=lambda node: node.core.term if node.core else 0, default=None)
 
     def add_node(self, initial_members: Configuration) -> SimulatedNode:
         """Create a stopped node that has an empty log and is not yet a member."""
@@ -52,17 +52,17 @@ class Testbed(Simulation):
         if target is None:
             return  # the recipient is a member whose node has not been created yet
         packet = network.pack(message)
-        for at in network.arrival_times(node.id, message.target, self.now):
-            self.at(at, self._deliver, target, packet)
-        again_at = network.draw_replay_time(self.now)
-        if again_at is not None:
-            self.last_replay_at = max(self.last_replay_at, again_at)
-            self.at(again_at, self._deliver_again, target, message)
+        for arrival in network.arrival_times(node.id, message.target, self.now):
+            self.at(arrival, self._deliver, target, packet)
+        replay_at = network.draw_replay_time(self.now)
+        if replay_at is not None:
+            self.last_replay_at = max(self.last_replay_at, replay_at)
+            self.at(replay_at, self._deliver_again, target, message)
 
     def send_request(self, source: SimulatedNode, target: SimulatedNode, on_arrival: Callable[[], None]) -> None:
         """Deliver a non-Raft message over the network, at most once and never after the target has restarted."""
-        for at in self.network.arrival_times(source.id, target.id, self.now)[:1]:
-            self.at(at, self.deliver_if_alive, target, target.incarnation, on_arrival)
+        for arrival in self.network.arrival_times(source.id, target.id, self.now)[:1]:
+            self.at(arrival, self.deliver_if_alive, target, target.incarnation, on_arrival)
 
     @staticmethod
     def deliver_if_alive(target: SimulatedNode, incarnation: int, on_arrival: Callable[[], None]) -> None:
@@ -81,6 +81,6 @@ class Testbed(Simulation):
     def _deliver_again(self, target: SimulatedNode, message: AnyMessage) -> None:
         """Deliver a replayed message, without counting its immediate replies in `messages`."""
         if target.core is not None:
-            sent = self.messages
+            messages_before = self.messages
             target.feed(Received(message))
-            self.messages = sent
+            self.messages = messages_before

@@ -98,7 +98,7 @@ class SimulatedAgent:
         if self.node.core is None:
             return []
         states = (TaskState.STARTING, TaskState.RUNNING)
-        return [one.task for one in self.processes.values() if one.status.state in states]
+        return [process.task for process in self.processes.values() if process.status.state in states]
 
     def update_executions(self) -> None:
         """Advance the tasks' simulated programs to the current time, since they also run between the agent's polls."""
@@ -195,16 +195,16 @@ class SimulatedAgent:
             return
         self.last_assignment = (assignment.term, assignment.index)
         for task in assignment.tasks:
-            known = self.processes.get(task.id)
-            if known is not None:
-                known.task = attrs.evolve(task, desired_state=max(task.desired_state, known.task.desired_state))
+            process = self.processes.get(task.id)
+            if process is not None:
+                process.task = attrs.evolve(task, desired_state=max(task.desired_state, process.task.desired_state))
             elif not task.status.state.is_terminal:
                 require(task.node_id == self.id, "a node is given its own tasks", node=self.id, task=task)
                 self.processes[task.id] = SimulatedProcess(task, task.status)
-        gone = set(assignment.removed)
+        removed_ids = set(assignment.removed)
         if assignment.complete:
-            gone |= set(self.processes) - {task.id for task in assignment.tasks}
-        for id in gone:
+            removed_ids |= set(self.processes) - {task.id for task in assignment.tasks}
+        for id in removed_ids:
             self.processes.pop(id, None)
             self.unreported.pop(id, None)
 
@@ -240,8 +240,8 @@ class SimulatedAgent:
         elif state < TaskState.READY:
             self._set_state(process, TaskState.READY)
         elif state is TaskState.READY and desired >= TaskState.RUNNING:
-            watched = enabled_health_check(process.task.spec.container_spec) is not None
-            self._set_state(process, TaskState.STARTING if watched else TaskState.RUNNING)
+            has_health_check = enabled_health_check(process.task.spec.container_spec) is not None
+            self._set_state(process, TaskState.STARTING if has_health_check else TaskState.RUNNING)
             self.cluster.counts["tasks started"] += 1
             process.execution = Execution(process.task, self.cluster.now)
             self.scheduling.executions.append(process.execution)
@@ -287,6 +287,6 @@ def send_frame(
     if source is not target and path in cluster.network.cuts:
         session.is_broken = True
         return
-    at = cluster.network.arrival_time(path, cluster.now)
-    session.last_arrival[path] = at = max(at, session.last_arrival.get(path, 0.0))
-    cluster.at(at, cluster.deliver_if_alive, target, target.incarnation, on_arrival)
+    arrival = cluster.network.arrival_time(path, cluster.now)
+    session.last_arrival[path] = arrival = max(arrival, session.last_arrival.get(path, 0.0))
+    cluster.at(arrival, cluster.deliver_if_alive, target, target.incarnation, on_arrival)

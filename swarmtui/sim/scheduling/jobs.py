@@ -67,14 +67,16 @@ class Jobs:
                 self._check_tasks(job, list(store.tasks(service_id=job.id)), store.index)
 
     def _check_status(self, job: Service) -> None:
-        before, now = self._statuses.get(job.id, NEVER_RUN), job_status_of(job)
-        self._statuses[job.id] = now
-        require(now.iteration - before.iteration in (0, 1), "runs are counted one by one", before=before, now=now)
-        self.counts["runs over"] += before.is_running and not now.is_running
-        if now.iteration > before.iteration and not now.ordered_by:
-            is_once = 0 < before.next_at <= now.started_at < now.next_at
-            require(is_once, "a time gives one run, and not before it has come", before=before, now=now)
-            require(not before.is_running, "a schedule never cuts a run short", before=before, now=now)
+        previous, status = self._statuses.get(job.id, NEVER_RUN), job_status_of(job)
+        self._statuses[job.id] = status
+        require(
+            status.iteration - previous.iteration in (0, 1), "runs are counted one by one", before=previous, now=status
+        )
+        self.counts["runs over"] += previous.is_running and not status.is_running
+        if status.iteration > previous.iteration and not status.ordered_by:
+            is_once = 0 < previous.next_at <= status.started_at < status.next_at
+            require(is_once, "a time gives one run, and not before it has come", before=previous, now=status)
+            require(not previous.is_running, "a schedule never cuts a run short", before=previous, now=status)
             self.counts["runs by schedule"] += 1
             if not self.scheduling.in_fault_phase:
                 self._ran_since_healing.add(job.id)
@@ -98,6 +100,10 @@ class Jobs:
 def why_unfinished(job: Service, eligible_node_count: int) -> str:
     """Describe what the job has yet to do, or return "". A global job must complete once per eligible node."""
     status = job_status_of(job)
-    wanted = job.mode.replicas if isinstance(job.mode, ReplicatedJobMode) else eligible_node_count
+    required_count = job.mode.replicas if isinstance(job.mode, ReplicatedJobMode) else eligible_node_count
     is_over = not (job.stopped or job.schedule or status.is_running or is_run_requested(job))
-    return "" if is_over and status.completed >= wanted else f"{job.name}: {wanted} completed, not {status}"
+    return (
+        ""
+        if is_over and status.completed >= required_count
+        else f"{job.name}: {required_count} completed, not {status}"
+    )

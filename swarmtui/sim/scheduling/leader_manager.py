@@ -104,7 +104,9 @@ class LeaderManager:
             if self.memberships is not None:
                 self.memberships.submit(request)
         self.manager.take_narrations()
-        deadlines = [when for when in (self.manager.deadline, self.manager.health.deadline) if when is not None]
+        deadlines = [
+            deadline for deadline in (self.manager.deadline, self.manager.health.deadline) if deadline is not None
+        ]
         if deadlines and self.is_active:
             self._step_at(self.cluster.now + max(1e-3, self.node.clock.seconds_until(min(deadlines))))
 
@@ -159,8 +161,8 @@ class LeaderManager:
     def _probe(self, node_id: str) -> None:
         """Simulate dialing a node: the dial is refused if the node is down, and times out if the link is cut."""
         target = self.agents[node_id].node
-        path, back = (self.node.id, target.id), (target.id, self.node.id)
-        hangs = path in self.cluster.network.cuts or back in self.cluster.network.cuts
+        path, return_path = (self.node.id, target.id), (target.id, self.node.id)
+        hangs = path in self.cluster.network.cuts or return_path in self.cluster.network.cuts
         refused = not hangs and target.core is None
         self.cluster.after(PROBE_TIMEOUT_S if hangs else 0.002, self._on_probe_result, node_id, refused)
 
@@ -184,14 +186,14 @@ class LeaderMembers:
 
     def is_ready(self, node_id: str) -> bool:
         """Whether the node is running and reachable from the leader in both directions."""
-        target, own = self.leading.agents[node_id].node, self.leading.node
+        target, leader = self.leading.agents[node_id].node, self.leading.node
         cuts = self.leading.cluster.network.cuts
-        return target.core is not None and (own.id, target.id) not in cuts and (target.id, own.id) not in cuts
+        return target.core is not None and (leader.id, target.id) not in cuts and (target.id, leader.id) not in cuts
 
     def have_changed(self) -> bool:
         """Return whether the membership has changed since the last call."""
-        before, self._known = self._known, self.memberships()
-        return before != self._known
+        previous, self._known = self._known, self.memberships()
+        return previous != self._known
 
     def submit(self, request: MembershipRequest) -> None:
         self.leading.node.requests.change_members((to_raft_change(request),), self._on_membership_result)

@@ -57,8 +57,8 @@ class Operator:
         """Submit a random command to the leader, or a repair during recovery, and schedule the next command."""
         if not self.scheduling.is_active:
             return
-        every_s = VARIED_INTERVAL_S if self.is_varied or self.updates else COMMAND_INTERVAL_S
-        self.cluster.after(self.rng.expovariate(1 / every_s), self.submit_command)
+        interval_s = VARIED_INTERVAL_S if self.is_varied or self.updates else COMMAND_INTERVAL_S
+        self.cluster.after(self.rng.expovariate(1 / interval_s), self.submit_command)
         leader = self.cluster.leader
         if not leader or not isinstance(leader.machine, StoreMachine) or not leader.is_running or leader.core is None:
             return
@@ -145,9 +145,9 @@ class Operator:
             availability = self.rng.choice([Availability.ACTIVE, Availability.ACTIVE, Availability.PAUSE])
             spec = attrs.evolve(node.spec, availability=availability, labels={"zone": self.rng.choice("ab")})
             return Update(attrs.evolve(node, spec=spec), spec_version=node.spec_version)
-        guests = [service for service in store.all(Service) if service.name == service.id]
-        if guests and (chance < 0.6 or store.count(Service) >= SERVICES_MAX):
-            return Remove(Service.TABLE, self.rng.choice(guests).id)
+        added_services = [service for service in store.all(Service) if service.name == service.id]
+        if added_services and (chance < 0.6 or store.count(Service) >= SERVICES_MAX):
+            return Remove(Service.TABLE, self.rng.choice(added_services).id)
         template = TaskSpec(ContainerSpec("x:1", ("run",)), placement=Placement(("node.labels.zone != b",)))
         id = self.scheduling.new_id()
         return Create(Service(id=id, spec=ServiceSpec(id, task_template=template, mode=self.rng.choice(MODES))))

@@ -75,8 +75,8 @@ class SimulatedRoles:
         leader = self.cluster.leader
         assert leader is not None
         assert leader.core is not None
-        wanted = attrs.evolve(node, spec=attrs.evolve(node.spec, role=role))
-        update = Update(wanted, spec_version=node.spec_version)
+        changed_node = attrs.evolve(node, spec=attrs.evolve(node.spec, role=role))
+        update = Update(changed_node, spec_version=node.spec_version)
         self.cluster.counts["promotions wished" if role is NodeRole.MANAGER else "demotions wished"] += 1
         leader.requests.write(Transaction((update,)), lambda outcome: None)
 
@@ -90,10 +90,14 @@ class SimulatedRoles:
             recorded = (record.role, record.promotions)
             if self._recorded_roles.setdefault(record.id, recorded) != recorded:
                 self._recorded_roles[record.id] = recorded
-                others = (one for one in store.all(Node) if one.role is NodeRole.MANAGER and one.id != record.id)
-                known = Configuration(tuple(Member(one.member_id, one.name, one.status.address) for one in others))
+                other_managers = (
+                    node for node in store.all(Node) if node.role is NodeRole.MANAGER and node.id != record.id
+                )
+                initial_members = Configuration(
+                    tuple(Member(node.member_id, node.name, node.status.address) for node in other_managers)
+                )
                 late_s = self.rng.expovariate(1 / HOST_LATE_S)
-                self.cluster.after(late_s, self._apply_role, record, known)
+                self.cluster.after(late_s, self._apply_role, record, initial_members)
 
     def _apply_role(self, record: Node, initial_members: Configuration) -> None:
         agent = self.agents[record.id]
@@ -132,12 +136,18 @@ class SimulatedRoles:
         if nodes and self._correct_roles_if_needed(nodes, memberships):
             return "unfulfilled role changes"
         for node in nodes:
-            own = [one for one in memberships.for_node(node.id) if one.id == node.member_id and one.votes]
+            voting_memberships = [
+                membership
+                for membership in memberships.for_node(node.id)
+                if membership.id == node.member_id and membership.votes
+            ]
             if node.role is not node.spec.role:
                 return f"{node.name}: wanted as {node.spec.role}, recorded as {node.role}"
-            if bool(own) is not (node.role is NodeRole.MANAGER) or len(memberships.for_node(node.id)) != len(own):
+            if bool(voting_memberships) is not (node.role is NodeRole.MANAGER) or len(
+                memberships.for_node(node.id)
+            ) != len(voting_memberships):
                 return f"{node.name}: {node.role}, and its memberships are {memberships.for_node(node.id)}"
-            if own and agents[node.id].node.id != node.member_id:
+            if voting_memberships and agents[node.id].node.id != node.member_id:
                 return f"{node.name}: runs as {agents[node.id].node.id}, its membership is that of {node.member_id}"
         return ""
 

@@ -72,14 +72,14 @@ class Scheduling:
 
     def after_step(self, node: SimulatedNode) -> None:
         """Start or stop the node's manager to match its leadership. Called after every step of the node."""
-        leading, core = self.leading.get(node.id), node.core
-        if leading is not None and not leading.is_active:
-            leading.manager.close()
+        manager, core = self.leading.get(node.id), node.core
+        if manager is not None and not manager.is_active:
+            manager.manager.close()
             del self.leading[node.id]
-            leading = None
-        if leading is not None:
-            leading.notify_if_members_changed()
-        if leading is not None or not self.state.is_active or core is None or not isinstance(core.role, Leader):
+            manager = None
+        if manager is not None:
+            manager.notify_if_members_changed()
+        if manager is not None or not self.state.is_active or core is None or not isinstance(core.role, Leader):
             return
         if isinstance(node.machine, StoreMachine) and node.machine.index >= core.role.first_index:
             self.leading[node.id] = LeaderManager(
@@ -97,9 +97,9 @@ class Scheduling:
     def _on_agent_message(
         self, leader: SimulatedNode, agent: SimulatedAgent, session: SimulatedSession, message: DispatchMessage
     ) -> None:
-        leading = self.leading.get(leader.id)
-        if leading is not None:
-            leading.receive(agent, session, message)
+        manager = self.leading.get(leader.id)
+        if manager is not None:
+            manager.receive(agent, session, message)
 
     # ---- what must hold ----
 
@@ -121,24 +121,32 @@ class Scheduling:
                     continue  # this entry did not place the task
                 self._placed.add(task.id)
                 node = nodes.get(task.node_id)
-                down = node is not None and node.version < store.index and node.status.state is NodeState.DOWN
+                is_known_down = node is not None and node.version < store.index and node.status.state is NodeState.DOWN
                 require(
-                    not down, "nothing is placed on a node that is known to be down", task=task.name, node=task.node_id
+                    not is_known_down,
+                    "nothing is placed on a node that is known to be down",
+                    task=task.name,
+                    node=task.node_id,
                 )
         for service in store.all(Service):
             status = service.update_status
             if service.version == store.index and status is not None and self._is_newly_completed(service.id, status):
                 self.cluster.counts["updates over"] += 1
-                old = _outdated_tasks(store, service, status.since)
-                require(not old, "an update is over when no old task is meant to run", service=service.name, old=old)
+                outdated_ids = _outdated_tasks(store, service, status.since)
+                require(
+                    not outdated_ids,
+                    "an update is over when no old task is meant to run",
+                    service=service.name,
+                    old=outdated_ids,
+                )
         for slot, count in slots.items():
-            most = 2 if self.verdicts or slot[0] in self.operator.overlapping else 1
-            require(count <= most, "one task that is meant to run in a slot", slot=slot, count=count)
+            count_max = 2 if self.verdicts or slot[0] in self.operator.overlapping else 1
+            require(count <= count_max, "one task that is meant to run in a slot", slot=slot, count=count)
 
     def _is_newly_completed(self, service_id: str, status: UpdateStatus) -> bool:
         """Return True only the first time that an update is seen as completed. Later writes keep the same status."""
-        before, self._completed_at[service_id] = self._completed_at.get(service_id), status.completed_at
-        return bool(status.completed_at) and status.completed_at != before
+        previous, self._completed_at[service_id] = self._completed_at.get(service_id), status.completed_at
+        return bool(status.completed_at) and status.completed_at != previous
 
     def heal(self) -> None:
         """Stop the operator's random changes and the random task failures."""
@@ -165,21 +173,21 @@ class Scheduling:
         if self.verdicts:
             return self.verdicts.why_not_converged(store)
         running = Counter(slot_key(task) for agent in self.agents.values() for task in agent.running_tasks())
-        if twice := [slot for slot, count in running.items() if count > 1]:
-            return f"one too many of {twice}"
-        active = [node.id for node in store.all(Node) if node.spec.availability is Availability.ACTIVE]
-        places = [id for id in active if not self.agents[id].node.cannot_restart]
+        if duplicated_slots := [slot for slot, count in running.items() if count > 1]:
+            return f"one too many of {duplicated_slots}"
+        active_ids = [node.id for node in store.all(Node) if node.spec.availability is Availability.ACTIVE]
+        eligible_ids = [id for id in active_ids if not self.agents[id].node.cannot_restart]
         for service in store.all(Service):
-            wanted = service.mode.replicas if isinstance(service.mode, ReplicatedMode) else len(places)
-            if service.is_job or not places:
-                wanted = 0
-            found = sum(1 for id, _, _ in running if id == service.id)
-            if found != wanted:
-                return f"{service.name}: {found} of {wanted}"
-            if service.is_job and places and (owed := why_unfinished(service, len(places))):
+            desired_count = service.mode.replicas if isinstance(service.mode, ReplicatedMode) else len(eligible_ids)
+            if service.is_job or not eligible_ids:
+                desired_count = 0
+            running_count = sum(1 for id, _, _ in running if id == service.id)
+            if running_count != desired_count:
+                return f"{service.name}: {running_count} of {desired_count}"
+            if service.is_job and eligible_ids and (owed := why_unfinished(service, len(eligible_ids))):
                 return owed
             # Wait for an update only if some node accepts tasks.
-            if places and (old := _outdated_tasks(store, service, store.index)):
+            if eligible_ids and (old := _outdated_tasks(store, service, store.index)):
                 return f"{service.name}: {old} replaced"
         if self.operator.is_varied and (left := _why_not_reaped(store)):
             return left
@@ -192,14 +200,14 @@ def _outdated_tasks(store: Store, service: Service, since: int) -> list[str]:
     A global service does not update tasks on paused nodes. Such nodes are skipped, as are nodes changed after index
     `since`, which may have been paused.
     """
-    paused = {
+    paused_ids = {
         node.id for node in store.all(Node) if node.spec.availability is Availability.PAUSE or node.spec_version > since
     }
     return [
         task.id
         for task in store.tasks(service_id=service.id)
         if task.desired_state <= TaskState.RUNNING and not matches_spec(task, service, store.get(Node, task.node_id))
-        if task.slot or task.node_id not in paused
+        if task.slot or task.node_id not in paused_ids
     ]
 
 

@@ -60,36 +60,36 @@ class Transitions:
                     self._authors[operation.id, None] = loop
 
     def on_applied(self, store: Store) -> None:
-        earlier, self._tasks = self._tasks, {task.id: task for task in store.all(Task)}
+        old_tasks, self._tasks = self._tasks, {task.id: task for task in store.all(Task)}
         for task in self._tasks.values():
-            before = earlier.pop(task.id, None)
-            if before is None or before.version != task.version:
-                self._check_write(before, task)
-        for task in earlier.values():
+            old_task = old_tasks.pop(task.id, None)
+            if old_task is None or old_task.version != task.version:
+                self._check_write(old_task, task)
+        for task in old_tasks.values():
             self._check_transition(task, task.status.state, None)
             is_given_up = task.desired_state >= TaskState.SHUTDOWN or task.status.state is TaskState.ORPHANED
             require(is_given_up, "no task is deleted that is still wanted", task=task)
             self._deleted.add(task.id)
         self._services = {service.id for service in store.all(Service)}
 
-    def _check_write(self, before: Task | None, task: Task) -> None:
+    def _check_write(self, old_task: Task | None, task: Task) -> None:
         state = task.status.state
         require(task.desired_state in DESIRED, "only five states are ever desired", task=task)
         needs_node = state not in UNPLACED and state is not TaskState.SHUTDOWN
         require(bool(task.node_id) or not needs_node, "an assigned task has a node", task=task)
-        if before is None:
+        if old_task is None:
             require(task.id not in self._deleted, "no id comes twice", task=task)
             require(task.service_id in self._services, "a task is made for a service that exists", task=task)
             self._check_transition(task, None, task.status)
             return
-        rises = state >= before.status.state and task.desired_state >= before.desired_state
-        require(rises, "states only rise", before=before, task=task)
-        is_same = before.node_id in ("", task.node_id) and (before.slot, before.spec) == (task.slot, task.spec)
-        require(is_same, "a task keeps its node, slot and spec", before=before, task=task)
+        has_not_regressed = state >= old_task.status.state and task.desired_state >= old_task.desired_state
+        require(has_not_regressed, "states only rise", before=old_task, task=task)
+        is_same = old_task.node_id in ("", task.node_id) and (old_task.slot, old_task.spec) == (task.slot, task.spec)
+        require(is_same, "a task keeps its node, slot and spec", before=old_task, task=task)
         if state in (TaskState.STARTING, TaskState.RUNNING):
             require(task.desired_state > TaskState.READY, "a task that is held does not start", task=task)
-        if state is not before.status.state:
-            self._check_transition(task, before.status.state, task.status)
+        if state is not old_task.status.state:
+            self._check_transition(task, old_task.status.state, task.status)
 
     def _check_transition(self, task: Task, source: State, status: TaskStatus | None) -> None:
         loop, target = self._authors.get((task.id, status), "nobody"), status.state if status else None

@@ -81,13 +81,15 @@ class UpdateOperator:
             return (Update(self._start_or_rescale(service), version=service.version),)
         if (is_under_way or updates.awaits_update(service)) and chance < 0.8:
             return ()
-        order = self._random_service_change if self.rng.random() < 0.55 else self._random_lifecycle_command
-        return (Update(order(service), version=service.version),)
+        command = self._random_service_change if self.rng.random() < 0.55 else self._random_lifecycle_command
+        return (Update(command(service), version=service.version),)
 
     def recovery_operations(self, store: Store) -> tuple[Update, ...]:
         """Start or scale up each service that wants no tasks. Its pending update can only finish once tasks run."""
         return tuple(
-            Update(self._start_or_rescale(one), version=one.version) for one in store.all(Service) if one.wants_none
+            Update(self._start_or_rescale(service), version=service.version)
+            for service in store.all(Service)
+            if service.wants_none
         )
 
     def _start_or_rescale(self, service: Service) -> Service:
@@ -97,9 +99,9 @@ class UpdateOperator:
 
     def _random_lifecycle_command(self, service: Service) -> Service:
         commands = [apply_restart, apply_restart, apply_start, apply_stop, apply_resume]
-        order = self.rng.choice([*commands, _with_labeled_forced_update, _scaled_to_zero])
-        self.cluster.counts[f"orders {order.__name__.lstrip('_')}"] += 1
-        return order(service)
+        command = self.rng.choice([*commands, _with_labeled_forced_update, _scaled_to_zero])
+        self.cluster.counts[f"orders {command.__name__.lstrip('_')}"] += 1
+        return command(service)
 
     def _shut_down_cluster(self) -> None:
         self.cluster.counts["downs"] += 1

@@ -50,14 +50,16 @@ class UpdateVerdicts:
             if deployment is None:
                 self._deployments[service.id] = _build_deployment(store, service, has_completed=True)
                 continue
-            is_news = status is not None and status.state is not self._states.get(service.id)
-            is_by_hand = is_news and status is not None and _is_manual_rollback(status)
-            if is_news and status is not None:
+            has_new_state = status is not None and status.state is not self._states.get(service.id)
+            is_manual_rollback = has_new_state and status is not None and _is_manual_rollback(status)
+            if has_new_state and status is not None:
                 self.scheduling.cluster.counts[f"updates {status.state}"] += 1
                 deployment = self._check_update(store, service, status, deployment)
                 self._states[service.id] = status.state
-            if is_by_hand or deployment.spec != service.spec.task_template:
-                has_completed = deployment.has_completed and _has_deployed_spec(service, deployment) and not is_by_hand
+            if is_manual_rollback or deployment.spec != service.spec.task_template:
+                has_completed = (
+                    deployment.has_completed and _has_deployed_spec(service, deployment) and not is_manual_rollback
+                )
                 deployment = _build_deployment(store, service, has_completed=has_completed)
             self._deployments[service.id] = deployment
 
@@ -76,24 +78,24 @@ class UpdateVerdicts:
             may_be_lost = deployment.spec.restart_policy.condition is RestartCondition.NONE
             is_bad = task_program(deployment.spec) is not SimulatedProgram.GOOD
             require(is_bad or may_be_lost, "an interruption fails no good update", status=status)
-            stays = _has_deployed_spec(service, deployment)
-            require(stays or not deployment.has_completed, "a version that has completed stays", status=status)
+            has_same_spec = _has_deployed_spec(service, deployment)
+            require(has_same_spec or not deployment.has_completed, "a version that has completed stays", status=status)
         return deployment
 
     def _check_completed(self, store: Store, service: Service, deployment: DeployedVersion) -> None:
-        proven = deployment.untouched | {
+        proven_slots = deployment.untouched | {
             slot_key(one.task)
             for one in self.scheduling.executions
             if one.task.spec == deployment.spec and one.task.spec_version > deployment.index
             if one.healthy_s >= MONITOR_S
         }
-        unproven = _assigned_slots(store, service, deployment.index) - proven
+        unproven_slots = _assigned_slots(store, service, deployment.index) - proven_slots
         require(
-            bool(proven) and not unproven,
+            bool(proven_slots) and not unproven_slots,
             "completed means that every slot has run the version healthily for the monitor period",
             service=service.name,
             program=task_program(deployment.spec),
-            unproven=sorted(unproven),
+            unproven=sorted(unproven_slots),
         )
 
     def why_not_converged(self, store: Store) -> str:
@@ -121,10 +123,10 @@ def _is_manual_rollback(status: UpdateStatus) -> bool:
 def _build_deployment(store: Store, service: Service, *, has_completed: bool) -> DeployedVersion:
     tasks = sorted(store.tasks(service_id=service.id), key=lambda task: task.spec_version)
     newest = {slot_key(task): task for task in tasks}
-    current = [*newest.values(), *(task for task in tasks if task.desired_state <= TaskState.RUNNING)]
+    current_tasks = [*newest.values(), *(task for task in tasks if task.desired_state <= TaskState.RUNNING)]
     spec = service.spec.task_template
-    done = frozenset(slot_key(task) for task in current if task.spec == spec)
-    return DeployedVersion(spec, store.index, done, has_completed)
+    untouched_slots = frozenset(slot_key(task) for task in current_tasks if task.spec == spec)
+    return DeployedVersion(spec, store.index, untouched_slots, has_completed)
 
 
 def _assigned_slots(store: Store, service: Service, since_index: int) -> set[SlotKey]:
