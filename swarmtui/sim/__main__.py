@@ -37,9 +37,8 @@ def main(arguments: list[str] | None = None) -> int:
         return run_soak(options.first, options.minutes * 60, options.jobs)
     if options.seeds:
         first, _, last = options.seeds.partition("..")
-        failed_seeds = [
-            seed for seed in range(int(first), int(last or first) + 1) if not run_one_seed(seed, options.trace)
-        ]
+        seeds = range(int(first), int(last or first) + 1)
+        failed_seeds = [seed for seed in seeds if not run_one_seed(seed, options.trace)]
         if failed_seeds:
             print(f"failed seeds: {' '.join(map(str, failed_seeds))}", file=sys.stderr)
         return 1 if failed_seeds else 0
@@ -50,6 +49,7 @@ def main(arguments: list[str] | None = None) -> int:
 
 
 def run_one_seed(seed: int, trace: bool) -> bool:
+    """Run one seed, print its summary or failure, and return whether it passed."""
     try:
         print(SimulatedCluster(seed, trace=print if trace else None).run())
     except SimulationFailure as failure:

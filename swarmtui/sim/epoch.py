@@ -70,11 +70,12 @@ class NewEpoch:
                     old=highest_version,
                 )
 
-    # ---- the end of the old one ----
+    # ---- ending the old epoch ----
 
     def _crash_all_under_load(self) -> None:
         """Cut the power to all nodes during a burst of writes, so that their logs end at different indexes."""
-        cluster, leader = self.cluster, self.cluster.leader
+        cluster = self.cluster
+        leader = self.cluster.leader
         assert leader is not None
         for _ in range(PROPOSALS):
             payload = leader.machine.payload(self.rng, 30)
@@ -107,18 +108,16 @@ class NewEpoch:
                 return node
         return None
 
-    # ---- the new one ----
+    # ---- starting the new epoch ----
 
     def _force_new_cluster(self, survivor: SimulatedNode) -> None:
         disk = survivor.disk
         assert isinstance(disk, StoredDisk)
         member = summarize_log(disk.restore()).configuration.member(survivor.id)
         assert member is not None
-        former_ids = {
-            id
-            for configuration in disk.configurations()
-            for id in (*configuration.removed, *member_ids(configuration.members))
-        }
+        former_ids: set[str] = set()
+        for configuration in disk.configurations():
+            former_ids.update(configuration.removed, member_ids(configuration.members))
         machine = self._replay_log(disk)
         frozen = machine.store.freeze()
 
@@ -140,7 +139,8 @@ class NewEpoch:
     @staticmethod
     def _replay_log(disk: StoredDisk) -> StoreMachine:
         """Return a state machine that has applied the disk's whole log, committed or not."""
-        machine, restored = StoreMachine(), disk.restore()
+        machine = StoreMachine()
+        restored = disk.restore()
         if restored.snapshot is not None:
             machine.load(disk.snapshots[restored.snapshot])
         for entry in restored.entries:

@@ -62,22 +62,25 @@ class Healing:
         for first, second in combinations(cluster.nodes.values(), 2):
             self.faults.links.connect(first, second)
 
-    # ---- whole ----
+    # ---- recovery ----
 
     def recover(self) -> None:
         """Run until the cluster has recovered. Raises InvariantViolation if that takes too long."""
-        cluster, timeout_s = self.cluster, self.cluster.parameters.options.election_timeout_s
+        cluster = self.cluster
+        timeout_s = self.cluster.parameters.options.election_timeout_s
         lost_count = sum(1 for node in cluster.nodes.values() if node.lost)
         began = cluster.now
         deadline = began + max(HEALING_S, HEALING_TIMEOUTS * timeout_s) + REPLACING_S * lost_count
-        target_index, term = 0, 0
+        target_index = 0
+        term = 0
         while cluster.now < deadline:
             cluster.run_until(cluster.now + timeout_s / 4)
             leader = cluster.leader
             if leader is None or leader.core is None or self._replace_lost_member(leader):
                 continue
             if leader.core.term != term:  # write again, because a new leader may have overwritten the test entry
-                target_index, term = 0, leader.core.term
+                target_index = 0
+                term = leader.core.term
             if not target_index:
                 committed = cluster.observer.last_committed_index
                 leader.requests.propose((b"after healing",))
@@ -133,7 +136,7 @@ class Healing:
     def member_nodes(self, configuration: Configuration) -> list[SimulatedNode]:
         return [self.cluster.nodes[member.id] for member in configuration.members]
 
-    # ---- quiet, and of service ----
+    # ---- checks of the recovered cluster ----
 
     def check_stable(self) -> None:
         """Check that the cluster is stable: it keeps its leader and sends little but heartbeats.
@@ -142,13 +145,15 @@ class Healing:
         removed voter that can reach a member must know by then that it was removed. Removed nodes may keep requesting
         each other's votes, which does not affect the members.
         """
-        cluster, options = self.cluster, self.cluster.parameters.options
+        cluster = self.cluster
+        options = self.cluster.parameters.options
         seconds = STEADY_TIMEOUTS * options.election_timeout_s
         cluster.run_until(
             cluster.now + 2 * cluster.parameters.client_patience_s, lambda: not self.clients.busy_clients()
         )
         cluster.run_until(max(cluster.now, cluster.last_replay_at) + seconds)
-        leader, messages_before = cluster.leader, cluster.messages
+        leader = cluster.leader
+        messages_before = cluster.messages
         term = leader.core.term if leader is not None and leader.core is not None else 0
         cluster.run_until(cluster.now + seconds)
         if leader is None or cluster.leader is not leader or leader.core is None or leader.core.term != term:
@@ -166,7 +171,8 @@ class Healing:
 
     def check_clients_are_served(self) -> None:
         """Check that each client is served on its first attempt, using the members in turn."""
-        cluster, clients = self.cluster, self.clients
+        cluster = self.cluster
+        clients = self.clients
         assert cluster.leader is not None
         assert cluster.leader.core is not None
         members = self.member_nodes(cluster.leader.core.members.current)
@@ -174,9 +180,8 @@ class Healing:
         for number, client in enumerate(clients.all):
             node = members[number % len(members)]
             history_length = len(clients.history)
-            client.start_operation(
-                OperationKind.GET if number % 2 else OperationKind.PUT, clients.keys[number % len(clients.keys)], node
-            )
+            kind = OperationKind.GET if number % 2 else OperationKind.PUT
+            client.start_operation(kind, clients.keys[number % len(clients.keys)], node)
             cluster.run_until(cluster.now + timeout_s, lambda: not clients.busy_clients())
             if [operation.ending for operation in clients.history[history_length:]] != [OperationEnding.DONE]:
                 raise InvariantViolation("a healed cluster serves every client", client=client.name, by=node.id)

@@ -98,7 +98,8 @@ def draw_parameters(seed: int) -> Parameters:
     rng = random.Random(f"parameters {seed}")
 
     def draw_or_zero(chance: float, low: float, high: float) -> float:
-        is_present, value = rng.random() < chance, rng.uniform(low, high)
+        is_present = rng.random() < chance
+        value = rng.uniform(low, high)
         return value if is_present else 0.0
 
     heartbeat_s = rng.choice([0.05, 0.1])
@@ -130,7 +131,8 @@ def draw_parameters(seed: int) -> Parameters:
         stall_chance=draw_or_zero(0.3, 0.001, 0.02),
         stall_max_s=rng.uniform(0.1, 3.0),
     )
-    with_store, segment_bytes = rng.random() < 0.3, rng.choice([0, 0, 0, 4096, 65536])
+    with_store = rng.random() < 0.3
+    segment_bytes = rng.choice([0, 0, 0, 4096, 65536])
     clients = rng.choice([0, 0, 2, 4, 8])
     parameters = Parameters(
         nodes=rng.choice([1, 2, 3, 3, 3, 4, 5, 5]),

@@ -44,7 +44,8 @@ class SoakReport:
     def __str__(self) -> str:
         failed_seeds = " ".join(str(failure.seed) for failure in self.failures)
         duration = f"{self.real_s:.0f} s, {self.simulated_s / 60:.0f} cluster-minutes"
-        return f"{self.ran} seeds from {self.first} in {duration}{', failed: ' + failed_seeds if failed_seeds else ', all passed'}"
+        outcome = f"failed: {failed_seeds}" if failed_seeds else "all passed"
+        return f"{self.ran} seeds from {self.first} in {duration}, {outcome}"
 
 
 def fresh_seed() -> int:

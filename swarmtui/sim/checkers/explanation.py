@@ -29,15 +29,14 @@ def explain(operations: Sequence[Operation], steps_max: int = STEPS_MAX) -> str:
         (
             f"key {judgement.key} is not linearizable: of {len(operations)} operations these {len(smallest)} suffice "
             "to see it"
-        ),
-        *([f"  ({omitted_count} that can be ordered before)"] if omitted_count > 0 else []),
-        *(f"  then {operation}" for operation in judgement.order[-SHOWN_ORDER_MAX:]),
-        f"  after that: {judgement.register}; one of these had to come next:",
-        *(
-            f"  not  {operation}: {why_impossible(judgement.register, operation)}"
-            for operation in _first_stuck_operations(judgement)
-        ),
+        )
     ]
+    if omitted_count > 0:
+        lines.append(f"  ({omitted_count} that can be ordered before)")
+    lines += [f"  then {operation}" for operation in judgement.order[-SHOWN_ORDER_MAX:]]
+    lines.append(f"  after that: {judgement.register}; one of these had to come next:")
+    stuck_operations = _first_stuck_operations(judgement)
+    lines += [f"  not  {operation}: {why_impossible(judgement.register, operation)}" for operation in stuck_operations]
     return "\n".join(lines)
 
 
@@ -52,11 +51,8 @@ def shrink_history(operations: Sequence[Operation], steps_max: int = STEPS_MAX) 
     while size:
         start = 0
         while start < len(history):
-            shorter = (
-                history[:start]
-                + [operation for operation in history[start : start + size] if operation.may_have_written]
-                + history[start + size :]
-            )
+            writes = [operation for operation in history[start : start + size] if operation.may_have_written]
+            shorter = history[:start] + writes + history[start + size :]
             if len(shorter) < len(history) and _violates_linearizability(shorter, steps_max):
                 history = shorter
             else:
@@ -67,7 +63,8 @@ def shrink_history(operations: Sequence[Operation], steps_max: int = STEPS_MAX) 
 
 def _shortest_violating_prefix(operations: Sequence[Operation], steps_max: int) -> list[Operation]:
     ends = sorted({operation.ended for operation in operations if operation.ended != NEVER})
-    low, high = 0, len(ends) - 1
+    low = 0
+    high = len(ends) - 1
     while low < high:
         middle = (low + high) // 2
         if _violates_linearizability(history_until(operations, ends[middle]), steps_max):
@@ -78,6 +75,7 @@ def _shortest_violating_prefix(operations: Sequence[Operation], steps_max: int) 
 
 
 def history_until(operations: Sequence[Operation], end: float) -> list[Operation]:
+    """Return the history as it was known at `end`. Writes that were still in flight get an unknown outcome."""
     visible_operations: list[Operation] = []
     for operation in operations:
         if operation.began > end:

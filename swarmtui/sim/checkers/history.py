@@ -73,7 +73,9 @@ class Operation:
             return "no such key" if self.value is None else f"version{version} {_format_value(self.value)}"
         if self.ending is OperationEnding.CONFLICT:
             return f"conflict, found{version}"
-        return str(self.ending) + (f", version{version}" if version else "")
+        if version:
+            return f"{self.ending}, version{version}"
+        return str(self.ending)
 
 
 def _format_value(value: bytes | None) -> str:

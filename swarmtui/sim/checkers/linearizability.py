@@ -96,17 +96,15 @@ def find_misordered_versions(history: Iterable[Operation]) -> tuple[Operation, O
 def _infer_write_versions(operations: Sequence[Operation]) -> list[Operation]:
     """Infer the version of each write with an unknown outcome from a read of its value, if that value is unique."""
     write_counts = Counter(operation.value for operation in operations if operation.may_have_written)
-    read_versions = {
-        operation.value: operation.version
-        for operation in operations
-        if operation.kind is OperationKind.GET and operation.value is not None
-    }
-    return [
-        attrs.evolve(operation, version=read_versions[operation.value])
-        if operation.has_unknown_outcome and operation.value in read_versions and write_counts[operation.value] == 1
-        else operation
-        for operation in operations
-    ]
+    reads = (operation for operation in operations if operation.kind is OperationKind.GET)
+    read_versions = {read.value: read.version for read in reads if read.value is not None}
+    inferred = []
+    for operation in operations:
+        if operation.has_unknown_outcome and operation.value in read_versions and write_counts[operation.value] == 1:
+            inferred.append(attrs.evolve(operation, version=read_versions[operation.value]))
+        else:
+            inferred.append(operation)
+    return inferred
 
 
 # ------------------------------------------------------------------------------------------------------- the search
@@ -118,6 +116,7 @@ class _Frame:
 
     `placed_known` and `placed_unknown` are bit sets of the placed operations with a known and an unknown outcome.
     `first_unplaced` is an index into the operations with a known outcome. `depth` counts the placed operations.
+    Each of `choices` is (whether the operation is open, its index, the register after it).
     """
 
     placed_known: int
@@ -150,7 +149,8 @@ class _OrderSearch:
         while stack:
             frame = stack[-1]
             if frame.first_unplaced == len(self.closed):
-                self.best_order, self.stuck = self.order, []
+                self.best_order = self.order
+                self.stuck = []
                 return LinearizabilityVerdict.LINEARIZABLE
             if self.steps > self.steps_max:
                 return LinearizabilityVerdict.UNDECIDED
@@ -159,9 +159,14 @@ class _OrderSearch:
                 continue
             is_open, index, register = frame.choices.pop()
             del self.order[frame.depth :]
-            self.order.append((self.open if is_open else self.closed)[index])
-            placed_known = frame.placed_known | (0 if is_open else 1 << index)
-            placed_unknown = frame.placed_unknown | (1 << index if is_open else 0)
+            placed_known = frame.placed_known
+            placed_unknown = frame.placed_unknown
+            if is_open:
+                self.order.append(self.open[index])
+                placed_unknown |= 1 << index
+            else:
+                self.order.append(self.closed[index])
+                placed_known |= 1 << index
             next_frame = self._build_next_frame(
                 placed_known, placed_unknown, frame.first_unplaced, register, frame.depth + 1
             )
@@ -191,7 +196,8 @@ class _OrderSearch:
             return None
         self._visited.add(state)
         if depth > len(self.best_order) or not self.stuck:
-            self.best_order, self.best_register = list(self.order), register
+            self.best_order = list(self.order)
+            self.best_register = register
             self.stuck = [closed[index] for index in candidates]
         choices = self._next_operations_to_try(candidates, earliest_end, placed_unknown, register)
         return _Frame(placed_known, placed_unknown, first_unplaced, register, depth, choices)
@@ -238,18 +244,15 @@ class _OrderSearch:
             if not placed_unknown >> index & 1 and operation.began <= earliest_end
         ]
         is_version_unknown = register.version is None
-        blocked = [
-            self.closed[index]
-            for index in candidates
-            if is_version_unknown or apply_operation(register, self.closed[index]) is None
-        ]
-        blocked += [
-            operation
-            for _, operation in available_writes
-            if operation.expected is not None and (is_version_unknown or apply_operation(register, operation) is None)
-        ]
+        # The operations that a write could help: the impossible ones, or all if they might reveal its version.
+        blocked = [self.closed[index] for index in candidates]
+        blocked += [write for _, write in available_writes if write.expected is not None]
+        if not is_version_unknown:
+            blocked = [operation for operation in blocked if apply_operation(register, operation) is None]
+        if not blocked:
+            return
         tried_signatures: set[tuple[object, ...]] = set()
-        for index, operation in available_writes if blocked else ():
+        for index, operation in available_writes:
             observed_value = operation.value if operation.value in self._read else None
             signature = (operation.kind is OperationKind.DELETE, observed_value, operation.expected, operation.version)
             next_register = None if signature in tried_signatures else apply_operation(register, operation)

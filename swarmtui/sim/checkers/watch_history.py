@@ -42,12 +42,11 @@ def check_watch(watch: Watched, history: Iterable[Operation]) -> None:
         for write in writes
         if write.ending is OperationEnding.DONE and write.version is not None
     ]
-    unreported = deque(
-        sorted(
-            (version, key) for version, key in acknowledged if version > watch.after and (key, version) not in reported
-        )
-    )
-    copy, is_whole, is_after_gap = dict(watch.listed), True, False
+    missing = [(version, key) for version, key in acknowledged if (key, version) not in reported]
+    unreported = deque(sorted((version, key) for version, key in missing if version > watch.after))
+    copy = dict(watch.listed)
+    is_whole = True
+    is_after_gap = False
 
     def check_writes_before(end: float) -> None:
         while unreported and unreported[0][0] < end:
@@ -62,23 +61,26 @@ def check_watch(watch: Watched, history: Iterable[Operation]) -> None:
             check_writes_before(change.version)
         is_after_gap = change.missed
         if not change.key:
-            copy, is_whole = {}, False
+            copy = {}
+            is_whole = False
         elif change.record is None:
             copy.pop(change.key, None)
         else:
             copy[change.key] = change.version
     if watch.final is not None:
         check_writes_before(float("inf"))
-        if not (copy == watch.final if is_whole else copy.items() <= watch.final.items()):
+        is_current = copy == watch.final if is_whole else copy.items() <= watch.final.items()
+        if not is_current:
             differing = sorted(copy.items() ^ watch.final.items())
             raise InvariantViolation("a watch ends with the current keys", client=watch.client, differing=differing)
 
 
 def _check_changes_are_real(watch: Watched, writes: Sequence[Operation]) -> None:
     # A write whose outcome is unknown has no version, and a deletion in a gap gets the version of the gap's end.
-    written = {
-        (write.key, None if write.kind is OperationKind.DELETE else write.value, write.version) for write in writes
-    }
+    written = set()
+    for write in writes:
+        written_value = None if write.kind is OperationKind.DELETE else write.value
+        written.add((write.key, written_value, write.version))
     deleted = {write.key for write in writes if write.kind is OperationKind.DELETE}
     previous_version = watch.after + 1
     for change in watch.changes:

@@ -66,9 +66,8 @@ class AttestedReads:
         pending = _QuorumRead(cluster.observer.acknowledged, len(nodes), on_result, fall_back)
         queried = [node.id for node in nodes]
         for node in nodes:
-            cluster.after(
-                self._draw_delay(), self._on_query_received, pending, node, key if node is value_node else "", queried
-            )
+            requested_key = key if node is value_node else ""
+            cluster.after(self._draw_delay(), self._on_query_received, pending, node, requested_key, queried)
         cluster.after(cluster.parameters.client_patience_s * self.rng.uniform(*TIMEOUT_SHARE), self._fall_back, pending)
 
     def _choose_nodes(self, value_node: SimulatedNode) -> list[SimulatedNode]:
@@ -85,7 +84,9 @@ class AttestedReads:
         other_nodes.sort(key=lambda node: node is not oldest_leader)
         others_needed = majority(self.cluster.parameters.nodes) - 1
         count = self.rng.choice([others_needed, others_needed, len(other_nodes), max(0, others_needed - 1)])
-        return [value_node, *other_nodes[:count]] if count or oldest_leader is None else [oldest_leader]
+        if count == 0 and oldest_leader is not None:
+            return [oldest_leader]
+        return [value_node, *other_nodes[:count]]
 
     def _draw_delay(self) -> float:
         return self.rng.expovariate(1.0) * self.rng.choice(DELAYS_S)
@@ -112,7 +113,8 @@ class AttestedReads:
         read.attestations.append(attestation)
         read.missing -= 1
         if applied:
-            read.record, read.applied = record, applied
+            read.record = record
+            read.applied = applied
         if read.missing:
             return
         if not is_read_linearizable(read.applied, read.attestations):

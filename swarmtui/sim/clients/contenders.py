@@ -105,12 +105,18 @@ class Contender:
         self.cluster.at(hold.ended, self._release, claim)
 
     def _release(self, claim: LockClaim) -> None:
-        self._write(claim.release(), lambda result: self._release(claim) if result is None else self.start_claim())
+        def on_result(result: Result | None) -> None:
+            if result is None:
+                self._release(claim)
+            else:
+                self.start_claim()
+
+        self._write(claim.release(), on_result)
 
     # ---- requests ----
 
     def _read(self, claim: LockClaim) -> None:
-        """Read the lock's keys linearizably, as often as it takes."""
+        """Read the lock's keys linearizably, retrying until a read succeeds."""
 
         def on_answer(keys: LockKeys | None) -> None:
             if keys is None:
@@ -118,7 +124,8 @@ class Contender:
             else:
                 self._on_keys(claim, keys)
 
-        answer, node = self._expect_answer(on_answer), self._choose_node()
+        answer = self._expect_answer(on_answer)
+        node = self._choose_node()
 
         def serve(refusal: str) -> None:
             assert isinstance(node.machine, StoreMachine)
@@ -127,12 +134,16 @@ class Contender:
         node.requests.read(serve)
 
     def _write(self, transaction: Transaction, callback: Callable[[Result | None], None]) -> None:
-        """Write once. `then` gets None if the transaction was not applied, or may still be."""
-        answer, node = self._expect_answer(callback), self._choose_node()
+        """Write once. `callback` gets None if the transaction was not applied, or may still be."""
+        answer = self._expect_answer(callback)
+        node = self._choose_node()
         node.run_when_unpaused(lambda: node.requests.write(transaction, lambda outcome: answer(outcome.result)))
 
     def _expect_answer(self, callback: Callable[[T | None], None]) -> Callable[[T | None], None]:
-        """Return the function that takes a new request's answer. `then` is called once: with it, or None if late."""
+        """Return the function that takes a new request's answer.
+
+        `callback` is called once: with the answer, or with None if the answer is late.
+        """
         self.request += 1
         number = self.request
 

@@ -124,7 +124,8 @@ class KvClient:
             self.start_operation(self.rng.choice(KINDS), self.rng.choice(self.clients.keys), self._choose_node())
 
     def start_operation(self, kind: OperationKind, key: str, node: SimulatedNode) -> None:
-        self.number, self.node = self.number + 1, node
+        self.number = self.number + 1
+        self.node = node
         expected: int | None = None
         if kind is OperationKind.CAS or (kind is OperationKind.DELETE and self.rng.random() < 0.5):
             expected = self.seen.get(key, 0)
@@ -154,7 +155,8 @@ class KvClient:
         )
 
     def _new_transaction(self, operation: Operation) -> Transaction:
-        transaction, session = build_transaction(operation), self.session
+        transaction = build_transaction(operation)
+        session = self.session
         if session is None:
             return transaction
         session.serial += 1
@@ -242,18 +244,17 @@ class KvClient:
             raise InvariantViolation(
                 "a client's write is done, in conflict or absent", told=result, operation=self.operation
             )
-        version = (
-            result.index
-            if ending is OperationEnding.DONE
-            else result.found
-            if ending is OperationEnding.CONFLICT
-            else None
-        )
+        version = None
+        if ending is OperationEnding.DONE:
+            version = result.index
+        elif ending is OperationEnding.CONFLICT:
+            version = result.found
         self._finish_operation(attrs.evolve(self.operation, ended=self.cluster.now, ending=ending, version=version))
 
     def _on_value(self, number: int, record: KeyValue | None) -> None:
         if number == self.number and self.operation is not None:
-            value, version = (record.value, record.version) if record is not None else (None, 0)
+            value = None if record is None else record.value
+            version = 0 if record is None else record.version
             self._finish_operation(
                 attrs.evolve(
                     self.operation, ended=self.cluster.now, ending=OperationEnding.DONE, value=value, version=version
@@ -277,11 +278,9 @@ class KvClient:
 
     def _on_refused(self, number: int, refusal: str) -> None:
         """Drop a refused operation without recording it, unless another copy of the write may still be applied."""
-        if (
-            number == self.number
-            and self.operation is not None
-            and (self.copies == 1 or self.operation.kind is OperationKind.GET)
-        ):
+        if number != self.number or self.operation is None:
+            return
+        if self.copies == 1 or self.operation.kind is OperationKind.GET:
             self.cluster.note("", f"{self.name} is refused: {refusal}", None)
             self.cluster.counts["client refusals"] += 1
             self.operation = None

@@ -70,6 +70,7 @@ class Watcher:
         self.cluster.after(self.rng.expovariate(1 / START_S), self._step)
 
     def finish(self) -> Watched | None:
+        """Catch up with the leader and end the watch. Return None if it never began or there is no leader."""
         self.is_finished = True
         store = _store(self.cluster.leader)
         if self.watch is None or store is None:
@@ -77,8 +78,9 @@ class Watcher:
         self._connect(self.cluster.leader)
         self._receive(share=1.0)
         self._connect(None)
-        self.watch[0].final = _versions(store)
-        return self.watch[0]
+        watched, _ = self.watch
+        watched.final = _versions(store)
+        return watched
 
     def _step(self) -> None:
         if self.is_finished:
@@ -95,9 +97,11 @@ class Watcher:
         assert self.watch is not None
         if self.stream is not None:
             self.stream.changes.close()
-        store, self.stream = _store(node), None
+        store = _store(node)
+        self.stream = None
         if node is not None and store is not None:
-            self.stream = WatchStream(node, store, self.watch[1], self.rng.choice(QUEUE_LIMITS))
+            _, reader = self.watch
+            self.stream = WatchStream(node, store, reader, self.rng.choice(QUEUE_LIMITS))
 
     def _receive(self, share: float) -> None:
         """Read the stream's items, each with the chance `share`, so that a stream can break within an update."""
@@ -113,7 +117,8 @@ class WatchStream:
     """A node's side of one WatchRecords call."""
 
     def __init__(self, node: SimulatedNode, store: Store, reader: ChangeReader, queue_limit: int) -> None:
-        self.node, self.store = node, store
+        self.node = node
+        self.store = store
         self.call = reader.begin_stream()
         self.changes = store.watch(self.call.after, queue_limit, self.call.tables)
         self.in_flight: deque[RecordsChanged] = deque()

@@ -27,7 +27,9 @@ class Faults:
         self.is_active = True
 
     def begin(self) -> None:
-        parameters, links, power = self.cluster.parameters, self.links, self.power
+        parameters = self.cluster.parameters
+        links = self.links
+        power = self.power
         for rate, action in (
             (parameters.proposals_rate, self._propose),
             (parameters.reads_rate, self._read),

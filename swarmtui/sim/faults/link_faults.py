@@ -40,14 +40,13 @@ class RandomLinkFaults:
             group = set(ids[: self.rng.randint(1, len(ids))])
             self.cut({(a, b) for a, b in permutations(ids, 2) if (a in group) != (b in group)})
         elif shape == "ring":
-            reach = len(ids) // 2 // 2
-            far = {
-                pair
-                for (at, a), (other_at, b) in combinations(enumerate(ids), 2)
-                if min(other_at - at, len(ids) - other_at + at) > reach
-                for pair in ((a, b), (b, a))
-            }
-            self.cut(far)
+            reach = len(ids) // 2 // 2  # neighbors on each side
+            distant_paths: Paths = set()
+            for (a_position, a), (b_position, b) in combinations(enumerate(ids), 2):
+                distance = b_position - a_position
+                if min(distance, len(ids) - distance) > reach:
+                    distant_paths |= {(a, b), (b, a)}
+            self.cut(distant_paths)
         else:
             self.cut(set(permutations(ids, 2)))
 
@@ -82,7 +81,7 @@ class RandomLinkFaults:
             if node is not None and (source, target) not in self.cluster.network.cuts:
                 node.feed(Reachable(target))
 
-    # ---- clogs and breaks ----
+    # ---- congestion and broken connections ----
 
     def congest_paths(self) -> None:
         """Hold back the messages on some paths for a while, then deliver them all at once."""

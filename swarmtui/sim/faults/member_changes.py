@@ -69,8 +69,8 @@ class MemberChanges:
         for voter in self.rng.sample(current.voters, min(self.rng.randint(1, 3), len(current.voters))):
             changes[voter.id] = Demote(voter.id) if self.rng.random() < 0.3 else Remove(voter.id)
         for _ in range(self.rng.randint(0, len(changes))):
-            change = AddVoter(self.choose_newcomer(current)) if self._may_add_node else None
-            if change is not None:
+            if self._may_add_node:
+                change = AddVoter(self.choose_newcomer(current))
                 changes[affected_member_id(change)] = change
         for learner in current.learners:
             if self.rng.random() < 0.7 and learner.id not in changes:
@@ -118,7 +118,7 @@ class MemberChanges:
             node.start()
             self.links.connect_to_all(node)
 
-    # ---- what can be borne ----
+    # ---- keeping a quorum of intact disks ----
 
     def _keeps_quorum(self, current: Configuration, changes: tuple[Change, ...]) -> bool:
         try:

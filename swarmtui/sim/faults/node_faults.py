@@ -57,7 +57,8 @@ class NodeFaults:
         if node.core is None:
             return
         cluster = self.cluster
-        term, was_leader = node.core.term, node.core.role.kind is Role.LEADER
+        term = node.core.term
+        was_leader = node.core.role.kind is Role.LEADER
         node.crash(kind)
         cluster.counts["crashes" if kind is CrashKind.POWER else f"crashes ({kind})"] += 1
         for peer in cluster.nodes.values():

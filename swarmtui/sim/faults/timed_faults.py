@@ -74,7 +74,7 @@ class TimedFaults:
             self.cluster.counts["timed_faults"] += 1
             fault(node)
 
-    # ---- what strikes ----
+    # ---- the faults ----
 
     def _crash(self, node: SimulatedNode) -> None:
         self.faults.power.crash(node)
@@ -126,7 +126,8 @@ def rare_states(node: SimulatedNode) -> Iterator[RareState]:
     core = node.core
     if core is None:
         return
-    members, role = core.members, core.role
+    members = core.members
+    role = core.role
     if members.current.is_joint:
         yield "joint", members.index
         if isinstance(role, Leader):

@@ -25,7 +25,8 @@ class SimulatedClock:
 
     def remove_drift(self) -> None:
         """Remove the drift without changing the current time."""
-        self._offset, self._rate = self.time - self._true_now(), 1.0
+        self._offset = self.time - self._true_now()
+        self._rate = 1.0
 
     @property
     def time(self) -> float:

@@ -70,7 +70,7 @@ class SimulatedDisk:
         self.waiting: list[Operation] = []
         self.working: list[Operation] = []
 
-    # ---- what the cluster's invariants look at ----
+    # ---- queries for the invariant checks ----
 
     @property
     def last_index(self) -> int:
@@ -88,18 +88,20 @@ class SimulatedDisk:
         members.append(entry for entry in self.entries if entry.kind is EntryKind.CONFIGURATION)
         return [members.current, members.previous]
 
-    # ---- life ----
+    # ---- batches, crashes and restarts ----
 
     def take_batch(self) -> bool:
         """Start a batch with all queued operations. Return False if there are none or the disk is busy."""
         if self.working or not self.waiting:
             return False
-        self.working, self.waiting = self.waiting, []
+        self.working = self.waiting
+        self.waiting = []
         return True
 
     def finish_batch(self) -> list[Input]:
         """Make the current batch durable and return its completion reports in order."""
-        batch, self.working = self.working, []
+        batch = self.working
+        self.working = []
         reports: list[Input] = []
         for operation in batch:
             report = self._perform(operation)
@@ -111,7 +113,8 @@ class SimulatedDisk:
         """Keep a random prefix of the current batch, and lose the rest and the queue."""
         for operation in self.working[: self.rng.randint(0, len(self.working))]:
             self._perform(operation)
-        self.working, self.waiting = [], []
+        self.working = []
+        self.waiting = []
 
     def flip_a_bit(self) -> bool:
         """Corrupt one stored bit. Return False if that is impossible, as in this model, which stores no bytes."""
@@ -127,7 +130,8 @@ class SimulatedDisk:
         """
         newest = self.newest
         if newest is not None and (newest.index > self.last_index or not self._log_matches_snapshot(newest)):
-            self.base, self.entries = newest.index, []
+            self.base = newest.index
+            self.entries = []
         configuration = self.newest.configuration if self.newest else self.genesis
         return Restored(
             hard_state=self.hard_state, snapshot=self.newest, configuration=configuration, entries=tuple(self.entries)
@@ -153,7 +157,8 @@ class SimulatedDisk:
             self._keep_snapshot(operation.mark, operation.data)
             return SnapshotTaken(operation.mark)
         assert isinstance(operation, DropLog)
-        self._compact(self.rng.randint(self.base, operation.index) if operation.index > self.base else self.base)
+        if operation.index > self.base:
+            self._compact(self.rng.randint(self.base, operation.index))
         return None
 
     def _write(self, write: Write) -> None:

@@ -135,7 +135,8 @@ class StoredDisk(SimulatedDisk):
         elif isinstance(operation, InstallSnapshot):
             self.storage.install(operation.mark, operation.kept)
         elif isinstance(operation, SaveSnapshot):
-            mark, data = operation.mark, operation.data
+            mark = operation.mark
+            data = operation.data
             pieces = [data[start : start + PIECE_BYTES] for start in range(0, len(data), PIECE_BYTES)]
             saved = snapshots.save(mark.index, mark.term, mark.configuration, pieces)
             require(saved == mark, "a snapshot is stored as it was made", stored=saved, made=mark)
@@ -173,16 +174,19 @@ class StoredDisk(SimulatedDisk):
         )
         marks = [*self.partial, *[operation.mark for operation in batch if isinstance(operation, WriteChunk)]]
         self._sync_model_from_storage(marks)
-        self.working, self.waiting = [], []
+        self.working = []
+        self.waiting = []
 
     def _model_state_after_restart(self) -> object:
         """Return the state that the model would have after a restart.
 
         `restore` may discard the model's log, so the log is put back afterwards: the rest of the batch still needs it.
         """
-        base, entries = self.base, self.entries
+        base = self.base
+        entries = self.entries
         model_state = _comparable_state(super().restore())
-        self.base, self.entries = base, entries
+        self.base = base
+        self.entries = entries
         return model_state
 
     def _sync_model_from_storage(self, marks: list[SnapshotMark]) -> None:
@@ -195,7 +199,8 @@ class StoredDisk(SimulatedDisk):
             self.base = restored.entries[0].index - 1
             self.entries = list(restored.entries)
         elif self.newest is not None:
-            self.base, self.entries = self.newest.index, []
+            self.base = self.newest.index
+            self.entries = []
         self._load_partial_snapshots(marks)
         for mark in [*self.snapshots]:
             if self.storage.snapshots.read(mark, 0, 1) is None:
@@ -259,7 +264,8 @@ class StoredDisk(SimulatedDisk):
         if newest is not None:
             for _ in self.storage.snapshots.open_chunks(newest):
                 continue
-        stored_state, model_state = _comparable_state(self.storage.restored), _comparable_state(super().restore())
+        stored_state = _comparable_state(self.storage.restored)
+        model_state = _comparable_state(super().restore())
         require(stored_state == model_state, "damage on a disk is noticed", found=stored_state, known=model_state)
         self._sync_model_from_storage([*self.partial])
 
@@ -285,8 +291,12 @@ class StoredDisk(SimulatedDisk):
             self.storage = self._open()
         data = self.storage.snapshots.read(mark, 0, mark.size_bytes)
         assert data is not None
-        self.newest, self.snapshots, self.partial = mark, {mark: data}, {}
-        self.base, self.entries, self.hard_state = mark.index, [], self.storage.restored.hard_state
+        self.newest = mark
+        self.snapshots = {mark: data}
+        self.partial = {}
+        self.base = mark.index
+        self.entries = []
+        self.hard_state = self.storage.restored.hard_state
         return mark
 
     def _run_with_power_cut(self, action: Callable[[], object], steps_max: int) -> None:

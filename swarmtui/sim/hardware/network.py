@@ -73,7 +73,8 @@ class SimulatedNetwork:
 
     def arrival_times(self, source: str, target: str, now: float) -> list[float]:
         """Return the arrival times of a message sent now: none, one or two."""
-        parameters, rng = self.parameters, self.rng
+        parameters = self.parameters
+        rng = self.rng
         path = (source, target)
         if path in self.cuts or (parameters.loss and rng.random() < parameters.loss):
             return []
@@ -85,7 +86,9 @@ class SimulatedNetwork:
     def draw_replay_time(self, now: float) -> float | None:
         """Return when a message sent now is replayed, even over a later connection. Usually None."""
         share = self.parameters.replayed
-        return now + self.rng.uniform(*REPLAYED_AFTER_S) if share and self.rng.random() < share else None
+        if share and self.rng.random() < share:
+            return now + self.rng.uniform(*REPLAYED_AFTER_S)
+        return None
 
     def arrival_time(self, path: Path, now: float) -> float:
         parameters = self.parameters

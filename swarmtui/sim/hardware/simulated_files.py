@@ -72,7 +72,9 @@ class SimulatedFile:
     """An open file. It becomes unusable when the power fails or the process is killed."""
 
     def __init__(self, disk: SimulatedFileSystem, path: Path, content: Content) -> None:
-        self._disk, self._path, self._content = disk, path, content
+        self._disk = disk
+        self._path = path
+        self._content = content
         self._generation = disk.generation
 
     def write_at(self, data: bytes, offset: int) -> None:
@@ -135,7 +137,7 @@ class SimulatedFileSystem:
         self._unsynced: list[NameChange] = []
         self._directories: set[Path] = set()
 
-    # ---- what a program does
+    # ---- file operations ----
 
     def make_directory(self, path: Path) -> None:
         self.begin_operation("make directory", path)
@@ -187,12 +189,13 @@ class SimulatedFileSystem:
     def is_writable(self, directory: Path) -> bool:
         return True
 
-    # ---- what happens to it
+    # ---- faults and inspection ----
 
     def lose_power(self, draw: Callable[[], float]) -> None:
         """Keep a random part of the unsynced changes, and invalidate open files. `draw` returns values in [0, 1)."""
         self.generation += 1
-        for path, content in self._unsynced[: int(draw() * (len(self._unsynced) + 1))]:
+        kept_count = int(draw() * (len(self._unsynced) + 1))
+        for path, content in self._unsynced[:kept_count]:
             _link_or_unlink(self._durable, path, content)
         self._unsynced.clear()
         for content in dict.fromkeys(self._durable.values()):
@@ -218,7 +221,8 @@ class SimulatedFileSystem:
     def copy(self) -> SimulatedFileSystem:
         """Return an independent disk with the same visible, durable and unsynced content."""
         other = SimulatedFileSystem(self.capacity_bytes)
-        contents = {*self._seen.values(), *self._durable.values(), *(c for _, c in self._unsynced if c is not None)}
+        contents = {*self._seen.values(), *self._durable.values()}
+        contents |= {content for _, content in self._unsynced if content is not None}
         copies = {
             id(content): Content(bytearray(content.seen), bytearray(content.durable), list(content.unsynced))
             for content in contents

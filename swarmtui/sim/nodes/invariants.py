@@ -108,14 +108,14 @@ class Observer:
             return
         previous = core.term_at(write.entries[0].index - 1) or 0
         for entry in write.entries:
-            known = self.chain.setdefault((entry.index, entry.term), (previous, entry.data))
+            known_previous, known_data = self.chain.setdefault((entry.index, entry.term), (previous, entry.data))
             require(
-                known[0] == previous and known[1] == entry.data,
+                known_previous == previous and known_data == entry.data,
                 "equal index and term mean equal logs",
                 node=node.id,
                 entry=entry,
                 previous=previous,
-                known_previous=known[0],
+                known_previous=known_previous,
             )
             previous = entry.term
 
@@ -185,7 +185,7 @@ class Observer:
         """Check that a node is expelled only after its removal is committed."""
         require(node.id in self.removed, "only removed members are expelled", node=node.id)
 
-    # ---- promises ----
+    # ---- votes and acknowledgements ----
 
     def check_sent_message(self, node: ObservedNode, message: AnyMessage) -> None:
         """Check that a vote or an acknowledgement is durable on the sender's disk before it is sent."""

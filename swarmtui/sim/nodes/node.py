@@ -66,12 +66,13 @@ class SimulatedNode:
         self.id = id
         self.joined_later = genesis is None
         self.retired = False  # it was removed from the cluster and has stopped
-        disk_rng, segment_bytes = random.Random(f"disk {sim.seed} {id}"), sim.parameters.segment_bytes
-        self.disk: SimulatedDisk = (
-            StoredDisk(configuration, genesis, disk_rng, id, segment_bytes, sim.parameters.copies_rate > 0)
-            if segment_bytes
-            else SimulatedDisk(configuration, genesis, disk_rng)
-        )
+        disk_rng = random.Random(f"disk {sim.seed} {id}")
+        segment_bytes = sim.parameters.segment_bytes
+        self.disk: SimulatedDisk
+        if segment_bytes:
+            self.disk = StoredDisk(configuration, genesis, disk_rng, id, segment_bytes, sim.parameters.copies_rate > 0)
+        else:
+            self.disk = SimulatedDisk(configuration, genesis, disk_rng)
         self.core: RaftCore | None = None
         self.machine = self._new_machine()
         self.incarnation = 0  # incremented on each start and crash, to invalidate stale callbacks
@@ -92,7 +93,7 @@ class SimulatedNode:
     def _new_machine(self) -> StateMachine:
         return StoreMachine() if self.sim.parameters.with_store else StateMachine()
 
-    # ---- life ----
+    # ---- starting, crashing and pausing ----
 
     @property
     def cannot_restart(self) -> bool:
@@ -170,7 +171,8 @@ class SimulatedNode:
         paused_s = self.sim.now - (self.paused_since or 0.0)
         self.paused_since = None
         self.sim.note(self.id, f"resume after {paused_s:.3f} s", None)
-        held_actions, self.held_back = self.held_back, []
+        held_actions = self.held_back
+        self.held_back = []
         if paused_s > self.sim.parameters.options.election_timeout_s and self.sim.rng.random() < 0.8:
             self.feed(Gap())
         for action in held_actions:
@@ -254,7 +256,8 @@ class SimulatedNode:
             hook(self)
 
     def _carry_out(self, effect: Effect) -> None:
-        sim, core = self.sim, self.core
+        sim = self.sim
+        core = self.core
         assert core is not None
         if isinstance(effect, Write | InstallSnapshot | WriteChunk | ReadChunk):
             if isinstance(effect, Write):
@@ -323,7 +326,9 @@ class SimulatedNode:
         due_at = self.clock.to_simulation_time(deadline)
         if self.tick_at is None or due_at < self.tick_at - 1e-9:
             late_s = self.sim.parameters.tick_late_s
-            due_at = max(due_at, self.sim.now) + (self.sim.rng.uniform(0, late_s) if late_s else 0.0)
+            due_at = max(due_at, self.sim.now)
+            if late_s:
+                due_at += self.sim.rng.uniform(0, late_s)
             self.tick_at = due_at
             self.sim.at(due_at, self._on_timer, self.incarnation, due_at)
 
@@ -356,20 +361,19 @@ class SimulatedNode:
         """Finish the disk's batch and report it. During a pause the disk works on, but its reports are held back."""
         if incarnation != self.incarnation or self.hung:
             return
-        old_entries, base = list(self.disk.entries), self.disk.base
+        old_entries = list(self.disk.entries)
+        base = self.disk.base
         truncates = any(
             isinstance(operation, Write) and operation.truncate_after is not None for operation in self.disk.working
         )
         reports = self.disk.finish_batch()
         if truncates:
-            self.sim.observer.check_disk_truncation(
-                self,
-                [
-                    entry
-                    for entry in old_entries
-                    if entry.index > base and not self.disk.has_entry(entry.index, entry.term)
-                ],
-            )
+            dropped = [
+                entry
+                for entry in old_entries
+                if entry.index > base and not self.disk.has_entry(entry.index, entry.term)
+            ]
+            self.sim.observer.check_disk_truncation(self, dropped)
         for report in reports:
             if self.incarnation != incarnation:
                 return  # the node crashed while handling the previous report

@@ -95,7 +95,8 @@ class Requests:
 
     def expire_writes(self) -> None:
         """End the writes that have timed out. In a real node, the trio task that awaits a write does this."""
-        proposals, timeouts = self.proposals, self._timeouts
+        proposals = self.proposals
+        timeouts = self._timeouts
         for call, (deadline, timeout_s) in list(timeouts.items()):
             if deadline <= self.node.clock.time or not call.undecided:
                 del timeouts[call]

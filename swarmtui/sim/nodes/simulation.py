@@ -87,4 +87,5 @@ def _format_trace_line(time: float, node_id: str, label: str, event: Input | Eff
     line = f"{time:11.6f} {node_id or '--'} {label}"
     if event is None:
         return line
-    return f"{line} {input_line(event) if label == '<' else effect_line(event)}"  # type: ignore[arg-type]
+    event_text = input_line(event) if label == "<" else effect_line(event)  # type: ignore[arg-type]
+    return f"{line} {event_text}"

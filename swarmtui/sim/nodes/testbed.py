@@ -48,7 +48,8 @@ class Testbed(Simulation):
         if not {node.id, message.target} <= self.observer.removed:
             self.messages += 1
         self.observer.check_sent_message(node, message)
-        network, target = self.network, self.nodes.get(message.target)
+        network = self.network
+        target = self.nodes.get(message.target)
         if target is None:
             return  # the recipient is a member whose node has not been created yet
         packet = network.pack(message)

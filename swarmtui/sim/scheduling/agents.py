@@ -92,7 +92,8 @@ class SimulatedAgent:
 
     def move_to(self, node: SimulatedNode) -> None:
         """Attach the agent to the new Raft member that replaces its node, which counts as a restart."""
-        self.node, self.incarnation = node, -1
+        self.node = node
+        self.incarnation = -1
 
     def running_tasks(self) -> list[Task]:
         if self.node.core is None:
@@ -102,15 +103,17 @@ class SimulatedAgent:
 
     def update_executions(self) -> None:
         """Advance the tasks' simulated programs to the current time, since they also run between the agent's polls."""
-        for process in self.processes.values() if self.node.core and self.node.incarnation == self.incarnation else ():
+        if not self.node.core or self.node.incarnation != self.incarnation:
+            return
+        for process in self.processes.values():
             if process.execution is not None and not process.status.state.is_terminal:
                 process.execution.run_until(self.cluster.now)
 
     def stop_tasks(self) -> None:
         """Stop all tasks, as `swarmtui down` does before the node exits."""
-        for process in (
-            self.processes.values() if self.node.is_running and self.node.incarnation == self.incarnation else ()
-        ):
+        if not self.node.is_running or self.node.incarnation != self.incarnation:
+            return
+        for process in self.processes.values():
             if not process.status.state.is_terminal:
                 self._set_state(process, TaskState.SHUTDOWN)
 
@@ -132,7 +135,8 @@ class SimulatedAgent:
                 self._set_state(process, TaskState.FAILED, NODE_WAS_RESTARTED, TaskCause.NODE_RESTARTED)
 
     def _advance_tasks_and_report(self) -> None:
-        now, session = self.cluster.now, self.session
+        now = self.cluster.now
+        session = self.session
         for process in list(self.processes.values()):
             if self.rng.random() < STEP_SHARE:
                 self._advance_task(process)
@@ -179,7 +183,8 @@ class SimulatedAgent:
         session.heard_at = self.cluster.now
         match message:
             case Registered(heartbeat_s=beat_s):
-                session.is_open, self.beat_s = True, beat_s
+                session.is_open = True
+                self.beat_s = beat_s
                 self.unreported = dict.fromkeys(self.processes)
             case SessionEnded():
                 self.session = None
@@ -216,6 +221,8 @@ class SimulatedAgent:
 
     def _draw_optional_next_state(self, process: SimulatedProcess) -> TaskState | None:
         """Draw a state that only runs with `Parameters.varied` use, such as an early failure, or return None."""
+        if not self.cluster.parameters.varied:
+            return None
         state = process.status.state
         if self.scheduling.in_fault_phase and self.rng.random() < EARLY_END_SHARE:
             has_started = state >= TaskState.STARTING
@@ -225,7 +232,8 @@ class SimulatedAgent:
         return {TaskState.ASSIGNED: TaskState.ACCEPTED, TaskState.ACCEPTED: TaskState.PREPARING}.get(state)
 
     def _advance_task(self, process: SimulatedProcess) -> None:
-        state, desired = process.status.state, process.task.desired_state
+        state = process.status.state
+        desired = process.task.desired_state
         program = task_program(process.task.spec)
         if state.is_terminal:
             return
@@ -235,8 +243,8 @@ class SimulatedAgent:
             self._handle_failure(process, program)
         elif program is SimulatedProgram.MISSING:
             self._set_state(process, TaskState.REJECTED, error="no such program")
-        elif self.cluster.parameters.varied and (other := self._draw_optional_next_state(process)) is not None:
-            self._set_state(process, other)
+        elif (next_state := self._draw_optional_next_state(process)) is not None:
+            self._set_state(process, next_state)
         elif state < TaskState.READY:
             self._set_state(process, TaskState.READY)
         elif state is TaskState.READY and desired >= TaskState.RUNNING:
@@ -288,5 +296,6 @@ def send_frame(
         session.is_broken = True
         return
     arrival = cluster.network.arrival_time(path, cluster.now)
-    session.last_arrival[path] = arrival = max(arrival, session.last_arrival.get(path, 0.0))
+    arrival = max(arrival, session.last_arrival.get(path, 0.0))
+    session.last_arrival[path] = arrival
     cluster.at(arrival, cluster.deliver_if_alive, target, target.incarnation, on_arrival)

@@ -31,7 +31,8 @@ class Jobs:
 
     def __init__(self, scheduling: SchedulingState) -> None:
         self.scheduling = scheduling
-        self.rng, self.counts = scheduling.rng, scheduling.cluster.counts
+        self.rng = scheduling.rng
+        self.counts = scheduling.cluster.counts
         self.clock_errors: dict[str, float] = {}
         self._statuses: dict[str, JobStatus] = {}
         self._done: set[tuple[str, int, int | str]] = set()  # (service, run, slot or node)
@@ -39,12 +40,15 @@ class Jobs:
 
     def random_change(self, job: Service) -> Service:
         """Return the job rerun, scaled, rolled back, stopped or started. Sometimes also change the leader's clock."""
-        leader, chance = self.scheduling.cluster.leader, self.rng.random()
+        leader = self.scheduling.cluster.leader
+        chance = self.rng.random()
         if job.schedule and leader is not None and self.rng.random() < 0.5:
             self.clock_errors[leader.id] = self.rng.choice(CLOCK_ERRORS_S)
             self.counts["clocks set"] += 1
-        if job.stopped or chance < 0.15:
-            return apply_start(job) if job.stopped else apply_stop(job)
+        if job.stopped:
+            return apply_start(job)
+        if chance < 0.15:
+            return apply_stop(job)
         if chance < 0.3 and job.previous_spec is not None:
             return apply_rollback(job, self.scheduling.wall_time)
         if chance < 0.6 and isinstance(job.mode, ReplicatedJobMode):
@@ -67,12 +71,13 @@ class Jobs:
                 self._check_tasks(job, list(store.tasks(service_id=job.id)), store.index)
 
     def _check_status(self, job: Service) -> None:
-        previous, status = self._statuses.get(job.id, NEVER_RUN), job_status_of(job)
+        previous = self._statuses.get(job.id, NEVER_RUN)
+        status = job_status_of(job)
         self._statuses[job.id] = status
         require(
             status.iteration - previous.iteration in (0, 1), "runs are counted one by one", before=previous, now=status
         )
-        self.counts["runs over"] += previous.is_running and not status.is_running
+        self.counts["runs over"] += int(previous.is_running and not status.is_running)
         if status.iteration > previous.iteration and not status.ordered_by:
             is_once = 0 < previous.next_at <= status.started_at < status.next_at
             require(is_once, "a time gives one run, and not before it has come", before=previous, now=status)
@@ -102,8 +107,6 @@ def why_unfinished(job: Service, eligible_node_count: int) -> str:
     status = job_status_of(job)
     required_count = job.mode.replicas if isinstance(job.mode, ReplicatedJobMode) else eligible_node_count
     is_over = not (job.stopped or job.schedule or status.is_running or is_run_requested(job))
-    return (
-        ""
-        if is_over and status.completed >= required_count
-        else f"{job.name}: {required_count} completed, not {status}"
-    )
+    if is_over and status.completed >= required_count:
+        return ""
+    return f"{job.name}: {required_count} completed, not {status}"

@@ -161,7 +161,8 @@ class LeaderManager:
     def _probe(self, node_id: str) -> None:
         """Simulate dialing a node: the dial is refused if the node is down, and times out if the link is cut."""
         target = self.agents[node_id].node
-        path, return_path = (self.node.id, target.id), (target.id, self.node.id)
+        path = (self.node.id, target.id)
+        return_path = (target.id, self.node.id)
         hangs = path in self.cluster.network.cuts or return_path in self.cluster.network.cuts
         refused = not hangs and target.core is None
         self.cluster.after(PROBE_TIMEOUT_S if hangs else 0.002, self._on_probe_result, node_id, refused)
@@ -186,13 +187,15 @@ class LeaderMembers:
 
     def is_ready(self, node_id: str) -> bool:
         """Whether the node is running and reachable from the leader in both directions."""
-        target, leader = self.leading.agents[node_id].node, self.leading.node
+        target = self.leading.agents[node_id].node
+        leader = self.leading.node
         cuts = self.leading.cluster.network.cuts
         return target.core is not None and (leader.id, target.id) not in cuts and (target.id, leader.id) not in cuts
 
     def have_changed(self) -> bool:
         """Return whether the membership has changed since the last call."""
-        previous, self._known = self._known, self.memberships()
+        previous = self._known
+        self._known = self.memberships()
         return previous != self._known
 
     def submit(self, request: MembershipRequest) -> None:

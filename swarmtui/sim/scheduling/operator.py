@@ -48,7 +48,8 @@ class Operator:
         self.scheduling = scheduling
         self.agents = agents
         self.jobs = jobs
-        self.cluster, self.rng = scheduling.cluster, scheduling.rng
+        self.cluster = scheduling.cluster
+        self.rng = scheduling.rng
         self.is_varied = self.cluster.parameters.varied
         self.updates = UpdateOperator(scheduling, agents, power) if self.cluster.parameters.updates else None
         self.overlapping: set[str] = set()  # services that have ever had a start-first update
@@ -63,8 +64,10 @@ class Operator:
         if not leader or not isinstance(leader.machine, StoreMachine) or not leader.is_running or leader.core is None:
             return
         store = leader.machine.store
-        draw = self._random_operations if self.scheduling.in_fault_phase else self._recovery_operations
-        operations = draw(store)
+        if self.scheduling.in_fault_phase:
+            operations = self._random_operations(store)
+        else:
+            operations = self._recovery_operations(store)
         if operations:
             self.cluster.counts["orders"] += 1
             leader.requests.write(Transaction(operations), lambda outcome: None)
@@ -118,24 +121,27 @@ class Operator:
             )
             for id in self.agents
         ]
-        services = [
-            Create(
-                Service(
-                    id=f"service-{number}",
-                    spec=ServiceSpec(
-                        name=f"s{number}",
-                        mode=ReplicatedMode(self.rng.randint(1, REPLICAS_MAX)),
-                        task_template=TaskSpec(container_spec=ContainerSpec("x:1", ("run",), healthcheck=health)),
-                        depends_on=(Dependency(f"s{number - 1}", DependencyCondition.HEALTHY),) if health else (),
-                    ),
-                )
-            )
-            for number in range(1, self.cluster.parameters.services + 1)
-            # Every second service depends on the previous one.
-            for health in [HealthConfig(("TCP",)) if number % 2 == 0 else None]
-        ]
+        # These are drawn even if they are not used, because the regression seeds depend on the draws.
+        services = [self._create_service(number) for number in range(1, self.cluster.parameters.services + 1)]
         record = Cluster(id="sim", name="sim", restart_delay_s=0.5, node_timeout_s=1.5, agent_heartbeat_s=0.4)
-        return (Create(record), *nodes, *(self.updates.create_services() if self.updates else services))
+        if self.updates:
+            services = self.updates.create_services()
+        return (Create(record), *nodes, *services)
+
+    def _create_service(self, number: int) -> Create:
+        """Return the operation that creates an initial service. Every second one depends on the previous one."""
+        health = None
+        depends_on: tuple[Dependency, ...] = ()
+        if number % 2 == 0:
+            health = HealthConfig(("TCP",))
+            depends_on = (Dependency(f"s{number - 1}", DependencyCondition.HEALTHY),)
+        spec = ServiceSpec(
+            name=f"s{number}",
+            mode=ReplicatedMode(self.rng.randint(1, REPLICAS_MAX)),
+            task_template=TaskSpec(container_spec=ContainerSpec("x:1", ("run",), healthcheck=health)),
+            depends_on=depends_on,
+        )
+        return Create(Service(id=f"service-{number}", spec=spec))
 
     def _random_service_or_node_operation(self, store: Store) -> Operation:
         """Return an operation that creates or removes a service of any mode, or pauses or relabels a node."""
@@ -157,17 +163,20 @@ class Operator:
 
         They cancel a shutdown and, depending on the run's `Parameters`, resume paused updates and reactivate nodes.
         """
-        services = [
-            (service, self.jobs.prepare_for_recovery(apply_resume(service)))
-            for service in store.all(Service)
-            if not self.updates
-        ]
-        updates = [Update(after, version=service.version) for service, after in services if after != service]
-        updates += self.updates.recovery_operations(store) if self.updates else ()
-        if (settings := get_cluster(store)).shutting_down:
+        updates: list[Update] = []
+        if self.updates:
+            updates += self.updates.recovery_operations(store)
+        else:
+            for service in store.all(Service):
+                repaired = self.jobs.prepare_for_recovery(apply_resume(service))
+                if repaired != service:
+                    updates.append(Update(repaired, version=service.version))
+        settings = get_cluster(store)
+        if settings.shutting_down:
             updates.append(Update(attrs.evolve(settings, shutting_down=False), version=settings.version))
-        for node in store.all(Node) if self.is_varied or self.updates else ():
-            spec = attrs.evolve(node.spec, availability=Availability.ACTIVE, labels={})
-            if spec != node.spec:
-                updates.append(Update(attrs.evolve(node, spec=spec), spec_version=node.spec_version))
+        if self.is_varied or self.updates:
+            for node in store.all(Node):
+                spec = attrs.evolve(node.spec, availability=Availability.ACTIVE, labels={})
+                if spec != node.spec:
+                    updates.append(Update(attrs.evolve(node, spec=spec), spec_version=node.spec_version))
         return tuple(updates)

@@ -40,7 +40,8 @@ class Execution:
 
     def run_until(self, now: float) -> bool:
         """Advance the program to `now`, and return whether it has crashed or turned unhealthy."""
-        program, age_s = task_program(self.task.spec), now - self.started_at
+        program = task_program(self.task.spec)
+        age_s = now - self.started_at
         if program is not SimulatedProgram.NEVER_HEALTHY:
             self.healthy_s = age_s if program is SimulatedProgram.GOOD else min(age_s, FAILS_AFTER_S)
         return program is not SimulatedProgram.GOOD and age_s >= FAILS_AFTER_S

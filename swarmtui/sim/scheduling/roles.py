@@ -67,9 +67,9 @@ class SimulatedRoles:
 
     def _leaders_store(self) -> Store | None:
         leader = self.cluster.leader
-        return (
-            leader.machine.store if leader and leader.is_running and isinstance(leader.machine, StoreMachine) else None
-        )
+        if leader and leader.is_running and isinstance(leader.machine, StoreMachine):
+            return leader.machine.store
+        return None
 
     def _request_role(self, node: Node, role: NodeRole) -> None:
         leader = self.cluster.leader
@@ -124,7 +124,7 @@ class SimulatedRoles:
         self.power.start(node)
         return node
 
-    # ---- what must come about ----
+    # ---- convergence ----
 
     def describe_role_mismatch(self, core: RaftCore, store: Store) -> str:
         """Describe a node whose desired role, recorded role and membership disagree on this leader, or return ""."""
@@ -132,21 +132,21 @@ class SimulatedRoles:
             return ""
         if store.index < core.log.last:
             return "pending log entries, which may change a role"
-        nodes, memberships, agents = store.all(Node), current_memberships(core), self.agents
+        nodes = store.all(Node)
+        memberships = current_memberships(core)
+        agents = self.agents
         if nodes and self._correct_roles_if_needed(nodes, memberships):
             return "unfulfilled role changes"
         for node in nodes:
+            node_memberships = memberships.for_node(node.id)
             voting_memberships = [
-                membership
-                for membership in memberships.for_node(node.id)
-                if membership.id == node.member_id and membership.votes
+                membership for membership in node_memberships if membership.id == node.member_id and membership.votes
             ]
             if node.role is not node.spec.role:
                 return f"{node.name}: wanted as {node.spec.role}, recorded as {node.role}"
-            if bool(voting_memberships) is not (node.role is NodeRole.MANAGER) or len(
-                memberships.for_node(node.id)
-            ) != len(voting_memberships):
-                return f"{node.name}: {node.role}, and its memberships are {memberships.for_node(node.id)}"
+            is_manager = node.role is NodeRole.MANAGER
+            if bool(voting_memberships) != is_manager or len(node_memberships) != len(voting_memberships):
+                return f"{node.name}: {node.role}, and its memberships are {node_memberships}"
             if voting_memberships and agents[node.id].node.id != node.member_id:
                 return f"{node.name}: runs as {agents[node.id].node.id}, its membership is that of {node.member_id}"
         return ""
@@ -157,7 +157,8 @@ class SimulatedRoles:
         A manager whose Raft member was removed is demoted. If every node is to become a worker, one stays a manager.
         """
         for node in nodes:
-            if NodeRole.MANAGER is node.spec.role is node.role and node.member_id in memberships.removed:
+            is_manager = node.spec.role is NodeRole.MANAGER and node.role is NodeRole.MANAGER
+            if is_manager and node.member_id in memberships.removed:
                 self._request_correction(node, NodeRole.WORKER)
                 return True
         if all(node.spec.role is NodeRole.WORKER for node in nodes):

@@ -72,14 +72,16 @@ class Scheduling:
 
     def after_step(self, node: SimulatedNode) -> None:
         """Start or stop the node's manager to match its leadership. Called after every step of the node."""
-        manager, core = self.leading.get(node.id), node.core
+        manager = self.leading.get(node.id)
+        core = node.core
         if manager is not None and not manager.is_active:
             manager.manager.close()
             del self.leading[node.id]
             manager = None
         if manager is not None:
             manager.notify_if_members_changed()
-        if manager is not None or not self.state.is_active or core is None or not isinstance(core.role, Leader):
+            return
+        if not self.state.is_active or core is None or not isinstance(core.role, Leader):
             return
         if isinstance(node.machine, StoreMachine) and node.machine.index >= core.role.first_index:
             self.leading[node.id] = LeaderManager(
@@ -101,7 +103,7 @@ class Scheduling:
         if manager is not None:
             manager.receive(agent, session, message)
 
-    # ---- what must hold ----
+    # ---- invariants and convergence ----
 
     def on_applied(self, store: Store) -> None:
         """Check the task invariants after an entry is applied for the first time."""
@@ -145,7 +147,8 @@ class Scheduling:
 
     def _is_newly_completed(self, service_id: str, status: UpdateStatus) -> bool:
         """Return True only the first time that an update is seen as completed. Later writes keep the same status."""
-        previous, self._completed_at[service_id] = self._completed_at.get(service_id), status.completed_at
+        previous = self._completed_at.get(service_id)
+        self._completed_at[service_id] = status.completed_at
         return bool(status.completed_at) and status.completed_at != previous
 
     def heal(self) -> None:
@@ -184,14 +187,19 @@ class Scheduling:
             running_count = sum(1 for id, _, _ in running if id == service.id)
             if running_count != desired_count:
                 return f"{service.name}: {running_count} of {desired_count}"
-            if service.is_job and eligible_ids and (owed := why_unfinished(service, len(eligible_ids))):
-                return owed
-            # Wait for an update only if some node accepts tasks.
-            if eligible_ids and (old := _outdated_tasks(store, service, store.index)):
-                return f"{service.name}: {old} replaced"
-        if self.operator.is_varied and (left := _why_not_reaped(store)):
-            return left
-        return "" if store.count(Service) or not store.count(Cluster) else "services"
+            if not eligible_ids:
+                continue  # a job or an update can finish only if some node accepts tasks
+            job_reason = why_unfinished(service, len(eligible_ids)) if service.is_job else ""
+            if job_reason:
+                return job_reason
+            if outdated_ids := _outdated_tasks(store, service, store.index):
+                return f"{service.name}: {outdated_ids} replaced"
+        reaper_reason = _why_not_reaped(store) if self.operator.is_varied else ""
+        if reaper_reason:
+            return reaper_reason
+        if store.count(Cluster) and not store.count(Service):
+            return "services"
+        return ""
 
 
 def _outdated_tasks(store: Store, service: Service, since: int) -> list[str]:
@@ -203,12 +211,13 @@ def _outdated_tasks(store: Store, service: Service, since: int) -> list[str]:
     paused_ids = {
         node.id for node in store.all(Node) if node.spec.availability is Availability.PAUSE or node.spec_version > since
     }
-    return [
-        task.id
-        for task in store.tasks(service_id=service.id)
-        if task.desired_state <= TaskState.RUNNING and not matches_spec(task, service, store.get(Node, task.node_id))
-        if task.slot or task.node_id not in paused_ids
-    ]
+    outdated_ids = []
+    for task in store.tasks(service_id=service.id):
+        if task.desired_state > TaskState.RUNNING or matches_spec(task, service, store.get(Node, task.node_id)):
+            continue
+        if task.slot or task.node_id not in paused_ids:
+            outdated_ids.append(task.id)
+    return outdated_ids
 
 
 def _why_not_reaped(store: Store) -> str:

@@ -60,7 +60,8 @@ class Transitions:
                     self._authors[operation.id, None] = loop
 
     def on_applied(self, store: Store) -> None:
-        old_tasks, self._tasks = self._tasks, {task.id: task for task in store.all(Task)}
+        old_tasks = self._tasks
+        self._tasks = {task.id: task for task in store.all(Task)}
         for task in self._tasks.values():
             old_task = old_tasks.pop(task.id, None)
             if old_task is None or old_task.version != task.version:
@@ -92,7 +93,8 @@ class Transitions:
             self._check_transition(task, old_task.status.state, task.status)
 
     def _check_transition(self, task: Task, source: State, status: TaskStatus | None) -> None:
-        loop, target = self._authors.get((task.id, status), "nobody"), status.state if status else None
+        loop = self._authors.get((task.id, status), "nobody")
+        target = status.state if status else None
         is_listed = any(
             loop in loops and source in sources and target in targets for loops, sources, targets in TRANSITIONS
         )

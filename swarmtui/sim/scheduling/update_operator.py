@@ -48,8 +48,11 @@ POLICIES = (
 
 class UpdateOperator:
     def __init__(self, scheduling: SchedulingState, agents: Mapping[str, SimulatedAgent], power: NodeFaults) -> None:
-        self.scheduling, self.agents, self.power = scheduling, agents, power
-        self.cluster, self.rng = scheduling.cluster, scheduling.rng
+        self.scheduling = scheduling
+        self.agents = agents
+        self.power = power
+        self.cluster = scheduling.cluster
+        self.rng = scheduling.rng
         self._downs: set[int] = set()  # shutdowns already carried out, identified by the cluster record's version
 
     def create_services(self) -> list[Create]:
@@ -61,7 +64,8 @@ class UpdateOperator:
         ]
 
     def random_operations(self, store: Store) -> tuple[Operation, ...]:
-        settings, chance = get_cluster(store), self.rng.random()
+        settings = get_cluster(store)
+        chance = self.rng.random()
         if settings.shutting_down and settings.version not in self._downs:
             self._downs.add(settings.version)
             self._shut_down_cluster()
@@ -138,7 +142,8 @@ class UpdateOperator:
         )
 
     def _random_update_config(self, action: FailureAction) -> UpdateConfig:
-        parallelism, order = self.rng.randint(0, 2), self.rng.choice(list(UpdateOrder))
+        parallelism = self.rng.randint(0, 2)
+        order = self.rng.choice(list(UpdateOrder))
         return UpdateConfig(parallelism, failure_action=action, monitor_ns=int(MONITOR_S * SECOND_NS), order=order)
 
 

@@ -46,7 +46,8 @@ class UpdateVerdicts:
 
     def on_applied(self, store: Store) -> None:
         for service in store.all(Service):
-            status, deployment = service.update_status, self._deployments.get(service.id)
+            status = service.update_status
+            deployment = self._deployments.get(service.id)
             if deployment is None:
                 self._deployments[service.id] = _build_deployment(store, service, has_completed=True)
                 continue
@@ -83,12 +84,12 @@ class UpdateVerdicts:
         return deployment
 
     def _check_completed(self, store: Store, service: Service, deployment: DeployedVersion) -> None:
-        proven_slots = deployment.untouched | {
-            slot_key(one.task)
-            for one in self.scheduling.executions
-            if one.task.spec == deployment.spec and one.task.spec_version > deployment.index
-            if one.healthy_s >= MONITOR_S
-        }
+        proven_slots = set(deployment.untouched)
+        for execution in self.scheduling.executions:
+            task = execution.task
+            is_deployed_version = task.spec == deployment.spec and task.spec_version > deployment.index
+            if is_deployed_version and execution.healthy_s >= MONITOR_S:
+                proven_slots.add(slot_key(task))
         unproven_slots = _assigned_slots(store, service, deployment.index) - proven_slots
         require(
             bool(proven_slots) and not unproven_slots,
@@ -130,15 +131,18 @@ def _build_deployment(store: Store, service: Service, *, has_completed: bool) ->
 
 
 def _assigned_slots(store: Store, service: Service, since_index: int) -> set[SlotKey]:
+    """Return the slots that must have run the new version before the update may complete."""
     tasks = sorted(store.tasks(service_id=service.id), key=lambda task: task.spec_version)
     newest = {slot_key(task): task for task in tasks if task.desired_state is not TaskState.REMOVE}
     if not isinstance(service.mode, GlobalMode):
         return {slot for slot, task in newest.items() if task.node_id}
-    # Skip a recently changed node that has no task: it may have come back after the leader judged the update.
-    return {
-        slot
-        for node in store.all(Node)
-        if node.spec.availability is Availability.ACTIVE and node.status.state is not NodeState.DOWN
-        for slot in [(service.id, 0, node.id)]
-        if node.version <= since_index or (slot in newest and newest[slot].desired_state <= TaskState.RUNNING)
-    }
+    slots: set[SlotKey] = set()
+    for node in store.all(Node):
+        if node.spec.availability is not Availability.ACTIVE or node.status.state is NodeState.DOWN:
+            continue
+        slot = (service.id, 0, node.id)
+        has_task = slot in newest and newest[slot].desired_state <= TaskState.RUNNING
+        # Skip a recently changed node that has no task: it may have come back after the leader judged the update.
+        if has_task or node.version <= since_index:
+            slots.add(slot)
+    return slots
