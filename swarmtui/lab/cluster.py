@@ -82,18 +82,18 @@ class LabCluster:
 
     def run_node_until_idle(self, node: LabNode, event: Input | None = None) -> list[Effect]:
         """Feed a node an input, carry out its effects until there are no more, and return them."""
-        done: list[Effect] = []
+        all_effects: list[Effect] = []
         try:
             if event is not None:
                 node.feed(event)
             while (effects := node.running_core.drain()) or node.sync():
                 for effect in effects:
                     self._perform_effect(node, effect)
-                done += effects
+                all_effects += effects
         except InvariantViolation as error:  # a real node would crash on this error too
             self.judge.record(error, node)
             self.crash(node, f"stops, because its check '{error.rule}' failed")
-        return done
+        return all_effects
 
     def _perform_effect(self, node: LabNode, effect: Effect) -> None:
         match effect:

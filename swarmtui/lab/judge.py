@@ -77,8 +77,10 @@ class Judge:
 
     def _to_violation(self, error: InvariantViolation, node: LabNode) -> Violation:
         match error.rule, error.operands:
-            case "one leader in a term", {"term": term, "one": one, "other": other}:
-                return Violation(Harm.TWO_LEADERS, f"{one} and {other} both won the election (Election Safety).", term)
+            case "one leader in a term", {"term": term, "one": first, "other": second}:
+                return Violation(
+                    Harm.TWO_LEADERS, f"{first} and {second} both won the election (Election Safety).", term
+                )
             case "a leader has all that is committed", {"term": term, "index": int(index)}:
                 harm, lost = self._describe_loss(node, index)
                 return Violation(harm, f"{node.id} leads term {term} without {lost} (Leader Completeness).")
@@ -93,8 +95,8 @@ class Judge:
     def _describe_loss(self, node: LabNode, index: int) -> tuple[Harm, str]:
         """Describe the node's data loss: a missing acknowledged write if there is one, or else the entry at `index`."""
         for write in self._client.requests_with_outcome(RequestOutcome.ACKNOWLEDGED):
-            held = [(entry.term, entry.data) for entry in node.running_core.entries(write.index, write.index)]
-            if write.index <= index and held != [(write.term, write.value.encode())]:
+            stored_entries = [(entry.term, entry.data) for entry in node.running_core.entries(write.index, write.index)]
+            if write.index <= index and stored_entries != [(write.term, write.value.encode())]:
                 write.harm = "but lost"
                 return Harm.WRITE_LOST, f"the acknowledged write x={write.value}"
         return Harm.ENTRY_LOST, f"the committed entry {index}/t{self.observer.committed[index].term}"

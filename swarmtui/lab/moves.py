@@ -30,8 +30,8 @@ def perform(cluster: LabCluster, move: str) -> str:
         raise InvalidMove(f"unknown move {name!r}; {did_you_mean(name, MOVES) or 'use one of ' + ', '.join(MOVES)}")
     handler, usage = MOVES[name]
     parameters = usage.split()
-    required = sum(not parameter.startswith("[") for parameter in parameters)
-    if len(words) < required or (len(words) > len(parameters) and "..." not in usage):
+    required_count = sum(not parameter.startswith("[") for parameter in parameters)
+    if len(words) < required_count or (len(words) > len(parameters) and "..." not in usage):
         raise InvalidMove(f"usage: {name} {usage}".rstrip())
     sentence = handler(cluster, *words)
     cluster.judge.check_last_write_survives()
@@ -42,9 +42,9 @@ def default_next_move(cluster: LabCluster) -> str:
     """Return the move that would happen next without interference, or "" if it would change nothing."""
     if cluster.in_flight:
         return f"deliver {message_name(cluster, next(iter(cluster.in_flight)))}"
-    working = [node for node in cluster.nodes.values() if node.core and not node.is_stalled]
-    for node in sorted(working, key=lambda node: (-node.running_core.log.last_term, -node.running_core.log.last)):
-        peers = [peer for peer in working if not cluster.why_undeliverable(node.id, peer.id)]
+    working_nodes = [node for node in cluster.nodes.values() if node.core and not node.is_stalled]
+    for node in sorted(working_nodes, key=lambda node: (-node.running_core.log.last_term, -node.running_core.log.last)):
+        peers = [peer for peer in working_nodes if not cluster.why_undeliverable(node.id, peer.id)]
         has_majority = node.running_core.members.quorum.is_reached_by({peer.id for peer in peers})
         if node.is_leader:
             has_reads = any(not request.is_write for request in cluster.client.pending_requests(node.id))
@@ -108,14 +108,16 @@ def _duplicate(cluster: LabCluster, selector: str) -> str:
 
 
 def _deliver_all_messages(cluster: LabCluster) -> str:
-    count, last = 0, "No messages are in flight."
+    count, last_sentence = 0, "No messages are in flight."
     while cluster.in_flight and count < SETTLE_MESSAGES_MAX:
-        last = cluster.deliver(next(iter(cluster.in_flight)))
+        last_sentence = cluster.deliver(next(iter(cluster.in_flight)))
         count += 1
     if count <= 1:
-        return last
+        return last_sentence
     results = [
-        f"{one.node} {one.text}." for one in cluster.events if one.kind in (LabEventKind.ELECTED, LabEventKind.ANSWER)
+        f"{event.node} {event.text}."
+        for event in cluster.events
+        if event.kind in (LabEventKind.ELECTED, LabEventKind.ANSWER)
     ]
     return " ".join([f"Delivered {count} messages.", *results[-SETTLE_RESULTS_MAX:]])
 

@@ -112,7 +112,9 @@ class Receipt:
             yield f"adopts the newer term {core.term}" + ("" if self.role is Role.FOLLOWER else " and steps down")
             if isinstance(message, VoteReply | AppendReply):
                 return
-        refusal = next((one.why for one in effects if isinstance(one, Narrate) and one.what.endswith("refused")), None)
+        refusal = next(
+            (effect.why for effect in effects if isinstance(effect, Narrate) and effect.what.endswith("refused")), None
+        )
         match message:
             case VoteRequest():
                 yield self._describe_vote_request(message, refusal)
@@ -141,8 +143,8 @@ class Receipt:
     def _describe_vote_request(self, request: VoteRequest, refusal: Why | None) -> str:
         if refusal:
             return f"denies {request.source} its vote: {'it already ' if refusal.rule == 'voted' else ''}{refusal}"
-        waits = "" if self.core.hard_state_is_durable else " (the reply waits for the disk)"
-        vote = f"votes for {request.source}" + waits
+        disk_note = "" if self.core.hard_state_is_durable else " (the reply waits for the disk)"
+        vote = f"votes for {request.source}" + disk_note
         if request.term == self.term and self.vote not in ("", request.source):
             return f"{vote}, although it already voted for {self.vote} in this term"
         if request.last_term < self.core.log.last_term:
@@ -150,12 +152,14 @@ class Receipt:
         return f"{vote}: votedFor names no other node, and {request.source}'s log is at least as up-to-date as its own"
 
     def _describe_vote_reply(self, reply: VoteReply) -> str:
-        role, voters = self.core.role, len(self.core.members.voters)
+        role, voter_count = self.core.role, len(self.core.members.voters)
         if self.role is not Role.CANDIDATE:
             return "ignores the reply, because its election is over"
         if isinstance(role, Candidate):
             answer = "vote" if reply.granted else "refusal"
-            return f"counts {reply.source}'s {answer}: {sum(role.votes.values())} of {voters} votes is not a majority"
+            return (
+                f"counts {reply.source}'s {answer}: {sum(role.votes.values())} of {voter_count} votes is not a majority"
+            )
         return f"has a majority with {reply.source}'s vote, so it becomes leader and appends a no-op entry"
 
     def _describe_append(self, append: Append, effects: Sequence[Effect], last_on_disk: int) -> str:
@@ -163,15 +167,15 @@ class Receipt:
         if not append.entries:
             return f"accepts the heartbeat, because {matches}"
         index = append.entries[0].index
-        write = next((one for one in effects if isinstance(one, Write) and one.entries), None)
+        write = next((effect for effect in effects if isinstance(effect, Write) and effect.entries), None)
         if write is None:
             return f"already has entry {index}, so its log does not change"
-        waits = " (it replies before the entry is on disk)" if last_on_disk < index else ""
+        disk_note = " (it replies before the entry is on disk)" if last_on_disk < index else ""
         if self.core.log.durable < index:
-            waits = " (the reply waits for the disk)"
+            disk_note = " (the reply waits for the disk)"
         if write.truncate_after is not None:
-            return f"replaces its log from index {index} on, because that entry conflicts with the leader's{waits}"
-        return f"appends entry {index}{waits or f', because {matches}'}"
+            return f"replaces its log from index {index} on, because that entry conflicts with the leader's{disk_note}"
+        return f"appends entry {index}{disk_note or f', because {matches}'}"
 
     def _describe_append_reply(self, reply: AppendReply) -> str:
         peer = self.core.progress.get(reply.source)

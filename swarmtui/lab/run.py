@@ -77,7 +77,9 @@ class LabRun:
         """Step back or forward to `position`. Stops and raises InvalidMove at a move that cannot be made."""
         position = max(0, min(position, len(self.steps)))
         if position < self.position:
-            self._checkpoints = {at: state for at, state in self._checkpoints.items() if at <= position}
+            self._checkpoints = {
+                checkpoint: state for checkpoint, state in self._checkpoints.items() if checkpoint <= position
+            }
             nearest = max(self._checkpoints)
             self.cluster = pickle.loads(self._checkpoints[nearest])
             del self.played[nearest:]
@@ -86,10 +88,10 @@ class LabRun:
 
     def cluster_at(self, position: int) -> LabCluster:
         """Return the cluster as it was at `position`, without changing the run."""
-        earlier = copy.copy(self)
-        earlier.played = list(self.played)
-        earlier.go_to(position)
-        return earlier.cluster
+        earlier_run = copy.copy(self)
+        earlier_run.played = list(self.played)
+        earlier_run.go_to(position)
+        return earlier_run.cluster
 
     def play_all(self) -> None:
         """Play to the end, but stop before a `rewind` that would undo a violation. Raises InvalidScript."""
@@ -105,12 +107,12 @@ class LabRun:
 
         Stop after the first move whose result differs, and return the result that it had before the switch.
         """
-        earlier = self.played
+        old_results = self.played
         self.script = attrs.evolve(self.script, without=rule)
         self._reset()
         with suppress(InvalidMove):
-            for step, played in zip(self.steps, earlier, strict=False):
-                self._play(step.move, len(earlier))
+            for step, played in zip(self.steps, old_results, strict=False):
+                self._play(step.move, len(old_results))
                 # Ignore differences that are only in the move's description.
                 if attrs.evolve(self.played[-1], sentence=played.sentence) != played:
                     return played
@@ -133,7 +135,9 @@ class LabRun:
 
     def _mark_positions(self) -> list[int]:
         """Return the position after each `mark` move so far. Each of these positions has a checkpoint."""
-        return [at for at in self._checkpoints if at and self.steps[at - 1].move == "mark"]
+        return [
+            checkpoint for checkpoint in self._checkpoints if checkpoint and self.steps[checkpoint - 1].move == "mark"
+        ]
 
     def _rewind(self) -> str:
         """Restore the state at the last `mark`, so that a scene can show another ending."""
@@ -151,19 +155,19 @@ class LabRun:
     @property
     def page_start_positions(self) -> list[int]:
         """The positions at which the script has a caption."""
-        return [at for at, step in enumerate(self.script.steps) if step.caption]
+        return [position for position, step in enumerate(self.script.steps) if step.caption]
 
     @property
     def scripted_move_count(self) -> int:
         """How many moves were played before the run left the script."""
         pairs = zip(self.steps[: self.position], self.script.steps, strict=False)
-        differences = (at for at, (made, scripted) in enumerate(pairs) if made.move != scripted.move)
+        differences = (position for position, (played, scripted) in enumerate(pairs) if played.move != scripted.move)
         return next(differences, min(self.position, len(self.script.steps)))
 
     @property
     def current_page_start(self) -> int:
         """The position of the start of the page that contains the last move."""
-        return max((at for at in self.page_start_positions if at < self.position), default=0)
+        return max((start for start in self.page_start_positions if start < self.position), default=0)
 
     @property
     def caption(self) -> str:
@@ -183,7 +187,7 @@ class LabRun:
         if self.page_start_positions and self.scripted_move_count < len(self.script.steps):
             self.go_to(self.scripted_move_count)
             self.steps = list(self.script.steps)
-        self.go_to(next((at for at in self.page_start_positions if at > self.position), len(self.steps)))
+        self.go_to(next((start for start in self.page_start_positions if start > self.position), len(self.steps)))
 
     def previous_page(self) -> None:
         self.go_to(self.current_page_start)

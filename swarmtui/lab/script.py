@@ -67,9 +67,9 @@ class Script:
 
     def caption_at(self, position: int) -> str:
         """Return a step's caption. It has the `[on]` lines if all rules are on, and the `[off]` lines otherwise."""
-        own, other = ("[off]", "[on]") if self.without else ("[on]", "[off]")
+        shown_tag, hidden_tag = ("[off]", "[on]") if self.without else ("[on]", "[off]")
         lines = self.steps[position].caption.splitlines()
-        return "\n".join(line.removeprefix(own).strip() for line in lines if not line.startswith(other))
+        return "\n".join(line.removeprefix(shown_tag).strip() for line in lines if not line.startswith(hidden_tag))
 
     def text(self) -> str:
         lines = _format_comment(self.introduction)

@@ -270,16 +270,16 @@ class LabApp(ShareableApp):
                 self.lab.hint = (self.lab.hint + 1) % (len(run.challenge.hints) + 1)
 
     def action_menu(self) -> None:
-        empty = {f"{size} nodes": Script(nodes=size) for size in (3, 5)}
+        empty_labs = {f"{size} nodes": Script(nodes=size) for size in (3, 5)}
         choices = {
             **{rule.scene: rule.summary for rule in RULES.values()},
             **{name: f"Challenge: {challenge.goal.lower()}" for name, challenge in CHALLENGES.items()},
-            **dict.fromkeys(empty, "Start an empty lab"),
+            **dict.fromkeys(empty_labs, "Start an empty lab"),
         }
 
         def open_choice(name: str | None) -> None:
             if name is not None:
-                self.lab = LabView(LabRun(empty.get(name) or find_script(name, Path())))
+                self.lab = LabView(LabRun(empty_labs.get(name) or find_script(name, Path())))
                 self.redraw()
 
         if self._confirm_discard("m"):

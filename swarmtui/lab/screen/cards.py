@@ -37,8 +37,8 @@ def draw_cards(view: LabView, changes: Changes, width: int) -> Block:
 
 def _node_card(view: LabView, node: LabNode, change: ValueChange) -> Card:
     cluster, now = view.run.cluster, change.now
-    leaders = (other.running_core.term for other in cluster.nodes.values() if other.is_leader)
-    is_replaced = node.is_leader and now.term < max(leaders)  # a newer leader exists, unknown to this one
+    leader_terms = (other.running_core.term for other in cluster.nodes.values() if other.is_leader)
+    is_replaced = node.is_leader and now.term < max(leader_terms)  # a newer leader exists, unknown to this one
     condition = NodeCondition.DOUBTED if is_replaced else now.condition
     look, standing = LOOKS[condition], STANDINGS[condition]
     votes = _granting_voters(node)

@@ -20,8 +20,8 @@ def draw_guide(view: LabView, width: int, rows_max: int) -> Block:
     if view.other_run is not None:
         title, rows = "The runs part here", _compare_runs(run, view.other_run, width)
     else:
-        title, caption, news = _title(run), _caption(view, width), _latest_result(view, width)
-        rows = caption[: max(0, rows_max - len(news))] + news
+        title, caption, latest_result = _title(run), _caption(view, width), _latest_result(view, width)
+        rows = caption[: max(0, rows_max - len(latest_result))] + latest_result
     total = f" of {len(run.steps)}" if run.position < len(run.steps) else ""
     move = [] if view.is_paging else [(f" move {run.position}{total} ", "quiet")]
     return Block(width, caption_frame(rows[:rows_max], width, title, _on_off_badge(run), _next_key_hint(view), move))

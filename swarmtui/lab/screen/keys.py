@@ -85,12 +85,12 @@ def _move_keys(view: LabView) -> Iterator[KeyHint]:
         yield "PgDn", "next"
     if run.position < len(run.steps):
         yield "→", "forward"
-    network = ("h", "heal") if run.cluster.separated else ("p", "partition")
+    network_hint = ("h", "heal") if run.cluster.separated else ("p", "partition")
     if run.cluster.in_flight:
         yield from (("enter", "deliver"), ("a", "all"), ("d", "drop"), ("↓", "select"))
     elif node.core is None:
-        yield from (("c", f"restart {node.id}"), ("tab", "node"), network)
+        yield from (("c", f"restart {node.id}"), ("tab", "node"), network_hint)
     else:
         yield from (("w", f"write to {node.id}"), ("r", "read")) if node.is_leader else [("t", f"timeout {node.id}")]
-        yield from (("tab", "node"), ("c", "crash"), network)
+        yield from (("tab", "node"), ("c", "crash"), network_hint)
     yield ("←", "back") if run.position else ("m", "scenes")

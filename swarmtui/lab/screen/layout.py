@@ -48,20 +48,20 @@ def draw_body(view: LabView, width: int, height: int) -> Block:
     cards = draw_cards(view, changes, width)
     requests = [request_line(request) for request in cluster.client.requests[-REQUESTS_SHOWN_MAX:]]
     client = Block(width, [client_row(requests, width)] if requests else [])
-    room = height - cards.height - client.height
-    guide = draw_guide(view, width, room - len(changes) - TABLE_EDGES - FRAME_CELLS)
-    return Block(width).append_below(guide, cards, _panes(view, changes, width, room - guide.height), client)
+    free_rows = height - cards.height - client.height
+    guide = draw_guide(view, width, free_rows - len(changes) - TABLE_EDGES - FRAME_CELLS)
+    return Block(width).append_below(guide, cards, _panes(view, changes, width, free_rows - guide.height), client)
 
 
 def _panes(view: LabView, changes: Changes, width: int, height: int) -> Block:
     """Draw the logs beside the messages. A large window also shows the variables and the legend."""
-    cluster, count = view.run.cluster, len(changes)
-    right = max(width // 2 - 4, LANE_WIDTH_MIN * count + MESSAGE_TEXT_WIDTH)
-    left = width - right
-    below = Block(left)
-    if left >= VARIABLES_WIDTH and height >= 2 * (count + TABLE_EDGES):
-        below.append_below(draw_variables(changes, shown_leader(cluster, view.selected_node), left))
-        if height - below.height - LEGEND_ROWS >= 2 * (count + TABLE_EDGES):
-            below.append_below(draw_legend(left))
-    logs = draw_logs(cluster, changes, left, height - below.height)
-    return logs.append_below(below).joined_with(draw_messages(view, right, height))
+    cluster, node_count = view.run.cluster, len(changes)
+    right_width = max(width // 2 - 4, LANE_WIDTH_MIN * node_count + MESSAGE_TEXT_WIDTH)
+    left_width = width - right_width
+    lower_panes = Block(left_width)
+    if left_width >= VARIABLES_WIDTH and height >= 2 * (node_count + TABLE_EDGES):
+        lower_panes.append_below(draw_variables(changes, shown_leader(cluster, view.selected_node), left_width))
+        if height - lower_panes.height - LEGEND_ROWS >= 2 * (node_count + TABLE_EDGES):
+            lower_panes.append_below(draw_legend(left_width))
+    logs = draw_logs(cluster, changes, left_width, height - lower_panes.height)
+    return logs.append_below(lower_panes).joined_with(draw_messages(view, right_width, height))

@@ -31,20 +31,20 @@ VARIABLES_WIDTH = 72
 
 def draw_logs(cluster: LabCluster, changes: Changes, width: int, height: int) -> Block:
     """Draw the newest entries as boxes, with a description of some of them below."""
-    room, rows_max = width - FRAME_CELLS - 1, height - FRAME_CELLS
+    inner_width, rows_max = width - FRAME_CELLS - 1, height - FRAME_CELLS
     notes = {id: _log_note(node, changes[id]) for id, node in cluster.nodes.items()}
-    last = max(len(now.terms) for _, now in changes.values())
-    cell = box_width(max(now.terms[-1] for _, now in changes.values()))
-    count = (room - LABEL_WIDTH - 2 - max(line_width([note]) for note in notes.values())) // cell
-    indexes = range(max(1, last - count + 1), last + 1)
+    last_index = max(len(now.terms) for _, now in changes.values())
+    cell_width = box_width(max(now.terms[-1] for _, now in changes.values()))
+    count = (inner_width - LABEL_WIDTH - 2 - max(line_width([note]) for note in notes.values())) // cell_width
+    indexes = range(max(1, last_index - count + 1), last_index + 1)
     rows = [
         _log_row(id, changes[id], indexes, notes[id], is_partitioned=bool(at) and id == side[0])
         for at, side in enumerate(partition_sides(cluster))
         for id in side
     ]
-    lines = log_boxes(indexes, rows, room, spaced=rows_max > 2 * len(rows) + TEXT_ROWS_MIN)
-    lines += [(), *_describe_entries(cluster, changes, indexes.start, room, rows_max - len(lines) - 1)]
-    footer = legend(rows) if line_width(legend(rows)) <= room else SHORT_LEGEND
+    lines = log_boxes(indexes, rows, inner_width, spaced=rows_max > 2 * len(rows) + TEXT_ROWS_MIN)
+    lines += [(), *_describe_entries(cluster, changes, indexes.start, inner_width, rows_max - len(lines) - 1)]
+    footer = legend(rows) if line_width(legend(rows)) <= inner_width else SHORT_LEGEND
     detail = [(f" {CHANGE_MARK} changed ", CHANGED)] if any(box.is_changed for row in rows for box in row.boxes) else []
     return Block(width, [((" ", PLAIN), *line) for line in lines]).in_frame(height, "Replicated log", detail, footer)
 
@@ -80,22 +80,26 @@ def _log_note(node: LabNode, change: ValueChange) -> Span:
     return "", PLAIN
 
 
-def _describe_entries(cluster: LabCluster, changes: Changes, first: int, width: int, count: int) -> list[Line]:
+def _describe_entries(cluster: LabCluster, changes: Changes, first_index: int, width: int, count: int) -> list[Line]:
     """Describe up to `count` entries: their content and how many nodes have them.
 
     The order of preference is: changed entries, entries that conflict with those, other conflicts, newest entries.
     """
-    shown = (entry for node in cluster.nodes.values() for entry in node.entries[first - 1 :])
+    shown = (entry for node in cluster.nodes.values() for entry in node.entries[first_index - 1 :])
     copies = Counter((entry.index, entry.term, entry_text(entry)) for entry in shown)
 
     def has_changed(index: int, term: int) -> bool:
-        return any(box.is_changed and box.term == term for box in (_entry_box(one, index) for one in changes.values()))
+        return any(
+            box.is_changed and box.term == term for box in (_entry_box(change, index) for change in changes.values())
+        )
 
     changed = {entry for entry in copies if has_changed(*entry[:2])}
-    indexes = {index for index, _, _ in changed}
-    rivals = Counter(index for index, _, _ in copies)
-    contested = {entry: copies[entry] for entry in copies if rivals[entry[0]] > 1}
-    chosen = nlargest(count, copies, key=lambda one: (one in changed, one[0] in indexes, contested.get(one, 0), one))
+    changed_indexes = {index for index, _, _ in changed}
+    entries_per_index = Counter(index for index, _, _ in copies)
+    contested = {entry: copies[entry] for entry in copies if entries_per_index[entry[0]] > 1}
+    chosen = nlargest(
+        count, copies, key=lambda one: (one in changed, one[0] in changed_indexes, contested.get(one, 0), one)
+    )
     lines = []
     for index, term, text in sorted(chosen):
         pen = Pen(width).write(f"entry {index} ", "quiet").write(f"term {term} ", term_ink(term)).write(f"{text:7}")

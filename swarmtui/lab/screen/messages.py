@@ -29,33 +29,33 @@ FIELD_ROWS_MAX = 3  # rows for the selected message's fields
 
 def draw_messages(view: LabView, width: int, height: int) -> Block:
     """Draw past events, oldest first, then as many messages in flight as fit, and the fields of the selected one."""
-    run, in_flight, room = view.run, view.run.cluster.in_flight, width - FRAME_CELLS
+    run, in_flight, inner_width = view.run, view.run.cluster.in_flight, width - FRAME_CELLS
     selected = None if view.is_paging else view.selected_message
-    fields = [] if selected is None else _field_lines(in_flight[selected], room, height // 3)
+    fields = [] if selected is None else _field_lines(in_flight[selected], inner_width, height // 3)
     rows_max = height - FRAME_CELLS - 1 - len(fields)
     numbers, count = list(in_flight), max(1, rows_max - 1 - rows_max // 3)
     first = 0 if selected is None else max(0, min(numbers.index(selected) - count // 2, len(numbers) - count))
     numbers = numbers[first : first + count]
-    rows = _past_event_rows(view, room, rows_max - len(numbers))
+    rows = _past_event_rows(view, inner_width, rows_max - len(numbers))
     actions = [""] * len(rows) + [f"click_message({number})" for number in numbers]
-    rows += [_in_flight_row(in_flight[number], room, is_selected=number == selected) for number in numbers]
+    rows += [_in_flight_row(in_flight[number], inner_width, is_selected=number == selected) for number in numbers]
     rows += [DiagramRow("", "", "")] * (rows_max - len(rows))
-    heading, *lines = sequence_diagram(list(run.cluster.nodes), rows, room)
+    heading, *lines = sequence_diagram(list(run.cluster.nodes), rows, inner_width)
     block = Block(width).add(heading)
-    for at, line in enumerate([*lines, *fields]):
-        block.add(line, actions[at] if at < len(actions) else "")
+    for row_number, line in enumerate([*lines, *fields]):
+        block.add(line, actions[row_number] if row_number < len(actions) else "")
     footer = [(f" ╌╌▹ {len(in_flight)} in flight ", "strong")] if in_flight else [(" none in flight ", "quiet")]
     return block.in_frame(height, "Messages", footer=footer)
 
 
 def _past_event_rows(view: LabView, width: int, count: int) -> list[DiagramRow]:
     """Return rows for the newest events. Events of earlier moves are dim, or hidden when paging through a scene."""
-    played, since = view.run.played, view.highlight_start
-    first = since if view.is_paging and view.other_run is None else 0
+    played, highlight_start = view.run.played, view.highlight_start
+    first = highlight_start if view.is_paging and view.other_run is None else 0
     newest = (
-        _event_row(event, width) if at >= since else attrs.evolve(_event_row(event, width), ink="quiet")
-        for at in reversed(range(first, len(played)))
-        for event in reversed(played[at].events)
+        _event_row(event, width) if position >= highlight_start else attrs.evolve(_event_row(event, width), ink="quiet")
+        for position in reversed(range(first, len(played)))
+        for event in reversed(played[position].events)
     )
     return list(islice(newest, count))[::-1]
 

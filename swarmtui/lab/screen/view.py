@@ -45,7 +45,10 @@ class LabView:
         """
         run = self.run
         start = run.current_page_start if self.is_paging and self.other_run is None else max(0, run.position - 1)
-        return max((at + 1 for at in range(start, run.position) if run.steps[at].move == "rewind"), default=start)
+        return max(
+            (position + 1 for position in range(start, run.position) if run.steps[position].move == "rewind"),
+            default=start,
+        )
 
     @property
     def selected_message(self) -> int | None:
@@ -84,13 +87,15 @@ class Block:
 
     def joined_with(self, right: Block) -> Block:
         """Join two blocks of the same height."""
-        left, width = self.width, self.width + right.width
+        offset, width = self.width, self.width + right.width
         lines = [
-            Pen(width).write_spans(a).move_to(left).write_spans(b).line()
+            Pen(width).write_spans(a).move_to(offset).write_spans(b).line()
             for a, b in zip(self.lines, right.lines, strict=True)
         ]
-        moved = [(y, range(columns.start + left, columns.stop + left), action) for y, columns, action in right.targets]
-        return Block(width, lines, self.targets + moved)
+        moved_targets = [
+            (y, range(columns.start + offset, columns.stop + offset), action) for y, columns, action in right.targets
+        ]
+        return Block(width, lines, self.targets + moved_targets)
 
     def action_at(self, x: int, y: int) -> str:
         return next((action for row, columns, action in self.targets if row == y and x in columns), "")
