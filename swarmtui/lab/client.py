@@ -71,15 +71,18 @@ class LabClient:
         self._appended: dict[tuple[str, int], list[LabRequest]] = {}  # by node and index
 
     def add(self, request: LabRequest) -> int:
+        """Record a new request and return its ticket."""
         self._clock += 1
         request.began = self._clock
         self.requests.append(request)
-        self._writes += request.is_write
+        if request.is_write:
+            self._writes += 1
         return len(self.requests) - 1
 
     def record_response(self, request: LabRequest, outcome: RequestOutcome) -> None:
         self._clock += 1
-        request.outcome, request.ended = outcome, self._clock
+        request.outcome = outcome
+        request.ended = self._clock
 
     def saw_impossible_values(self) -> bool:
         """Whether no order of the requests explains the values that were read: the history is not linearizable."""
@@ -94,7 +97,8 @@ class LabClient:
 
     def record_log_entry(self, ticket: int, index: int, term: int) -> None:
         write = self.requests[ticket]
-        write.index, write.term = index, term
+        write.index = index
+        write.term = term
         self._appended.setdefault((write.node, index), []).append(write)
 
     def pop_pending_writes(self, node: str, index: int) -> list[LabRequest]:

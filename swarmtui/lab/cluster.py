@@ -32,7 +32,8 @@ class LabCluster:
     def __init__(self, size: int, without: str = "") -> None:
         ids = [f"n{number}" for number in range(1, size + 1)]
         members = Configuration(tuple(Member(id, id, id) for id in ids))
-        self.nodes = {id: LabNode(id, members, RULES[without].core_without if without else LabCore) for id in ids}
+        core_class = RULES[without].core_without if without else LabCore
+        self.nodes = {id: LabNode(id, members, core_class) for id in ids}
         self.client = LabClient()
         self.judge = Judge(self.nodes, self.client)
         self.in_flight: dict[int, AnyMessage] = {}
@@ -50,16 +51,19 @@ class LabCluster:
         return " ".join([str(len(self.in_flight)), *(node.state_summary() for node in self.nodes.values())])
 
     def why_undeliverable(self, source: str, target: str) -> str:
+        """Return why a message between these nodes would be lost, or ""."""
         if self.nodes[target].core is None:
             return f"{target} is down"
         return "partitioned" if (source in self.separated) != (target in self.separated) else ""
 
     def enqueue(self, message: AnyMessage) -> int:
+        """Put a message in flight and return its number."""
         self._sent += 1
         self.in_flight[self._sent] = message
         return self._sent
 
     def drop_message(self, message: AnyMessage, cause: str) -> str:
+        """Record that a message is lost, and return a sentence that says so."""
         self.events.append(LabEvent(LabEventKind.LOST, text=cause, message=message))
         return f"The {name_and_fields(message)[0]} from {message.source} never reaches {message.target} ({cause})."
 
@@ -72,7 +76,9 @@ class LabCluster:
         node = self.nodes[message.target]
         receipt = Receipt(node.running_core, message)
         effects = self.run_node_until_idle(node, Received(message))
-        return receipt.explain(effects, node.disk.last_index) if node.core else f"{node.id} {self.events[-1].text}."
+        if not node.core:  # a check has failed, and the last event says which
+            return f"{node.id} {self.events[-1].text}."
+        return receipt.explain(effects, node.disk.last_index)
 
     def crash(self, node: LabNode, text: str) -> None:
         node.crash()
@@ -86,7 +92,10 @@ class LabCluster:
         try:
             if event is not None:
                 node.feed(event)
-            while (effects := node.running_core.drain()) or node.sync():
+            while True:
+                effects = node.running_core.drain()
+                if not effects and not node.sync():
+                    break
                 for effect in effects:
                     self._perform_effect(node, effect)
                 all_effects += effects
@@ -145,6 +154,8 @@ class LabCluster:
         self.client.record_response(request, outcome)
         if outcome is RequestOutcome.REFUSED:
             text = f"refuses x={request.value}" if request.is_write else "refuses the read"
+        elif request.is_write:
+            text = f"acknowledges x={request.value}"
         else:
-            text = f"{'acknowledges' if request.is_write else 'answers'} x={request.value}"
+            text = f"answers x={request.value}"
         self.record_event(LabEventKind.ANSWER, request.node, text)

@@ -43,7 +43,8 @@ class Judge:
     def __init__(self, nodes: Mapping[str, LabNode], client: LabClient) -> None:
         self.observer = Observer(nodes)
         self.violations: dict[Harm, Violation] = {}
-        self._nodes, self._client = nodes, client
+        self._nodes = nodes
+        self._client = client
 
     @contextmanager
     def recording_violations(self, node: LabNode, read: LabRequest | None = None) -> Iterator[Observer]:

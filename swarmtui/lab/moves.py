@@ -27,11 +27,13 @@ class InvalidMove(Exception):
 def perform(cluster: LabCluster, move: str) -> str:
     name, *words = move.split()
     if name not in MOVES:
-        raise InvalidMove(f"unknown move {name!r}; {did_you_mean(name, MOVES) or 'use one of ' + ', '.join(MOVES)}")
+        advice = did_you_mean(name, MOVES) or f"use one of {', '.join(MOVES)}"
+        raise InvalidMove(f"unknown move {name!r}; {advice}")
     handler, usage = MOVES[name]
     parameters = usage.split()
     required_count = sum(not parameter.startswith("[") for parameter in parameters)
-    if len(words) < required_count or (len(words) > len(parameters) and "..." not in usage):
+    has_too_many = len(words) > len(parameters) and "..." not in usage
+    if len(words) < required_count or has_too_many:
         raise InvalidMove(f"usage: {name} {usage}".rstrip())
     sentence = handler(cluster, *words)
     cluster.judge.check_last_write_survives()
@@ -48,7 +50,8 @@ def default_next_move(cluster: LabCluster) -> str:
         has_majority = node.running_core.members.quorum.is_reached_by({peer.id for peer in peers})
         if node.is_leader:
             has_reads = any(not request.is_write for request in cluster.client.pending_requests(node.id))
-            if (has_reads and has_majority) or any(_lags_behind(peer, node) for peer in peers if peer is not node):
+            needs_confirmation = has_reads and has_majority
+            if needs_confirmation or any(_lags_behind(peer, node) for peer in peers if peer is not node):
                 return f"timeout {node.id}"
         elif has_majority and not any(peer.is_leader for peer in peers):
             return f"timeout {node.id}"
@@ -56,7 +59,8 @@ def default_next_move(cluster: LabCluster) -> str:
 
 
 def _lags_behind(peer: LabNode, leader: LabNode) -> bool:
-    log, core = leader.running_core.log, peer.running_core
+    log = leader.running_core.log
+    core = peer.running_core
     is_behind = core.role.leader != leader.id or core.log.commit < log.commit
     return is_behind or leader.running_core.progress[peer.id].match < log.last
 
@@ -96,7 +100,8 @@ def _deliver(cluster: LabCluster, selector: str) -> str:
 def _drop(cluster: LabCluster, selector: str) -> str:
     if selector != "all":
         return cluster.drop_message(cluster.in_flight.pop(_find_message(cluster, selector)), "dropped")
-    messages, cluster.in_flight = cluster.in_flight, {}
+    messages = cluster.in_flight
+    cluster.in_flight = {}
     for message in messages.values():
         cluster.drop_message(message, "dropped")
     return f"Dropped {counted(len(messages), 'message')}."
@@ -108,7 +113,8 @@ def _duplicate(cluster: LabCluster, selector: str) -> str:
 
 
 def _deliver_all_messages(cluster: LabCluster) -> str:
-    count, last_sentence = 0, "No messages are in flight."
+    count = 0
+    last_sentence = "No messages are in flight."
     while cluster.in_flight and count < SETTLE_MESSAGES_MAX:
         last_sentence = cluster.deliver(next(iter(cluster.in_flight)))
         count += 1
@@ -125,9 +131,11 @@ def _deliver_all_messages(cluster: LabCluster) -> str:
 def _expire_timer(cluster: LabCluster, id: str) -> str:
     node = _find_running_node(cluster, id)
     if node.is_leader:
-        timer, result = "heartbeat", "sends an empty AppendEntries to every other node"
+        timer = "heartbeat"
+        result = "sends an empty AppendEntries to every other node"
     else:
-        timer, result = "election", f"starts term {node.running_core.term + 1} as a candidate and votes for itself"
+        timer = "election"
+        result = f"starts term {node.running_core.term + 1} as a candidate and votes for itself"
     cluster.record_event(LabEventKind.ACTION, id, f"{timer} timeout")
     node.expire_timer()
     cluster.run_node_until_idle(node)
@@ -158,7 +166,8 @@ def _read(cluster: LabCluster, id: str) -> str:
             return f"The read is refused: {effect.why}."
     if request.outcome is RequestOutcome.ANSWERED:
         return f"{id} answers x={request.value} without waiting for any other node."
-    if isinstance(role := node.running_core.role, Leader) and not role.may_read:
+    role = node.running_core.role
+    if isinstance(role, Leader) and not role.may_read:
         return f"{id} holds the read: until its no-op entry is committed, its commitIndex may be out of date."
     if node.is_leader:
         return f"{id} holds the read until a majority confirms that it is still the leader."

@@ -41,25 +41,28 @@ def name_and_fields(message: AnyMessage) -> tuple[str, str]:
             name = "RequestVote"
             fields = f"lastLogIndex={message.last_index} lastLogTerm={message.last_term} candidateId={message.source}"
         case VoteReply():
-            name, fields = "RequestVote reply", f"voteGranted={str(message.granted).lower()}"
+            name = "RequestVote reply"
+            fields = f"voteGranted={str(message.granted).lower()}"
         case Append():
-            name, entries = "AppendEntries", ",".join(f"{entry.index}/t{entry.term}" for entry in message.entries)
+            name = "AppendEntries"
+            entries = ",".join(f"{entry.index}/t{entry.term}" for entry in message.entries)
             fields = (
                 f"entries=[{entries}] prevLogIndex={message.previous_index} prevLogTerm={message.previous_term} "
                 f"leaderCommit={message.commit} leaderId={message.source}"
             )
         case AppendReply():
             name = "AppendEntries reply"
-            fields = (
-                f"success=true matchIndex={message.match}"
-                if message.accepted
-                else f"success=false{_describe_conflict_hint(message)}"
-            )
+            if message.accepted:
+                fields = f"success=true matchIndex={message.match}"
+            else:
+                fields = f"success=false{_describe_conflict_hint(message)}"
         case ReadReply():
-            name, fields = "ReadIndex reply", f"readIndex={message.index}" if message.index else "refused"
+            name = "ReadIndex reply"
+            fields = f"readIndex={message.index}" if message.index else "refused"
         case _:
             assert isinstance(message, ReadRequest)  # the lab has no snapshots, transfers or membership changes
-            name, fields = "ReadIndex", ""
+            name = "ReadIndex"
+            fields = ""
     return name, f"term={message.term} {fields}".rstrip()
 
 
@@ -93,39 +96,45 @@ class Receipt:
     """Remembers a node's state before it receives a message, to explain afterwards what changed."""
 
     def __init__(self, core: RaftCore, message: AnyMessage) -> None:
-        self.core, self.message = core, message
-        self.term, self.vote, self.role, self.commit = core.term, core.vote, core.role.kind, core.log.commit
+        self.core = core
+        self.message = message
+        self.term = core.term
+        self.vote = core.vote
+        self.role = core.role.kind
+        self.commit = core.log.commit
         peer = core.progress.get(message.source)
-        self.next, self.match = (peer.next, peer.match) if peer else (0, 0)
+        self.next = peer.next if peer else 0
+        self.match = peer.match if peer else 0
 
     def explain(self, effects: Sequence[Effect], last_on_disk: int) -> str:
         return f"{self.core.node_id} {'; it '.join(self._explanation_clauses(effects, last_on_disk))}."
 
     def _explanation_clauses(self, effects: Sequence[Effect], last_on_disk: int) -> Iterator[str]:
-        core, message = self.core, self.message
+        core = self.core
+        message = self.message
         if message.term < self.term:
             verb = "rejects" if isinstance(message, VoteRequest | Append) else "ignores"
             name, _ = name_and_fields(message)
             yield f"{verb} the {name}: term {message.term} is older than its own term {self.term}"
             return
         if core.term > self.term:
-            yield f"adopts the newer term {core.term}" + ("" if self.role is Role.FOLLOWER else " and steps down")
+            if self.role is Role.FOLLOWER:
+                yield f"adopts the newer term {core.term}"
+            else:
+                yield f"adopts the newer term {core.term} and steps down"
             if isinstance(message, VoteReply | AppendReply):
                 return
-        refusal = next(
-            (effect.why for effect in effects if isinstance(effect, Narrate) and effect.what.endswith("refused")), None
-        )
+        narrations = (effect for effect in effects if isinstance(effect, Narrate))
+        refusal = next((narration.why for narration in narrations if narration.what.endswith("refused")), None)
         match message:
             case VoteRequest():
                 yield self._describe_vote_request(message, refusal)
             case VoteReply():
                 yield self._describe_vote_reply(message)
+            case Append() if refusal:
+                yield f"rejects the AppendEntries: {refusal}"
             case Append():
-                yield (
-                    f"rejects the AppendEntries: {refusal}"
-                    if refusal
-                    else self._describe_append(message, effects, last_on_disk)
-                )
+                yield self._describe_append(message, effects, last_on_disk)
             case AppendReply():
                 yield self._describe_append_reply(message)
             case ReadReply(index=0):
@@ -142,7 +151,9 @@ class Receipt:
 
     def _describe_vote_request(self, request: VoteRequest, refusal: Why | None) -> str:
         if refusal:
-            return f"denies {request.source} its vote: {'it already ' if refusal.rule == 'voted' else ''}{refusal}"
+            if refusal.rule == "voted":
+                return f"denies {request.source} its vote: it already {refusal}"
+            return f"denies {request.source} its vote: {refusal}"
         disk_note = "" if self.core.hard_state_is_durable else " (the reply waits for the disk)"
         vote = f"votes for {request.source}" + disk_note
         if request.term == self.term and self.vote not in ("", request.source):
@@ -152,7 +163,8 @@ class Receipt:
         return f"{vote}: votedFor names no other node, and {request.source}'s log is at least as up-to-date as its own"
 
     def _describe_vote_reply(self, reply: VoteReply) -> str:
-        role, voter_count = self.core.role, len(self.core.members.voters)
+        role = self.core.role
+        voter_count = len(self.core.members.voters)
         if self.role is not Role.CANDIDATE:
             return "ignores the reply, because its election is over"
         if isinstance(role, Candidate):
@@ -175,7 +187,9 @@ class Receipt:
             disk_note = " (the reply waits for the disk)"
         if write.truncate_after is not None:
             return f"replaces its log from index {index} on, because that entry conflicts with the leader's{disk_note}"
-        return f"appends entry {index}{disk_note or f', because {matches}'}"
+        if disk_note:
+            return f"appends entry {index}{disk_note}"
+        return f"appends entry {index}, because {matches}"
 
     def _describe_append_reply(self, reply: AppendReply) -> str:
         peer = self.core.progress.get(reply.source)
@@ -197,6 +211,7 @@ class Receipt:
 
     def _describe_read_request(self, effects: Sequence[Effect]) -> str:
         for effect in effects:
-            if isinstance(effect, Send) and isinstance(reply := effect.message, ReadReply):
+            if isinstance(effect, Send) and isinstance(effect.message, ReadReply):
+                reply = effect.message
                 return f"replies with its commitIndex, {reply.index}" if reply.index else f"refuses: {reply.why}"
         return "holds the read until a majority confirms that it is still the leader"

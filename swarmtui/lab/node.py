@@ -39,7 +39,8 @@ class LabNode:
 
     def start(self) -> None:
         self.machine = StateMachine()
-        self.value, self.value_index = INITIAL_VALUE, 0
+        self.value = INITIAL_VALUE
+        self.value_index = 0
         self.core = self._core_class(
             node_id=self.id,
             cluster="lab",
@@ -50,7 +51,8 @@ class LabNode:
         )
 
     def crash(self) -> None:
-        self.core, self.is_stalled = None, False
+        self.core = None
+        self.is_stalled = False
         self.disk.crash(CrashKind.POWER)
 
     @property
@@ -100,4 +102,5 @@ class LabNode:
     def apply(self, entry: Entry) -> None:
         self.machine.apply(entry)
         if entry.kind is EntryKind.TRANSACTIONS:
-            self.value, self.value_index = entry.data.decode(), entry.index
+            self.value = entry.data.decode()
+            self.value_index = entry.index

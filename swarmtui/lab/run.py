@@ -18,7 +18,8 @@ from swarmtui.lab.script import InvalidScript, Script, ScriptStep
 MOVES_MAX = 10_000
 MARKS_MAX = 100  # limit on `mark` moves, because each keeps a copy of the cluster
 # Copies of the cluster get larger as a run gets longer, so checkpoints are dense only near the target position.
-NEAR_CHECKPOINT_MOVES, FAR_CHECKPOINT_MOVES = 25, 1000
+NEAR_CHECKPOINT_MOVES = 25
+FAR_CHECKPOINT_MOVES = 1000
 NEAR_MOVES = 50
 
 
@@ -125,8 +126,10 @@ class LabRun:
             if len(self._mark_positions()) >= MARKS_MAX:
                 raise InvalidMove(f"a script is limited to {MARKS_MAX} marks")
             sentence = self.played[-1].sentence if self.played else ""
+        elif move == "rewind":
+            sentence = self._rewind()
         else:
-            sentence = self._rewind() if move == "rewind" else perform(self.cluster, move)
+            sentence = perform(self.cluster, move)
         self.played.append(Played(sentence, tuple(self.cluster.events), self.violations, self.cluster.state_summary()))
         self.cluster.events.clear()
         interval = NEAR_CHECKPOINT_MOVES if target_position - self.position < NEAR_MOVES else FAR_CHECKPOINT_MOVES
@@ -135,9 +138,8 @@ class LabRun:
 
     def _mark_positions(self) -> list[int]:
         """Return the position after each `mark` move so far. Each of these positions has a checkpoint."""
-        return [
-            checkpoint for checkpoint in self._checkpoints if checkpoint and self.steps[checkpoint - 1].move == "mark"
-        ]
+        checkpoints = (position for position in self._checkpoints if position > 0)
+        return [position for position in checkpoints if self.steps[position - 1].move == "mark"]
 
     def _rewind(self) -> str:
         """Restore the state at the last `mark`, so that a scene can show another ending."""
@@ -179,15 +181,18 @@ class LabRun:
     @property
     def is_at_end(self) -> bool:
         """Whether no page is left to play: the script has ended, or its next move would rewind a violation."""
-        upcoming = [step.move for step in self.script.steps[self.scripted_move_count : self.scripted_move_count + 1]]
-        return not upcoming or (upcoming == ["rewind"] and bool(self.played[self.scripted_move_count - 1].violations))
+        position = self.scripted_move_count
+        if position >= len(self.script.steps):
+            return True
+        return self.script.steps[position].move == "rewind" and bool(self.played[position - 1].violations)
 
     def next_page(self) -> None:
         """Return to the script if the run has left it, and play to the end of the next page."""
         if self.page_start_positions and self.scripted_move_count < len(self.script.steps):
             self.go_to(self.scripted_move_count)
             self.steps = list(self.script.steps)
-        self.go_to(next((start for start in self.page_start_positions if start > self.position), len(self.steps)))
+        later_starts = (start for start in self.page_start_positions if start > self.position)
+        self.go_to(next(later_starts, len(self.steps)))
 
     def previous_page(self) -> None:
         self.go_to(self.current_page_start)

@@ -73,7 +73,8 @@ class Script:
 
     def text(self) -> str:
         lines = _format_comment(self.introduction)
-        lines += [f"{key} {value}" for key in SETTINGS if (value := getattr(self, key))]
+        settings = {key: getattr(self, key) for key in SETTINGS}
+        lines += [f"{key} {value}" for key, value in settings.items() if value]
         for step in self.steps:
             lines += [*_format_comment(step.caption), step.move]
         return "\n".join(lines).lstrip() + "\n"

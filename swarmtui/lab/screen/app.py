@@ -54,8 +54,10 @@ class Canvas(LineWidget):
     async def on_click(self, event: events.Click) -> None:
         if action := self.block.action_at(event.x, event.y):
             await self.app.run_action(action)
-        elif self.id == "keys" and (shown := clicked_key(self.spans_before_click(event.x, event.y))):
-            self.app.simulate_key(KEY_OF_SHOWN[shown])
+        elif self.id == "keys":
+            shown_key = clicked_key(self.spans_before_click(event.x, event.y))
+            if shown_key:
+                self.app.simulate_key(KEY_OF_SHOWN[shown_key])
 
     async def on_mouse_scroll_down(self) -> None:
         await self.app.run_action("move_cursor(1)")
@@ -72,12 +74,14 @@ class Menu(Dialog[str]):
 
     def __init__(self, heading: str, choices: Mapping[str, str]) -> None:
         super().__init__()
-        self.heading, self.choices = heading, choices
+        self.heading = heading
+        self.choices = choices
 
     def compose(self) -> ComposeResult:
         column = max(map(len, self.choices)) + 1
         options = OptionList(*(name.ljust(column) + text for name, text in self.choices.items()), classes="dialog")
-        options.border_title, options.border_subtitle = self.heading, "enter   esc"
+        options.border_title = self.heading
+        options.border_subtitle = "enter   esc"
         yield options
 
     def on_option_list_option_selected(self, event: OptionList.OptionSelected) -> None:
@@ -141,7 +145,8 @@ class LabApp(ShareableApp):
         self.show_notice(message)
 
     def show_notice(self, notice: str) -> None:
-        self.lab.notice, self.lab.other_run = notice, None
+        self.lab.notice = notice
+        self.lab.other_run = None
         self.redraw()
 
     def redraw(self) -> None:
@@ -153,12 +158,15 @@ class LabApp(ShareableApp):
     def redraw_after_change(self, *, pause: bool = False, is_stepping: bool = True) -> Iterator[LabRun]:
         """Redraw after the block. A new violation or an invalid move pauses the run."""
         lab = self.lab
-        lab.notice, lab.other_run, lab.is_stepping = "", None, is_stepping
+        lab.notice = ""
+        lab.other_run = None
+        lab.is_stepping = is_stepping
         violations = lab.run.violations
         try:
             yield lab.run
         except InvalidMove as error:
-            lab.notice, pause = str(error), True
+            lab.notice = str(error)
+            pause = True
         if pause or lab.run.violations != violations:
             lab.is_running = False
         lab.cursor = max(0, min(lab.cursor, len(lab.run.cluster.in_flight) - 1))
@@ -209,7 +217,10 @@ class LabApp(ShareableApp):
     def action_partition(self) -> None:
         cluster = self.lab.run.cluster
         side = sorted(cluster.separated ^ {self.lab.node})
-        self.action_make_move(f"partition {' '.join(side)}" if 0 < len(side) < len(cluster.nodes) else "heal")
+        if 0 < len(side) < len(cluster.nodes):
+            self.action_make_move(f"partition {' '.join(side)}")
+        else:
+            self.action_make_move("heal")
 
     # ---- playing ----
 
@@ -298,8 +309,9 @@ class LabApp(ShareableApp):
             self.show_notice(f"Saved. Open it with: swarmtui lab {path}")
 
     def _confirm_discard(self, key: str) -> bool:
-        """Warn once before an unsaved solution is lost."""
-        run, warning = self.lab.run, f"Your answer is not saved. Press s to save it, or {key} again to discard it."
+        """Return whether the run may be discarded. For an unsaved solution, the first call warns and returns False."""
+        run = self.lab.run
+        warning = f"Your answer is not saved. Press s to save it, or {key} again to discard it."
         saved_texts = (run.script.text(), *self.saved.values())
         if not run.moves_to_solve or self.lab.notice == warning or run.text() in saved_texts:
             return True

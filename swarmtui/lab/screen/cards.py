@@ -27,7 +27,7 @@ def draw_cards(view: LabView, changes: Changes, width: int) -> Block:
     cluster = view.run.cluster
     sides = partition_sides(cluster)
     card_width, columns = place_cards(list(map(len, sides)), width)
-    word_rows = 1 + (bool(cluster.client.requests) and card_width < ONE_ROW_WIDTH_MIN)
+    word_rows = 2 if cluster.client.requests and card_width < ONE_ROW_WIDTH_MIN else 1
     cards = [[_node_card(view, cluster.nodes[id], changes[id]) for id in side] for side in sides]
     block = Block(width, cluster_rows(cards, width, word_rows, ("", "cut off")))
     for id, x in zip((id for side in sides for id in side), columns, strict=True):
@@ -36,13 +36,23 @@ def draw_cards(view: LabView, changes: Changes, width: int) -> Block:
 
 
 def _node_card(view: LabView, node: LabNode, change: ValueChange) -> Card:
-    cluster, now = view.run.cluster, change.now
+    cluster = view.run.cluster
+    now = change.now
     leader_terms = (other.running_core.term for other in cluster.nodes.values() if other.is_leader)
     is_replaced = node.is_leader and now.term < max(leader_terms)  # a newer leader exists, unknown to this one
     condition = NodeCondition.DOUBTED if is_replaced else now.condition
-    look, standing = LOOKS[condition], STANDINGS[condition]
+    look = LOOKS[condition]
+    standing = STANDINGS[condition]
     votes = _granting_voters(node)
-    vote = (f"voted {now.vote}", PLAIN) if now.vote else ("no vote", "quiet")
+    note: Span | None
+    if is_replaced:
+        note = ("old term", "warn")
+    elif votes:
+        note = None
+    elif now.vote:
+        note = (f"voted {now.vote}", PLAIN)
+    else:
+        note = ("no vote", "quiet")
     source = _followed_node(node, cluster)
     return Card(
         name=node.id,
@@ -50,7 +60,7 @@ def _node_card(view: LabView, node: LabNode, change: ValueChange) -> Card:
         role=look.word if standing is CardStyle.FOLLOWER else f"{look.glyph} {look.word}",
         term=now.term,
         votes=tuple(id in votes for id in cluster.nodes),
-        note=("old term", "warn") if is_replaced else None if votes else vote,
+        note=note,
         tasks=_status_spans(node, change, has_value=bool(cluster.client.requests)),
         follows=source.id if source else "",
         is_selected=node.id == view.selected_node,
@@ -58,8 +68,8 @@ def _node_card(view: LabView, node: LabNode, change: ValueChange) -> Card:
 
 
 def _granting_voters(node: LabNode) -> tuple[str, ...]:
-    if node.core and isinstance(role := node.core.role, Candidate):
-        return tuple(id for id, is_granted in role.votes.items() if is_granted)
+    if node.core and isinstance(node.core.role, Candidate):
+        return tuple(id for id, is_granted in node.core.role.votes.items() if is_granted)
     return node.elected_by if node.is_leader else ()
 
 

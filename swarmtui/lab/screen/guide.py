@@ -18,9 +18,12 @@ WELCOME = (
 def draw_guide(view: LabView, width: int, rows_max: int) -> Block:
     run = view.run
     if view.other_run is not None:
-        title, rows = "The runs part here", _compare_runs(run, view.other_run, width)
+        title = "The runs part here"
+        rows = _compare_runs(run, view.other_run, width)
     else:
-        title, caption, latest_result = _title(run), _caption(view, width), _latest_result(view, width)
+        title = _title(run)
+        caption = _caption(view, width)
+        latest_result = _latest_result(view, width)
         rows = caption[: max(0, rows_max - len(latest_result))] + latest_result
     total = f" of {len(run.steps)}" if run.position < len(run.steps) else ""
     move = [] if view.is_paging else [(f" move {run.position}{total} ", "quiet")]
@@ -38,9 +41,15 @@ def _title(run: LabRun) -> str:
 
 def _on_off_badge(run: LabRun) -> list[Span]:
     script = run.script
-    if not (name := script.without or script.rule):
+    name = script.without or script.rule
+    if not name:
         return []
-    state, ink = ((" rule OFF ", "warn-fill"), "quiet") if script.without else ((" rule ON ", "good-fill"), PLAIN)
+    if script.without:
+        state = (" rule OFF ", "warn-fill")
+        ink = "quiet"
+    else:
+        state = (" rule ON ", "good-fill")
+        ink = PLAIN
     if run.caption.endswith("?"):  # omit the rule's summary, which would give away the answer
         return [state]
     return [state, (" ", PLAIN), (RULES[name].summary, ink), (" ", PLAIN)]
@@ -52,17 +61,21 @@ def _next_key_hint(view: LabView) -> list[Span]:
     if not run.page_start_positions:
         return []
     if view.other_run is not None:
-        key, text = "PgDn", "continues this run"
-    elif run.is_at_end:
-        key, text = ("o", "goes back to where the rule matters") if run.script.rule else ("m", "opens another scene")
-    elif run.scripted_move_count < run.position:
-        key, text = "PgDn", "undoes your moves and continues the scene"
-    elif not run.position:
-        key, text = "PgDn", "begins"
-    elif view.is_paging and run.caption.endswith("?"):
-        key, text = "PgDn", "shows the answer"
-    else:
-        return []
+        return _key_hint("PgDn", "continues this run")
+    if run.is_at_end:
+        if run.script.rule:
+            return _key_hint("o", "goes back to where the rule matters")
+        return _key_hint("m", "opens another scene")
+    if run.scripted_move_count < run.position:
+        return _key_hint("PgDn", "undoes your moves and continues the scene")
+    if not run.position:
+        return _key_hint("PgDn", "begins")
+    if view.is_paging and run.caption.endswith("?"):
+        return _key_hint("PgDn", "shows the answer")
+    return []
+
+
+def _key_hint(key: str, text: str) -> list[Span]:
     return [(f" {key} ", "key"), (f"{text} ", PLAIN)]
 
 
@@ -71,7 +84,8 @@ def _caption(view: LabView, width: int) -> list[Line]:
     if run.challenge:
         return wrap_paragraph(_challenge_text(view, run.challenge), width, "good" if run.moves_to_solve else PLAIN)
     if not run.position:
-        return wrap_paragraph(run.script.introduction or ("" if run.page_start_positions else WELCOME), width)
+        default = "" if run.page_start_positions else WELCOME
+        return wrap_paragraph(run.script.introduction or default, width)
     statement, _, last_line = run.caption.rpartition("\n")
     if statement.endswith(".") and last_line.endswith("?"):
         return [*wrap_paragraph(statement, width), *wrap_paragraph(last_line, width, "strong")]

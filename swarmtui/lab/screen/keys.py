@@ -91,6 +91,9 @@ def _move_keys(view: LabView) -> Iterator[KeyHint]:
     elif node.core is None:
         yield from (("c", f"restart {node.id}"), ("tab", "node"), network_hint)
     else:
-        yield from (("w", f"write to {node.id}"), ("r", "read")) if node.is_leader else [("t", f"timeout {node.id}")]
+        if node.is_leader:
+            yield from (("w", f"write to {node.id}"), ("r", "read"))
+        else:
+            yield "t", f"timeout {node.id}"
         yield from (("tab", "node"), ("c", "crash"), network_hint)
     yield ("←", "back") if run.position else ("m", "scenes")

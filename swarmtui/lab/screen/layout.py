@@ -18,7 +18,8 @@ from swarmtui.lab.screen.messages import draw_messages, request_line
 from swarmtui.lab.screen.state import Changes, node_changes, shown_leader
 from swarmtui.lab.screen.view import Block, LabView
 
-WIDTH_MIN, HEIGHT_MIN = 80, 21  # the body of an 80x24 window, less one row that a shared screen needs
+WIDTH_MIN = 80  # the body of an 80x24 window, less one row that a shared screen needs
+HEIGHT_MIN = 21
 NAME_LETTERS_MAX = 23
 MESSAGE_TEXT_WIDTH = 24
 REQUESTS_SHOWN_MAX = 10
@@ -35,8 +36,8 @@ def draw_header(run: LabRun, width: int) -> Line:
     leaders: list[Clause] = []
     for term, group in groupby(terms, lambda pair: pair[0]):  # one clause, so that a narrow header names all or none
         ids = sorted(id for _, id in group)
-        who = f"{' '.join(ids)} lead{'s' * (len(ids) == 1)}"
-        leaders.append([[(who, "leader"), (f" term {term}", term_ink(term))]])
+        verb = "leads" if len(ids) == 1 else "lead"
+        leaders.append([[(f"{' '.join(ids)} {verb}", "leader"), (f" term {term}", term_ink(term))]])
     clauses = leaders or [[[("no leader", "quiet")]]]
     return header_row([(f" {name} ", "strong"), verdict], clauses, [(" SIMULATED ", "held-fill")], width)
 
@@ -44,7 +45,8 @@ def draw_header(run: LabRun, width: int) -> Line:
 def draw_body(view: LabView, width: int, height: int) -> Block:
     if width < WIDTH_MIN or height < HEIGHT_MIN:
         return Block(width).add(Pen(width).write(" The lab needs a window of 80x24.", "warn").line())
-    cluster, changes = view.run.cluster, node_changes(view)
+    cluster = view.run.cluster
+    changes = node_changes(view)
     cards = draw_cards(view, changes, width)
     requests = [request_line(request) for request in cluster.client.requests[-REQUESTS_SHOWN_MAX:]]
     client = Block(width, [client_row(requests, width)] if requests else [])
@@ -55,7 +57,8 @@ def draw_body(view: LabView, width: int, height: int) -> Block:
 
 def _panes(view: LabView, changes: Changes, width: int, height: int) -> Block:
     """Draw the logs beside the messages. A large window also shows the variables and the legend."""
-    cluster, node_count = view.run.cluster, len(changes)
+    cluster = view.run.cluster
+    node_count = len(changes)
     right_width = max(width // 2 - 4, LANE_WIDTH_MIN * node_count + MESSAGE_TEXT_WIDTH)
     left_width = width - right_width
     lower_panes = Block(left_width)

@@ -31,21 +31,24 @@ VARIABLES_WIDTH = 72
 
 def draw_logs(cluster: LabCluster, changes: Changes, width: int, height: int) -> Block:
     """Draw the newest entries as boxes, with a description of some of them below."""
-    inner_width, rows_max = width - FRAME_CELLS - 1, height - FRAME_CELLS
+    inner_width = width - FRAME_CELLS - 1
+    rows_max = height - FRAME_CELLS
     notes = {id: _log_note(node, changes[id]) for id, node in cluster.nodes.items()}
     last_index = max(len(now.terms) for _, now in changes.values())
     cell_width = box_width(max(now.terms[-1] for _, now in changes.values()))
-    count = (inner_width - LABEL_WIDTH - 2 - max(line_width([note]) for note in notes.values())) // cell_width
+    note_width = max(line_width([note]) for note in notes.values())
+    count = (inner_width - LABEL_WIDTH - 2 - note_width) // cell_width
     indexes = range(max(1, last_index - count + 1), last_index + 1)
-    rows = [
-        _log_row(id, changes[id], indexes, notes[id], is_partitioned=bool(at) and id == side[0])
-        for at, side in enumerate(partition_sides(cluster))
-        for id in side
-    ]
+    rows = []
+    for side_number, side in enumerate(partition_sides(cluster)):
+        for id in side:
+            begins_other_side = side_number > 0 and id == side[0]
+            rows.append(_log_row(id, changes[id], indexes, notes[id], is_partitioned=begins_other_side))
     lines = log_boxes(indexes, rows, inner_width, spaced=rows_max > 2 * len(rows) + TEXT_ROWS_MIN)
     lines += [(), *_describe_entries(cluster, changes, indexes.start, inner_width, rows_max - len(lines) - 1)]
     footer = legend(rows) if line_width(legend(rows)) <= inner_width else SHORT_LEGEND
-    detail = [(f" {CHANGE_MARK} changed ", CHANGED)] if any(box.is_changed for row in rows for box in row.boxes) else []
+    has_changes = any(box.is_changed for row in rows for box in row.boxes)
+    detail = [(f" {CHANGE_MARK} changed ", CHANGED)] if has_changes else []
     return Block(width, [((" ", PLAIN), *line) for line in lines]).in_frame(height, "Replicated log", detail, footer)
 
 
@@ -58,15 +61,18 @@ def _log_row(id: str, change: ValueChange, indexes: range, note: Span, *, is_par
 
 
 def _entry_box(change: ValueChange, index: int) -> Box:
-    (old_entry, old_term), (entry, term) = _entry_state(change.before, index), _entry_state(change.now, index)
-    return Box(entry, term, is_changed=term != old_term or (entry is EntryState.COMMITTED and old_entry is not entry))
+    old_state, old_term = _entry_state(change.before, index)
+    state, term = _entry_state(change.now, index)
+    is_newly_committed = state is EntryState.COMMITTED and old_state is not EntryState.COMMITTED
+    return Box(state, term, is_changed=term != old_term or is_newly_committed)
 
 
 def _entry_state(state: ShownNode, index: int) -> tuple[EntryState, int]:
     """Return the state and term of a node's entry. It counts as committed once that node knows of the commit."""
     if index > len(state.terms):
         return EntryState.MISSING, 0
-    return EntryState.COMMITTED if index <= state.commit else EntryState.UNCOMMITTED, state.terms[index - 1]
+    entry_state = EntryState.COMMITTED if index <= state.commit else EntryState.UNCOMMITTED
+    return entry_state, state.terms[index - 1]
 
 
 def _log_note(node: LabNode, change: ValueChange) -> Span:
@@ -89,17 +95,18 @@ def _describe_entries(cluster: LabCluster, changes: Changes, first_index: int, w
     copies = Counter((entry.index, entry.term, entry_text(entry)) for entry in shown)
 
     def has_changed(index: int, term: int) -> bool:
-        return any(
-            box.is_changed and box.term == term for box in (_entry_box(change, index) for change in changes.values())
-        )
+        boxes = (_entry_box(change, index) for change in changes.values())
+        return any(box.is_changed and box.term == term for box in boxes)
 
     changed = {entry for entry in copies if has_changed(*entry[:2])}
     changed_indexes = {index for index, _, _ in changed}
     entries_per_index = Counter(index for index, _, _ in copies)
     contested = {entry: copies[entry] for entry in copies if entries_per_index[entry[0]] > 1}
-    chosen = nlargest(
-        count, copies, key=lambda one: (one in changed, one[0] in changed_indexes, contested.get(one, 0), one)
-    )
+
+    def preference(entry: tuple[int, int, str]) -> tuple[bool, bool, int, tuple[int, int, str]]:
+        return entry in changed, entry[0] in changed_indexes, contested.get(entry, 0), entry
+
+    chosen = nlargest(count, copies, key=preference)
     lines = []
     for index, term, text in sorted(chosen):
         pen = Pen(width).write(f"entry {index} ", "quiet").write(f"term {term} ", term_ink(term)).write(f"{text:7}")
@@ -115,10 +122,13 @@ def draw_variables(changes: Changes, leader: LabNode | None, width: int) -> Bloc
         for heading, name in VARIABLES.items():
             value = getattr(now, name)
             is_lost = now.condition is NodeCondition.DOWN and name == "commit"
-            text = "–" if value in (None, "") or is_lost else str(value)
-            is_changed = text != "–" and value != getattr(before, name)
-            span = (f"{CHANGE_MARK}{text}", CHANGED) if is_changed else (f" {text}", "quiet" if text == "–" else PLAIN)
-            pen.write(span[0].ljust(len(heading) + 2), span[1])
+            if value in (None, "") or is_lost:
+                text, ink = " –", "quiet"
+            elif value != getattr(before, name):
+                text, ink = f"{CHANGE_MARK}{value}", CHANGED
+            else:
+                text, ink = f" {value}", PLAIN
+            pen.write(text.ljust(len(heading) + 2), ink)
         block.add(pen.line(), f"select_node('{id}')")
     detail = [(f" nextIndex and matchIndex as {leader.id} has them ", "quiet")] if leader else []
     return block.in_frame(block.height + FRAME_CELLS, "Variables", detail)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import textwrap
-from itertools import islice
 
 import attrs
 
@@ -29,12 +28,17 @@ FIELD_ROWS_MAX = 3  # rows for the selected message's fields
 
 def draw_messages(view: LabView, width: int, height: int) -> Block:
     """Draw past events, oldest first, then as many messages in flight as fit, and the fields of the selected one."""
-    run, in_flight, inner_width = view.run, view.run.cluster.in_flight, width - FRAME_CELLS
+    run = view.run
+    in_flight = view.run.cluster.in_flight
+    inner_width = width - FRAME_CELLS
     selected = None if view.is_paging else view.selected_message
     fields = [] if selected is None else _field_lines(in_flight[selected], inner_width, height // 3)
     rows_max = height - FRAME_CELLS - 1 - len(fields)
-    numbers, count = list(in_flight), max(1, rows_max - 1 - rows_max // 3)
-    first = 0 if selected is None else max(0, min(numbers.index(selected) - count // 2, len(numbers) - count))
+    numbers = list(in_flight)
+    count = max(1, rows_max - 1 - rows_max // 3)
+    first = 0
+    if selected is not None:  # scroll so that the selected message is in the middle
+        first = max(0, min(numbers.index(selected) - count // 2, len(numbers) - count))
     numbers = numbers[first : first + count]
     rows = _past_event_rows(view, inner_width, rows_max - len(numbers))
     actions = [""] * len(rows) + [f"click_message({number})" for number in numbers]
@@ -50,14 +54,17 @@ def draw_messages(view: LabView, width: int, height: int) -> Block:
 
 def _past_event_rows(view: LabView, width: int, count: int) -> list[DiagramRow]:
     """Return rows for the newest events. Events of earlier moves are dim, or hidden when paging through a scene."""
-    played, highlight_start = view.run.played, view.highlight_start
+    played = view.run.played
+    highlight_start = view.highlight_start
     first = highlight_start if view.is_paging and view.other_run is None else 0
-    newest = (
-        _event_row(event, width) if position >= highlight_start else attrs.evolve(_event_row(event, width), ink="quiet")
-        for position in reversed(range(first, len(played)))
-        for event in reversed(played[position].events)
-    )
-    return list(islice(newest, count))[::-1]
+    rows: list[DiagramRow] = []  # newest first
+    for position in reversed(range(first, len(played))):
+        for event in reversed(played[position].events):
+            if len(rows) == count:
+                return rows[::-1]
+            row = _event_row(event, width)
+            rows.append(row if position >= highlight_start else attrs.evolve(row, ink="quiet"))
+    return rows[::-1]
 
 
 def _event_row(event: LabEvent, width: int) -> DiagramRow:
@@ -74,7 +81,11 @@ def _event_row(event: LabEvent, width: int) -> DiagramRow:
 
 def _message_row(message: AnyMessage, width: int) -> DiagramRow:
     """Return a message's row. A wide pane shows its fields, named as in the Raft paper. A narrow one summarises it."""
-    name, fields = name_and_fields(message) if width >= FIELDS_FROM_WIDTH else (summary(message), "")
+    if width >= FIELDS_FROM_WIDTH:
+        name, fields = name_and_fields(message)
+    else:
+        name = summary(message)
+        fields = ""
     return DiagramRow(
         message.source, message.target, name, " ".join(fields.split()[:DIAGRAM_FIELDS]), term_ink(message.term)
     )

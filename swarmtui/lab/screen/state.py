@@ -52,8 +52,9 @@ def shown_leader(cluster: LabCluster, selected: str) -> LabNode | None:
 
 def partition_sides(cluster: LabCluster) -> list[list[str]]:
     """Return the nodes on each side of the partition, the larger side first."""
-    sides = ([id for id in cluster.nodes if (id in cluster.separated) is cut] for cut in (False, True))
-    return sorted(filter(None, sides), key=len, reverse=True)
+    main_side = [id for id in cluster.nodes if id not in cluster.separated]
+    separated_side = [id for id in cluster.nodes if id in cluster.separated]
+    return sorted((side for side in (main_side, separated_side) if side), key=len, reverse=True)
 
 
 def _node_states(cluster: LabCluster, selected: str) -> dict[str, ShownNode]:
@@ -62,7 +63,8 @@ def _node_states(cluster: LabCluster, selected: str) -> dict[str, ShownNode]:
 
 
 def _node_state(node: LabNode, leader: LabNode | None) -> ShownNode:
-    core, ballot = node.core, node.core or node.disk.hard_state
+    core = node.core
+    ballot = node.core or node.disk.hard_state
     progress = leader.running_core.progress.get(node.id) if leader else None
     return ShownNode(
         condition=CONDITION_OF_RAFT_ROLE[core.role.kind.value] if core else NodeCondition.DOWN,

@@ -45,10 +45,8 @@ class LabView:
         """
         run = self.run
         start = run.current_page_start if self.is_paging and self.other_run is None else max(0, run.position - 1)
-        return max(
-            (position + 1 for position in range(start, run.position) if run.steps[position].move == "rewind"),
-            default=start,
-        )
+        rewinds = (position for position in range(start, run.position) if run.steps[position].move == "rewind")
+        return max((position + 1 for position in rewinds), default=start)
 
     @property
     def selected_message(self) -> int | None:
@@ -87,7 +85,8 @@ class Block:
 
     def joined_with(self, right: Block) -> Block:
         """Join two blocks of the same height."""
-        offset, width = self.width, self.width + right.width
+        offset = self.width
+        width = self.width + right.width
         lines = [
             Pen(width).write_spans(a).move_to(offset).write_spans(b).line()
             for a, b in zip(self.lines, right.lines, strict=True)
