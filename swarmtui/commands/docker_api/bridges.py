@@ -31,21 +31,21 @@ async def remove_bridge(context: Context, network: Network) -> None:
 
 async def _try_to_remove(network: Network, manifest: Manifest, engine: Engine) -> str:
     """Return what to wait for, or "" if the bridge is gone. Raises ApiError if a container from outside uses it."""
-    found = await find_by_name(engine, network.spec, manifest, network.stack)
-    if found is None or (found.get("Labels") or {}).get(CLUSTER) != manifest.id:
+    bridge = await find_by_name(engine, network.spec, manifest, network.stack)
+    if bridge is None or (bridge.get("Labels") or {}).get(CLUSTER) != manifest.id:
         return ""
     # A task's container may be removed or created between two requests, so list them before and after.
-    own = set(await engine.containers({CLUSTER: manifest.id}))
-    members = (await engine.network(found["Id"]) or {}).get("Containers") or {}
-    own.update(await engine.containers({CLUSTER: manifest.id}))
+    cluster_container_ids = set(await engine.containers({CLUSTER: manifest.id}))
+    members = (await engine.network(bridge["Id"]) or {}).get("Containers") or {}
+    cluster_container_ids.update(await engine.containers({CLUSTER: manifest.id}))
     for id, container in members.items():
-        if id not in own and not id.startswith(UNATTACHED_PREFIX):
+        if id not in cluster_container_ids and not id.startswith(UNATTACHED_PREFIX):
             raise ApiError(f"network {network.name} is in use by container {container['Name']}")
     if members:
-        names = ", ".join(one["Name"] for one in members.values())
+        names = ", ".join(member["Name"] for member in members.values())
         return f"is still in use by {names}; try again when the tasks have stopped"
     try:
-        await engine.remove_network(found["Id"])
+        await engine.remove_network(bridge["Id"])
     except EngineRefused as error:
         return f"cannot be removed: {error}"
     return ""

@@ -51,8 +51,8 @@ async def forward(context: Context, request: HttpRequest) -> Forward:
 
 async def container_logs(context: Context, request: HttpRequest) -> Forward | StreamedResponse:
     """Answer for a task whose output only its node has stored, and pass other requests on."""
-    found = JsonFields(await ask_engine(context, lambda engine: engine.inspect(quote(request.name))) or {})
-    labels, driver = found["Config"].mapping("Labels"), found["HostConfig"]["LogConfig"].text("Type")
+    container = JsonFields(await ask_engine(context, lambda engine: engine.inspect(quote(request.name))) or {})
+    labels, driver = container["Config"].mapping("Labels"), container["HostConfig"]["LogConfig"].text("Type")
     if driver != "none" or not labels.get(NODE) or labels.get(CLUSTER) != context.cluster.manifest.id:
         return await forward(context, request)
     if request.get_time("until"):
@@ -77,10 +77,10 @@ async def remove_volume(context: Context, request: HttpRequest) -> Forward:
 async def create_container(context: Context, request: HttpRequest) -> Forward:
     """Pass the request on with the engine's names for the cluster's networks and volumes."""
     body = request.json()
-    host, networking = body.get("HostConfig"), body.get("NetworkingConfig")
-    if isinstance(host, dict):
-        await _rename_volumes(context, host)
-    mode = host.get("NetworkMode") if isinstance(host, dict) else None
+    host_config, networking = body.get("HostConfig"), body.get("NetworkingConfig")
+    if isinstance(host_config, dict):
+        await _rename_volumes(context, host_config)
+    mode = host_config.get("NetworkMode") if isinstance(host_config, dict) else None
     endpoints = networking.get("EndpointsConfig") if isinstance(networking, dict) else None
     endpoints = endpoints if isinstance(endpoints, dict) else {}
     names = await _engine_names(context, request, [*endpoints, *([mode] if isinstance(mode, str) else [])])
@@ -89,12 +89,14 @@ async def create_container(context: Context, request: HttpRequest) -> Forward:
     if isinstance(mode, str):
         body["HostConfig"]["NetworkMode"] = names.get(mode, mode)
     if endpoints:
-        body["NetworkingConfig"]["EndpointsConfig"] = {names.get(name, name): one for name, one in endpoints.items()}
+        body["NetworkingConfig"]["EndpointsConfig"] = {
+            names.get(name, name): endpoint for name, endpoint in endpoints.items()
+        }
     return await _forward_as(context, request, request.target, msgspec.json.encode(body))
 
 
-async def _rename_volumes(context: Context, host: Json) -> None:
-    binds, mounts = (items if isinstance(items := host.get(key), list) else [] for key in ("Binds", "Mounts"))
+async def _rename_volumes(context: Context, host_config: Json) -> None:
+    binds, mounts = (items if isinstance(items := host_config.get(key), list) else [] for key in ("Binds", "Mounts"))
     for index, bind in enumerate(binds):
         if isinstance(bind, str) and ":" in bind:
             source, rest = bind.split(":", 1)
@@ -107,17 +109,25 @@ async def _rename_volumes(context: Context, host: Json) -> None:
 
 async def connect_or_disconnect(context: Context, request: HttpRequest) -> Forward:
     name = (await _engine_names(context, request, [request.name])).get(request.name, request.name)
-    before, _, action = request.target.partition("?")[0].rsplit("/", 2)
-    return await _forward_as(context, request, f"{before}/{quote(name)}/{action}", request.body)
+    prefix, _, action = request.target.partition("?")[0].rsplit("/", 2)
+    return await _forward_as(context, request, f"{prefix}/{quote(name)}/{action}", request.body)
 
 
 async def _engine_names(context: Context, request: HttpRequest, names: Iterable[str]) -> dict[str, str]:
     """Create those of the networks that are the cluster's in the engine, and return their names there."""
-    wanted = {name for name in names if not name.startswith(CONTAINER_MODE)} - {"", DEFAULT_NETWORK, *BUILT_IN_NETWORKS}
-    if not wanted:  # Such a container needs no quorum.
+    requested_names = {name for name in names if not name.startswith(CONTAINER_MODE)} - {
+        "",
+        DEFAULT_NETWORK,
+        *BUILT_IN_NETWORKS,
+    }
+    if not requested_names:  # Such a container needs no quorum.
         return {}
     networks = await cluster_networks(context, (await read_tables(context, "service")).services)
-    return {one.name: await _create_in_engine(context, request, one) for one in networks if one.name in wanted}
+    return {
+        network.name: await _create_in_engine(context, request, network)
+        for network in networks
+        if network.name in requested_names
+    }
 
 
 async def _create_in_engine(context: Context, request: HttpRequest, network: Network) -> str:
@@ -141,9 +151,9 @@ async def _forward_as(context: Context, request: HttpRequest, target: str, body:
         # The docker command has agreed on a version with swarmtui, and an engine refuses one above its own.
         async with connect_to_engine(address) as engine:
             with suppress(EngineRefused):
-                newest, asked = await engine.newest_version(), VERSION_PREFIX.match(target)
-                if asked and 0 < newest < int(asked[1].partition(".")[2]):
-                    target = f"/v1.{newest}{target[asked.end() :]}"
+                engine_minor, requested_version = await engine.newest_version(), VERSION_PREFIX.match(target)
+                if requested_version and 0 < engine_minor < int(requested_version[1].partition(".")[2]):
+                    target = f"/v1.{engine_minor}{target[requested_version.end() :]}"
         return Forward(await _open_stream(address), target, body)
     except TaskUnreachable as error:
         raise _no_engine(request, error) from None

@@ -50,9 +50,9 @@ FILTERS: Mapping[str, Match[ObjectEvent]] = {
 
 async def stream_events(context: Context, request: HttpRequest) -> StreamedResponse:
     since, until, filters = request.get_time("since"), request.get_time("until"), request.filters()
-    first = since if since is not None else context.wall() if until is None else 0.0
-    last = math.inf if until is None else until
-    if first > last:
+    start_time = since if since is not None else context.wall() if until is None else 0.0
+    end_time = math.inf if until is None else until
+    if start_time > end_time:
         raise ApiError("since cannot be after until")
     apply_filters([], filters, FILTERS)  # rejects an invalid filter before the stream begins
 
@@ -62,11 +62,11 @@ async def stream_events(context: Context, request: HttpRequest) -> StreamedRespo
             async for step in context.cluster.watch_records(*TABLES):
                 watching.deadline = math.inf  # do not time out in the middle of sending
                 for change in apply_filters(tracker.changes(step, context.wall()), filters, FILTERS):
-                    if first <= change.time <= last:
+                    if start_time <= change.time <= end_time:
                         await send(msgspec.json.encode(_event_json(change)) + b"\n")
                 if not step.more:
                     await send(b"")  # the headers tell the client that the watch has begun
-                    watching.deadline = trio.current_time() + last - context.wall()
+                    watching.deadline = trio.current_time() + end_time - context.wall()
 
     return StreamedResponse("application/json", write)
 
@@ -87,19 +87,21 @@ class Tracker:
             self._current.pop(id, None)
         if update.more or update.index < self._index:  # after a switch, the new manager may have older state
             return []
-        before, self._reported, self._index = self._reported, dict(self._current), update.index
-        found = [change for id, record in self._current.items() for change in _diff_record(before.get(id), record)]
-        found += [_make_change(record, "remove", now) for id, record in before.items() if id not in self._current]
-        return sorted(found, key=lambda change: change.time)
+        old_records, self._reported, self._index = self._reported, dict(self._current), update.index
+        events = [
+            change for id, record in self._current.items() for change in _diff_record(old_records.get(id), record)
+        ]
+        events += [_make_change(record, "remove", now) for id, record in old_records.items() if id not in self._current]
+        return sorted(events, key=lambda change: change.time)
 
 
-def _diff_record(before: Watched | None, record: Watched) -> Iterator[ObjectEvent]:
-    if before is None:
+def _diff_record(old_record: Watched | None, record: Watched) -> Iterator[ObjectEvent]:
+    if old_record is None:
         yield _make_change(record, "create", record.created_at)
         if record.updated_at != record.created_at:
             yield _make_change(record, "update", record.updated_at)
-    elif before.version != record.version:
-        old, new = _event_attributes(before), _event_attributes(record)
+    elif old_record.version != record.version:
+        old, new = _event_attributes(old_record), _event_attributes(record)
         changed = {
             f"{key}.{side}": str(value)
             for key in new

@@ -118,8 +118,8 @@ def split_known_fields(value: Json, shape: Json) -> tuple[Json, list[str]]:
 
     As in Go, names match in any case and empty values are left out. Raises ApiError for a wrong type.
     """
-    others: list[str] = []
-    return _filter_fields(value, shape, "", others), list(dict.fromkeys(others))
+    unknown_paths: list[str] = []
+    return _filter_fields(value, shape, "", unknown_paths), list(dict.fromkeys(unknown_paths))
 
 
 def _filter_fields(value: Any, shape: Any, path: str, unknown_paths: list[str]) -> Any:
@@ -130,15 +130,15 @@ def _filter_fields(value: Any, shape: Any, path: str, unknown_paths: list[str]) 
         return [_filter_fields(item, shape[0], path, unknown_paths) for item in value]
     if not isinstance(shape, dict):
         return value
-    names, kept = {name.lower(): name for name in shape}, {}
+    names, known_fields = {name.lower(): name for name in shape}, {}
     for key, item in value.items():
         name = names.get(key.lower(), key)
-        inner = f"{path}.{name}" if path else name
+        item_path = f"{path}.{name}" if path else name
         if name not in shape:
-            unknown_paths += [inner] if _is_non_empty(item) else []
+            unknown_paths += [item_path] if _is_non_empty(item) else []
         elif item is not False and item not in (None, "", []):
-            kept[name] = _filter_fields(item, shape[name], inner, unknown_paths)
-    return kept
+            known_fields[name] = _filter_fields(item, shape[name], item_path, unknown_paths)
+    return known_fields
 
 
 def _check_type(value: Any, shape: Any, path: str) -> None:

@@ -104,12 +104,12 @@ class _LogBuffer:
             await send(data)
 
     def _add_line(self, line: Document) -> None:
-        head = f"{format_api_time(line.value['time'])[:-1]}000Z " if self.request.get_flag("timestamps") else ""
+        prefix = f"{format_api_time(line.value['time'])[:-1]}000Z " if self.request.get_flag("timestamps") else ""
         if self.request.get_flag("details"):
             node = self.context.cluster.manifest.node(line.value["node"])
             ids = {"node": node.id if node else "", "service": self.service_id, "task": line.value["task_id"]}
-            head += ",".join(f"com.docker.swarm.{kind}.id={id}" for kind, id in ids.items()) + " "
-        self._add_frame(STDERR if line.to_error else STDOUT, head.encode() + (line.data or f"{line.text}\n".encode()))
+            prefix += ",".join(f"com.docker.swarm.{kind}.id={id}" for kind, id in ids.items()) + " "
+        self._add_frame(STDERR if line.to_error else STDOUT, prefix.encode() + (line.data or f"{line.text}\n".encode()))
 
     def _add_frame(self, stream: int, data: bytes) -> None:
         self._unsent += data if self.is_terminal else struct.pack(">BxxxI", stream, len(data)) + data

@@ -54,8 +54,8 @@ class HttpRequest:
 
     def filters(self) -> list[tuple[str, str]]:
         """Return the (key, value) filters. The CLI sends `{"name": {"web": true}}`, SDKs `{"name": ["web"]}`."""
-        found = _decode(self.query.get("filters") or "{}", dict[str, dict[str, bool] | list[str]], "filters")
-        return [(key, value) for key, values in found.items() for value in values]
+        filters = _decode(self.query.get("filters") or "{}", dict[str, dict[str, bool] | list[str]], "filters")
+        return [(key, value) for key, values in filters.items() for value in values]
 
 
 def _decode(text: bytes | str, shape: type[Json], description: str) -> Json:

@@ -39,22 +39,29 @@ def members_json(
 ) -> Json:
     """Return the fields that only `network inspect` has. `in_engine` is {} if the engine has no such network."""
     if network is INGRESS:
-        services = [one for one in tables.services if not all(map(is_bound_directly, one.spec.endpoint_spec.ports))]
+        services = [
+            service for service in tables.services if not all(map(is_bound_directly, service.spec.endpoint_spec.ports))
+        ]
     else:
-        services = [one for one in tables.services if service_using(network, [one], manifest)]
+        services = [service for service in tables.services if service_using(network, [service], manifest)]
     running = [task for task in tables.tasks if task.status.state is TaskState.RUNNING]
     tasks = {service.id: [task for task in running if task.service_id == service.id] for service in services}
     containers = in_engine.get("Containers") or {}
     if network is INGRESS:  # Connections are forwarded to a port of each task on the loopback address.
-        forwarded = (task for some in tasks.values() for task in some)
+        forwarded_tasks = (task for service_tasks in tasks.values() for task in service_tasks)
         containers = {
             _container_id(task): {"Name": f"{task.name}.{task.id}", "IPv4Address": f"{loopback.IPV4}/8"}
-            for task in forwarded
+            for task in forwarded_tasks
         }
-    shown = {"Containers": containers, **without_empty_values({key: in_engine.get(key) for key in ("IPAM", "Created")})}
+    fields = {
+        "Containers": containers,
+        **without_empty_values({key: in_engine.get(key) for key in ("IPAM", "Created")}),
+    }
     if verbose:
-        shown["Services"] = {one.name: _service_json(one, tasks[one.id], containers) for one in services}
-    return shown
+        fields["Services"] = {
+            service.name: _service_json(service, tasks[service.id], containers) for service in services
+        }
+    return fields
 
 
 def _container_id(task: Task) -> str:

@@ -50,22 +50,22 @@ FILTERS: Mapping[str, Match[Network]] = {
 
 async def all_networks(context: Context, services: Sequence[Service]) -> list[Network]:
     """Return the networks that a service can join. The cluster's own hide the engine's of the same name."""
-    found = [*(await ask_engine(context, _engine_networks) or ()), *await cluster_networks(context, services)]
-    return list({network.name: network for network in found}.values())
+    networks = [*(await ask_engine(context, _engine_networks) or ()), *await cluster_networks(context, services)]
+    return list({network.name: network for network in networks}.values())
 
 
 async def _engine_networks(engine: Engine) -> list[Network]:
     """Return the engine's own networks without their labels, so that `stack rm` never takes one for a stack's."""
     return [
-        Network(one["Name"], NetworkSpec(one["Name"], one["Name"], external=True))
-        for one in await engine.list_networks({})
-        if CLUSTER not in (one.get("Labels") or {}) and one.get("Scope") != "swarm"
+        Network(network["Name"], NetworkSpec(network["Name"], network["Name"], external=True))
+        for network in await engine.list_networks({})
+        if CLUSTER not in (network.get("Labels") or {}) and network.get("Scope") != "swarm"
     ]
 
 
 async def _listed_networks(context: Context, services: Sequence[Service]) -> list[Network]:
     networks = await all_networks(context, services)
-    return networks if any(one.name == INGRESS.name for one in networks) else [*networks, INGRESS]
+    return networks if any(network.name == INGRESS.name for network in networks) else [*networks, INGRESS]
 
 
 async def list_all(context: Context, request: HttpRequest) -> Response:
@@ -84,8 +84,10 @@ async def inspect(context: Context, request: HttpRequest) -> Response:
 async def _inspect_in_engine(network: Network, manifest: Manifest, engine: Engine) -> Json | None:
     if network is INGRESS or network.name in BUILT_IN_NETWORKS:
         return None
-    found = await find_in_engine(engine, network.spec, manifest, network.stack)
-    return await engine.network(found["Id"]) if found else None  # A listing leaves out the containers.
+    listed_network = await find_in_engine(engine, network.spec, manifest, network.stack)
+    return (
+        await engine.network(listed_network["Id"]) if listed_network else None
+    )  # A listing leaves out the containers.
 
 
 async def create(context: Context, request: HttpRequest) -> Response:
@@ -102,8 +104,10 @@ async def create(context: Context, request: HttpRequest) -> Response:
     name = network.name
     if name in (DEFAULT_NETWORK, *BUILT_IN_NETWORKS):
         raise ApiError(f"{name} is a pre-defined network and cannot be created", HTTPStatus.FORBIDDEN)
-    known = await cluster_networks(context, (await read_tables(context, "service")).services)
-    if all(one.name != name for one in known):  # An earlier network of this name may have left its bridge.
+    existing_networks = await cluster_networks(context, (await read_tables(context, "service")).services)
+    if all(
+        existing.name != name for existing in existing_networks
+    ):  # An earlier network of this name may have left its bridge.
         await remove_bridge(context, network)
     try:
         await context.cluster.kv.cas(KEY_PREFIX + name, 0, definition)
@@ -136,5 +140,7 @@ async def _refuse_if_used(context: Context, network: Network) -> None:
 
 def find_network(name_or_id: str, networks: Sequence[Network]) -> Network:
     """Find a network by name, ID or short ID. Other prefixes do not match, so `back` does not find `backend`."""
-    matches = [one for one in networks if name_or_id in (one.name, one.id, one.id[:SHORT_ID_LENGTH])]
+    matches = [
+        network for network in networks if name_or_id in (network.name, network.id, network.id[:SHORT_ID_LENGTH])
+    ]
     return find_object("network", name_or_id, matches)

@@ -34,14 +34,14 @@ async def inspect(context: Context, request: HttpRequest) -> Response:
 async def update(context: Context, request: HttpRequest) -> Response:
     node, nodes = await _find_requested_node(context, request), context.cluster.nodes
     check_version(request, node)
-    before, posted = node.spec, _posted_spec(request, node)
-    if posted.role is not before.role:  # change the role first, because that may be refused
+    old_spec, posted = node.spec, _posted_spec(request, node)
+    if posted.role is not old_spec.role:  # change the role first, because that may be refused
         await (nodes.promote if posted.role is NodeRole.MANAGER else nodes.demote)(node.id)
         node = await _find_requested_node(context, request)
     spec = node.spec
-    if posted.labels != before.labels:
+    if posted.labels != old_spec.labels:
         spec = attrs.evolve(spec, labels=posted.labels)
-    if posted.availability is not before.availability:
+    if posted.availability is not old_spec.availability:
         spec = with_availability(spec, posted.availability)
     if spec != node.spec:
         change = Update(attrs.evolve(node, spec=spec), spec_version=node.spec_version)
@@ -76,6 +76,6 @@ def _posted_spec(request: HttpRequest, node: Node) -> NodeSpec:
 
 
 def _node_json(node: Node, status: ClusterStatus) -> Json:
-    shown = versioned_json(node) | manager_fields(node, manager_status(node, status))
-    shown["Status"]["Addr"] = node_ip_address(node)
-    return shown
+    fields = versioned_json(node) | manager_fields(node, manager_status(node, status))
+    fields["Status"]["Addr"] = node_ip_address(node)
+    return fields

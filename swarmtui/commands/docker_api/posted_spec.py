@@ -51,8 +51,8 @@ def read_spec(
     """Convert the posted spec, and return it with the paths of the ignored fields. Raises ApiError."""
     is_container = runtime is Runtime.CONTAINER
     fields, ignored = split_known_fields(_with_task_networks(body), service_shape(is_container))
-    if refused := [path for path in ignored if path.rpartition(".")[2].lower() in RESTRICTING_FIELDS]:
-        raise ApiError(f"not supported for a {runtime}: {', '.join(refused)}", HTTPStatus.NOT_IMPLEMENTED)
+    if refused_paths := [path for path in ignored if path.rpartition(".")[2].lower() in RESTRICTING_FIELDS]:
+        raise ApiError(f"not supported for a {runtime}: {', '.join(refused_paths)}", HTTPStatus.NOT_IMPLEMENTED)
     for key in ("UpdateConfig", "RollbackConfig"):
         if fields.get(key, {}).get("Monitor") == 0:  # treat 0 as unset, as Go does
             del fields[key]["Monitor"]
@@ -110,12 +110,14 @@ def _with_mount_options(mount: Mount, fields: Json) -> Mount:
 
 def _with_networks(spec: ContainerSpec, networks: Sequence[Network], manifest: Manifest) -> ContainerSpec:
     attachments, mode = [], ""
-    for one in spec.networks:
-        network = find_network(one.network.key, networks)
+    for attachment in spec.networks:
+        network = find_network(attachment.network.key, networks)
         if network.name in BUILT_IN_NETWORKS:
             mode = network.name
         else:
-            attachments.append(attrs.evolve(one, network=network.spec_for_stack(stack_of(spec.labels), manifest)))
+            attachments.append(
+                attrs.evolve(attachment, network=network.spec_for_stack(stack_of(spec.labels), manifest))
+            )
     return attrs.evolve(spec, networks=tuple(attachments), network_mode=mode)
 
 
@@ -150,8 +152,8 @@ def check_spec(spec: ServiceSpec, kept_mounts: Sequence[Mount] = ()) -> None:
         raise ApiError("invalid MaxFailureRatio: expected 0 to 1")
     if spec.rollback_config.failure_action is FailureAction.ROLLBACK:
         raise ApiError("invalid RollbackConfig.FailureAction: expected pause or continue")
-    if why := why_limited_to_one_task(spec):
-        raise ApiError(f"{spec.name}: {why}")
+    if reason := why_limited_to_one_task(spec):
+        raise ApiError(f"{spec.name}: {reason}")
 
 
 def _check_program(program: ContainerSpec, is_container: bool) -> None:

@@ -44,19 +44,21 @@ class InEngine:
 
 
 def is_stacks_own(mount: Mount, stack: str) -> bool:
-    labelled = stack_of(mount.engine_options.get("VolumeOptions.Labels", {}))
-    return bool(stack) and labelled == stack and mount.source.startswith(prefix_of(stack))
+    labelled_stack = stack_of(mount.engine_options.get("VolumeOptions.Labels", {}))
+    return bool(stack) and labelled_stack == stack and mount.source.startswith(prefix_of(stack))
 
 
-def is_engines_volume(mount: Mount, before: Sequence[Mount], others: Sequence[Mount], found: InEngine | None) -> bool:
+def is_engines_volume(
+    mount: Mount, old_mounts: Sequence[Mount], all_mounts: Sequence[Mount], in_engine: InEngine | None
+) -> bool:
     """Decide for a volume that no stack owns. `before` are the service's earlier mounts, and `others` all services'.
 
     `found` is None if the engine did not answer.
     """
-    for mounts in (before, others):
-        if kinds := {one.external for one in mounts if is_named_volume(one) and one.source == mount.source}:
+    for mounts in (old_mounts, all_mounts):
+        if kinds := {other.external for other in mounts if is_named_volume(other) and other.source == mount.source}:
             return all(kinds)
-    return found is not None and not found.has_own
+    return in_engine is not None and not in_engine.has_own
 
 
 async def with_chosen_volumes(
@@ -64,35 +66,37 @@ async def with_chosen_volumes(
 ) -> tuple[ServiceSpec, list[str]]:
     """Return the spec with the engine's volumes marked as external, and warnings."""
     task, stack, manifest = spec.task_template, stack_of(spec.labels), context.cluster.manifest
-    before = stored.task_template.container_spec.mounts if stored else ()
+    old_mounts = stored.task_template.container_spec.mounts if stored else ()
     templates = (service.spec.task_template for service in services)
-    others = [mount for one in templates if one.is_container for mount in one.container_spec.mounts]
+    all_mounts = [mount for template in templates if template.is_container for mount in template.container_spec.mounts]
     mounts, warnings = list(task.container_spec.mounts), []
     for index, mount in enumerate(mounts):
         if not (task.is_container and is_named_volume(mount)) or mount.external:
             continue
-        was_external = any(one.external and one.source == mount.source for one in before)
-        found = await ask_engine(context, partial(_look_up, mount, manifest))
+        was_external = any(other.external and other.source == mount.source for other in old_mounts)
+        in_engine = await ask_engine(context, partial(_look_up, mount, manifest))
         if is_stacks_own(mount, stack) and not was_external:
-            if found is not None and found.is_ambiguous(mount.source) and mount not in before:
-                warnings.append(_describe_choice(mount, found))
-        elif mount not in before and is_engines_volume(mount, before, others, found):
+            if in_engine is not None and in_engine.is_ambiguous(mount.source) and mount not in old_mounts:
+                warnings.append(_describe_choice(mount, in_engine))
+        elif mount not in old_mounts and is_engines_volume(mount, old_mounts, all_mounts, in_engine):
             mounts[index] = attrs.evolve(mount, external=True)
-        elif found is None:
-            if mount not in before:
+        elif in_engine is None:
+            if mount not in old_mounts:
                 warnings.append(f"the engine did not answer, so {mount.source} is a volume of this cluster")
-        elif found.own_name != mount.source and (found.has_plain or not mount.source.startswith(prefix_of(stack))):
-            keep_volume(context.cluster.directory, found.own_name)  # The user may take it for an external one.
+        elif in_engine.own_name != mount.source and (
+            in_engine.has_plain or not mount.source.startswith(prefix_of(stack))
+        ):
+            keep_volume(context.cluster.directory, in_engine.own_name)  # The user may take it for an external one.
             warnings.append(
-                f"{_describe_choice(mount, found)}; "
-                f"to switch, remove the services that use it, copy its data and run: docker volume rm {found.own_name}"
+                f"{_describe_choice(mount, in_engine)}; "
+                f"to switch, remove the services that use it, copy its data and run: docker volume rm {in_engine.own_name}"
             )
     container = attrs.evolve(task.container_spec, mounts=tuple(mounts))
     return attrs.evolve(spec, task_template=attrs.evolve(task, container_spec=container)), warnings
 
 
-def _describe_choice(mount: Mount, found: InEngine) -> str:
-    return f"{mount.target} is the cluster's volume {found.own_name}, not the engine's volume {mount.source}"
+def _describe_choice(mount: Mount, in_engine: InEngine) -> str:
+    return f"{mount.target} is the cluster's volume {in_engine.own_name}, not the engine's volume {mount.source}"
 
 
 async def name_for_container(context: Context, name: str) -> str:
@@ -100,36 +104,40 @@ async def name_for_container(context: Context, name: str) -> str:
 
     Raises ApiError for a volume of the cluster that is not known to be a stack's: in Docker, `data` is not a project's.
     """
-    found = await _find_under_other_name(context, name)
-    if found is None:
+    in_engine = await _find_under_other_name(context, name)
+    if in_engine is None:
         return name
-    if found.has_plain:
-        context.out.show(Note(f"{name} is the engine's volume, not the cluster's volume {found.own_name}"))
+    if in_engine.has_plain:
+        context.out.show(Note(f"{name} is the engine's volume, not the cluster's volume {in_engine.own_name}"))
         return name
-    if not found.own_stack or not name.startswith(prefix_of(found.own_stack)):
+    if not in_engine.own_stack or not name.startswith(prefix_of(in_engine.own_stack)):
         raise ApiError(
-            f"the cluster's volume {name} is called {found.own_name}; "
+            f"the cluster's volume {name} is called {in_engine.own_name}; "
             f"use that name, or create an empty volume with: docker volume create {name}"
         )
-    return found.own_name
+    return in_engine.own_name
 
 
 async def refuse_short_name(context: Context, name: str) -> None:
     """Raise ApiError if only the cluster has this volume. Data is deleted only by its full name."""
-    found = await _find_under_other_name(context, name)
-    if found is not None and not found.has_plain:
-        raise ApiError(f"the cluster's volume {name} is called {found.own_name}; use that name", HTTPStatus.CONFLICT)
+    in_engine = await _find_under_other_name(context, name)
+    if in_engine is not None and not in_engine.has_plain:
+        raise ApiError(
+            f"the cluster's volume {name} is called {in_engine.own_name}; use that name", HTTPStatus.CONFLICT
+        )
 
 
 async def _find_under_other_name(context: Context, name: str) -> InEngine | None:
     if not _VOLUME_NAME.fullmatch(name):
         return None
     mount = Mount(MountType.VOLUME, name, "")
-    found = await ask_engine(context, partial(_look_up, mount, context.cluster.manifest))
-    return found if found is not None and found.has_own and found.own_name != name else None
+    in_engine = await ask_engine(context, partial(_look_up, mount, context.cluster.manifest))
+    return in_engine if in_engine is not None and in_engine.has_own and in_engine.own_name != name else None
 
 
 async def _look_up(mount: Mount, manifest: Manifest, engine: Engine) -> InEngine:
-    own = await find_volume(engine, mount, manifest)
-    stack = stack_of((await engine.volume(own.name) or {}).get("Labels") or {})
-    return InEngine(own.name, own.owner is not None, await engine.volume(mount.source) is not None, stack)
+    cluster_volume = await find_volume(engine, mount, manifest)
+    stack = stack_of((await engine.volume(cluster_volume.name) or {}).get("Labels") or {})
+    return InEngine(
+        cluster_volume.name, cluster_volume.owner is not None, await engine.volume(mount.source) is not None, stack
+    )

@@ -32,16 +32,16 @@ async def read_tables(context: Context, *tables: str, service_id: str = "") -> T
 
 def find_object(kind: str, name_or_id: str, objects: Sequence[N]) -> N:
     """Find one object by ID, then by name, then by ID prefix. Raises ApiError."""
-    found = (
-        [one for one in objects if one.id == name_or_id]
-        or [one for one in objects if one.name.lower() == name_or_id.lower()]
-        or [one for one in objects if name_or_id and one.id.startswith(name_or_id)]
+    matches = (
+        [candidate for candidate in objects if candidate.id == name_or_id]
+        or [candidate for candidate in objects if candidate.name.lower() == name_or_id.lower()]
+        or [candidate for candidate in objects if name_or_id and candidate.id.startswith(name_or_id)]
     )
-    if not found:
+    if not matches:
         raise ApiError(f"{kind} {name_or_id} not found", HTTPStatus.NOT_FOUND)
-    if len(found) > 1:
-        raise ApiError(f"{kind} {name_or_id} is ambiguous ({len(found)} matches found)")
-    return found[0]
+    if len(matches) > 1:
+        raise ApiError(f"{kind} {name_or_id} is ambiguous ({len(matches)} matches found)")
+    return matches[0]
 
 
 def versioned_json(record: Record) -> Json:

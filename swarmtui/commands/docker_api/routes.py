@@ -100,8 +100,8 @@ async def route_request(context: Context, request: HttpRequest) -> Response | St
     path = _strip_api_version(request.path)
     line = f"{request.method} {path}"
     for pattern, handler in ROUTES.items():
-        if found := re.fullmatch(pattern.replace("NAME", "([^/]+)"), line):
-            return await handler(context, attrs.evolve(request, name="".join(found.groups())))
+        if match := re.fullmatch(pattern.replace("NAME", "([^/]+)"), line):
+            return await handler(context, attrs.evolve(request, name="".join(match.groups())))
     if engine_routes.ENGINE_PATHS.fullmatch(path):
         return await engine_routes.forward(context, request)
     # The words "not supported" make `docker inspect` try the next kind of object.
@@ -112,11 +112,11 @@ async def route_request(context: Context, request: HttpRequest) -> Response | St
 
 
 def _strip_api_version(path: str) -> str:
-    if (found := VERSION_PREFIX.match(path)) is None:
+    if (match := VERSION_PREFIX.match(path)) is None:
         return path
-    if rank(found[1]) < rank(API_VERSION_MIN):
-        raise ApiError(f"client version {found[1]} is too old; the minimum supported API version is {API_VERSION_MIN}")
-    return path[found.end() :]
+    if rank(match[1]) < rank(API_VERSION_MIN):
+        raise ApiError(f"client version {match[1]} is too old; the minimum supported API version is {API_VERSION_MIN}")
+    return path[match.end() :]
 
 
 def to_api_error(context: Context, error: BaseException) -> ApiError:

@@ -49,21 +49,21 @@ async def update(kind: str, context: Context, request: HttpRequest) -> Response:
 
     Unchanged data is ignored, because each `docker stack deploy` posts it again.
     """
-    found = find_object(kind, request.name, await _read_newest_versions(kind, context))
+    stored = find_object(kind, request.name, await _read_newest_versions(kind, context))
     values = value_store(context, kind)
-    check_version(request, found)
+    check_version(request, stored)
     name, labels, data = _parse_name_labels_and_data(kind, request)
-    if name != found.name:
+    if name != stored.name:
         raise ApiError(f"a {kind} cannot be renamed")
-    if data and stack_of(labels) not in ("", stack_of(found.labels)):
-        require_same_value(context, found, data)
-    elif data and data != found.data:
+    if data and stack_of(labels) not in ("", stack_of(stored.labels)):
+        require_same_value(context, stored, data)
+    elif data and data != stored.data:
         await values.stage(name, data, labels=labels)
         await values.roll_out(name)
-    elif labels != found.labels:
-        if isinstance(found, Secret):  # an update would overwrite the secret's data, which we cannot read
+    elif labels != stored.labels:
+        if isinstance(stored, Secret):  # an update would overwrite the secret's data, which we cannot read
             raise ApiError("changing a secret's labels without its Data is not supported", HTTPStatus.NOT_IMPLEMENTED)
-        await context.cluster.transact(Transaction((Update(attrs.evolve(found, labels=labels), found.version),)))
+        await context.cluster.transact(Transaction((Update(attrs.evolve(stored, labels=labels), stored.version),)))
     return Response()
 
 
@@ -79,9 +79,9 @@ async def _read_newest_versions(kind: str, context: Context) -> list[Secret | Co
 
 
 def _parse_name_labels_and_data(kind: str, request: HttpRequest) -> tuple[str, dict[str, str], bytes]:
-    fields, others = split_known_fields(request.json(), VALUE)
-    if others:  # reject unsupported fields, because this response cannot carry warnings
-        raise ApiError(f"not supported for a {kind}: {', '.join(others)}", HTTPStatus.NOT_IMPLEMENTED)
+    fields, unknown_paths = split_known_fields(request.json(), VALUE)
+    if unknown_paths:  # reject unsupported fields, because this response cannot carry warnings
+        raise ApiError(f"not supported for a {kind}: {', '.join(unknown_paths)}", HTTPStatus.NOT_IMPLEMENTED)
     try:
         data = base64.b64decode(fields.get("Data", "").replace("\n", ""), validate=True)
     except ValueError:

@@ -138,9 +138,9 @@ class ApiConnection:
     async def _forward(self, forward: Forward) -> NoReturn:
         """Pass the request on, and then copy bytes both ways until the other server closes the connection."""
         body = None if self._http.their_state is h11.SEND_BODY else forward.body
-        first = _forwarded_request(self._head, forward.target, body) + self._http.trailing_data[0]
+        initial_data = _forwarded_request(self._head, forward.target, body) + self._http.trailing_data[0]
         async with forward.stream, trio.open_nursery() as nursery:
-            nursery.start_soon(_copy, self._stream, forward.stream, first)
+            nursery.start_soon(_copy, self._stream, forward.stream, initial_data)
             await _copy(forward.stream, self._stream)
             nursery.cancel_scope.cancel()
         raise _Disconnected
@@ -199,9 +199,9 @@ def _forwarded_request(head: h11.Request, target: str, body: bytes | None) -> by
     return b"\r\n".join((*lines, b"", body or b""))
 
 
-async def _copy(source: trio.SocketStream, sink: trio.SocketStream, first: bytes = b"") -> None:
+async def _copy(source: trio.SocketStream, sink: trio.SocketStream, initial_data: bytes = b"") -> None:
     with suppress(trio.BrokenResourceError):
-        await sink.send_all(first)
+        await sink.send_all(initial_data)
         async for data in source:
             await sink.send_all(data)
         await sink.send_eof()

@@ -24,20 +24,23 @@ LOG_OPTIONS = {"Name": "HostConfig.LogConfig.Type", "Options": "HostConfig.LogCo
 
 
 def service_json(service: Service, manifest: Manifest) -> Json:
-    shown = {**versioned_json(service), "Spec": spec_json(service.spec, manifest)}
-    _show_as_ingress(shown["Endpoint"]["Ports"])
+    fields = {**versioned_json(service), "Spec": spec_json(service.spec, manifest)}
+    _show_as_ingress(fields["Endpoint"]["Ports"])
     if service.previous_spec is not None:
-        shown["PreviousSpec"] = spec_json(service.previous_spec, manifest)
+        fields["PreviousSpec"] = spec_json(service.previous_spec, manifest)
     if service.is_job:
         # Report a requested job run as started, or the docker command would wait for the previous run instead.
         status = job_status_of(service)
         iteration = status.iteration + is_run_requested(service)
-        shown["JobStatus"] = {"JobIteration": {"Index": iteration}, "LastExecution": format_api_time(status.started_at)}
+        fields["JobStatus"] = {
+            "JobIteration": {"Index": iteration},
+            "LastExecution": format_api_time(status.started_at),
+        }
     if reason := idle_reason(service):
         # Report a completed update, or the docker command would wait for tasks that will never start.
-        time = shown["UpdatedAt"]
-        shown["UpdateStatus"] = {"State": "completed", "StartedAt": time, "CompletedAt": time, "Message": reason}
-    return shown
+        time = fields["UpdatedAt"]
+        fields["UpdateStatus"] = {"State": "completed", "StartedAt": time, "CompletedAt": time, "Message": reason}
+    return fields
 
 
 def idle_reason(service: Service) -> str:
@@ -55,14 +58,14 @@ def task_counts_json(service: Service, tasks: Sequence[Task], down_nodes: Collec
 
 
 def spec_json(spec: ServiceSpec, manifest: Manifest) -> Json:
-    shown = {**service_spec_json(spec), "TaskTemplate": template_json(spec.task_template, manifest)}
-    _show_as_ingress(shown["EndpointSpec"]["Ports"])
-    for port, stored in zip(shown["EndpointSpec"]["Ports"], spec.endpoint_spec.ports, strict=True):
+    fields = {**service_spec_json(spec), "TaskTemplate": template_json(spec.task_template, manifest)}
+    _show_as_ingress(fields["EndpointSpec"]["Ports"])
+    for port, stored in zip(fields["EndpointSpec"]["Ports"], spec.endpoint_spec.ports, strict=True):
         if stored.asked_for_host_mode:
             port["PublishMode"] = PublishMode.HOST.value
     if isinstance(spec.mode, JobMode):
-        del shown["UpdateConfig"], shown["RollbackConfig"]
-    return split_known_fields(shown, service_shape(spec.task_template.is_container))[0]
+        del fields["UpdateConfig"], fields["RollbackConfig"]
+    return split_known_fields(fields, service_shape(spec.task_template.is_container))[0]
 
 
 def _show_as_ingress(ports: Iterable[Json]) -> None:
@@ -74,11 +77,13 @@ def _show_as_ingress(ports: Iterable[Json]) -> None:
 
 def template_json(task: TaskSpec, manifest: Manifest) -> Json:
     container = with_command_texts(task.container_spec, with_plain_braces)
-    shown = task_spec_json(attrs.evolve(task, container_spec=container))
+    fields = task_spec_json(attrs.evolve(task, container_spec=container))
     attached = zip(task_networks(task, manifest), container.attachments, strict=False)
-    shown["Networks"] = [{"Target": network.id, "Aliases": list(one.aliases)} for network, one in attached]
+    fields["Networks"] = [
+        {"Target": network.id, "Aliases": list(attachment.aliases)} for network, attachment in attached
+    ]
     if container.network_mode in BUILT_IN_NETWORKS:
-        shown["Networks"] = [{"Target": container.network_mode}]
+        fields["Networks"] = [{"Target": container.network_mode}]
     options = container.engine_options
-    shown["LogDriver"] = {name: options[field] for name, field in LOG_OPTIONS.items() if field in options} or None
-    return split_known_fields(shown, task_shape(task.is_container))[0]
+    fields["LogDriver"] = {name: options[field] for name, field in LOG_OPTIONS.items() if field in options} or None
+    return split_known_fields(fields, task_shape(task.is_container))[0]

@@ -37,13 +37,15 @@ from swarmtui.objects.updates import apply_force, apply_resume, has_open_update,
 
 async def list_all(context: Context, request: HttpRequest) -> Response:
     tables = await read_tables(context, "service", *(("task", "node") if request.get_flag("status") else ()))
-    tasks, down, found = tables.tasks_by_service(), down_nodes(tables.nodes), []
+    tasks, down_node_ids, listing = tables.tasks_by_service(), down_nodes(tables.nodes), []
     for service in apply_filters(tables.services, request.filters(), SERVICE_FILTERS):
         counts = (
-            {"ServiceStatus": task_counts_json(service, tasks[service.id], down)} if request.get_flag("status") else {}
+            {"ServiceStatus": task_counts_json(service, tasks[service.id], down_node_ids)}
+            if request.get_flag("status")
+            else {}
         )
-        found.append(service_json(service, context.cluster.manifest) | counts)
-    return Response(found)
+        listing.append(service_json(service, context.cluster.manifest) | counts)
+    return Response(listing)
 
 
 async def inspect(context: Context, request: HttpRequest) -> Response:
@@ -80,7 +82,7 @@ async def update(context: Context, request: HttpRequest) -> Response:
     is_forced = spec.task_template.force_update != service.spec.task_template.force_update
     renewal = Renewal.of([service.name]) if is_forced else NO_RENEWAL
     service = await change_and_renew(
-        context, service, lambda now: _with_spec(now, spec), renewal, require_same_spec=True
+        context, service, lambda current: _with_spec(current, spec), renewal, require_same_spec=True
     )
     if reason := idle_reason(service):
         warnings.append(reason)
@@ -117,14 +119,14 @@ async def _updated_spec(
         raise ApiError("changing between process and container is not supported", HTTPStatus.NOT_IMPLEMENTED)
     # SDKs post back the default restart delay that they read with insertDefaults. Do not count that as a change.
     has_delay = posted.task_template.restart_policy.delay_ns is not None
-    shown = with_defaults(service, tables.clusters[0]).spec if has_delay else stored
-    served, ignored_before = read_spec(spec_json(shown, manifest), runtime, networks, manifest)
+    shown_spec = with_defaults(service, tables.clusters[0]).spec if has_delay else stored
+    served, ignored_before = read_spec(spec_json(shown_spec, manifest), runtime, networks, manifest)
     spec = patch_spec(stored, served, await _choose_ports(context, posted, served.endpoint_spec.ports))
     check_spec(spec, stored.task_template.container_spec.mounts)
     spec, warnings = await with_chosen_volumes(context, spec, stored, tables.services)
     warnings += _ignored_field_warnings(path for path in ignored if path not in ignored_before)
-    known = _refusal_warnings(spec_json(stored, manifest))
-    return spec, warnings + [text for text in _refusal_warnings(body) if text not in known]
+    old_warnings = _refusal_warnings(spec_json(stored, manifest))
+    return spec, warnings + [text for text in _refusal_warnings(body) if text not in old_warnings]
 
 
 async def _choose_ports(context: Context, spec: ServiceSpec, old_ports: Sequence[PortConfig] = ()) -> ServiceSpec:

@@ -31,7 +31,7 @@ def _patch_field(name: str, stored: Any, served: Any, posted: Any) -> Any:
     if type(stored) is type(served) is type(posted) and attrs.has(type(stored)):
         sides, names = (stored, served, posted), attrs.fields_dict(type(stored))
         return attrs.evolve(
-            stored, **{one: _patch_field(one, *(getattr(side, one) for side in sides)) for one in names}
+            stored, **{field: _patch_field(field, *(getattr(side, field) for side in sides)) for field in names}
         )
     if isinstance(stored, Mapping):
         removed = {key for key in served if key not in posted and not key.startswith(OWN_LABEL_PREFIX)}
@@ -44,8 +44,8 @@ def _patch_field(name: str, stored: Any, served: Any, posted: Any) -> Any:
 
 def _patch_entries(stored: tuple[Any, ...], served: tuple[Any, ...], posted: tuple[Any, ...]) -> tuple[Any, ...]:
     """Merge an unordered list. Unchanged entries keep their position and their swarmtui-only fields."""
-    kept = [entry for entry, shown in zip(stored, served, strict=True) if shown in posted or entry in posted]
-    return (*kept, *(entry for entry in posted if entry not in served and entry not in stored))
+    kept_entries = [entry for entry, shown in zip(stored, served, strict=True) if shown in posted or entry in posted]
+    return (*kept_entries, *(entry for entry in posted if entry not in served and entry not in stored))
 
 
 def _is_unchanged(name: str, served: Any, posted: Any) -> bool:

@@ -35,9 +35,9 @@ _REFUSED_SECTIONS = {"encryptionconfig": NO_AUTOLOCK, "caconfig": NO_CA_CHANGE}
 
 
 def swarm_json(cluster: Cluster) -> Json:
-    shown = versioned_json(cluster)
-    shown["Spec"]["CAConfig"] = {"NodeCertExpiry": CERTIFICATE_VALIDITY_DAYS * DAY_NS}
-    return shown
+    fields = versioned_json(cluster)
+    fields["Spec"]["CAConfig"] = {"NodeCertExpiry": CERTIFICATE_VALIDITY_DAYS * DAY_NS}
+    return fields
 
 
 async def inspect(context: Context, request: HttpRequest) -> Response:
@@ -73,8 +73,8 @@ def _with_posted_settings(cluster: Cluster, request: HttpRequest) -> Cluster:
     refusals = [reason for flag, reason in _REFUSED_FLAGS.items() if request.get_flag(flag)]
     for path in _changed_paths(posted, JsonFields(swarm_json(cluster)["Spec"])):
         if path.lower() != HISTORY_LIMIT.lower():
-            fixed = f"changing {path} is not supported by swarmtui; only the task history limit can be changed"
-            refusals.append(_REFUSED_SECTIONS.get(path.partition(".")[0].lower(), fixed))
+            default_reason = f"changing {path} is not supported by swarmtui; only the task history limit can be changed"
+            refusals.append(_REFUSED_SECTIONS.get(path.partition(".")[0].lower(), default_reason))
     if refusals:
         raise ApiError(refusals[0], HTTPStatus.NOT_IMPLEMENTED)
     known = JsonFields(split_known_fields(posted, {"Orchestration": {"TaskHistoryRetentionLimit": INTEGER}})[0])

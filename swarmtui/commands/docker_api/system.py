@@ -67,17 +67,19 @@ async def _swarm_info(context: Context) -> Json:
     The first reachable manager by name is reported as the local node, so that `self` is the same in every command.
     """
     tables, status = await fetch(context, "node", "cluster"), await context.cluster.status()
-    removed = {node.id for node in status.nodes if node.removed}
-    managers = [node for node in tables.nodes if node.role is NodeRole.MANAGER and node.id not in removed]
-    own = min(managers, key=lambda node: (manager_status(node, status) == "Unreachable", natural_sort_key(node.name)))
+    removed_ids = {node.id for node in status.nodes if node.removed}
+    managers = [node for node in tables.nodes if node.role is NodeRole.MANAGER and node.id not in removed_ids]
+    local_node = min(
+        managers, key=lambda node: (manager_status(node, status) == "Unreachable", natural_sort_key(node.name))
+    )
     quorum = status.quorum
-    trouble = NoQuorum(quorum.reachable, quorum.needed, quorum.voters, known=quorum.known)
+    quorum_error = NoQuorum(quorum.reachable, quorum.needed, quorum.voters, known=quorum.known)
     return {
-        "NodeID": own.id,
-        "NodeAddr": node_ip_address(own),
+        "NodeID": local_node.id,
+        "NodeAddr": node_ip_address(local_node),
         "LocalNodeState": "active",
         "ControlAvailable": True,
-        "Error": str(trouble) if quorum.reachable < quorum.needed else "",
+        "Error": str(quorum_error) if quorum.reachable < quorum.needed else "",
         "RemoteManagers": [{"NodeID": node.id, "Addr": node.status.address} for node in managers],
         "Nodes": len(tables.nodes),
         "Managers": len(managers),

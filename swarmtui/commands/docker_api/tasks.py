@@ -25,8 +25,8 @@ async def list_all(context: Context, request: HttpRequest) -> Response:
     ]
     service_ids = [word for key, word in filters if key == "service"]
     tasks = (await read_tables(context, "task", service_id=service_ids[0] if len(service_ids) == 1 else "")).tasks
-    found = apply_filters(tasks, filters, _task_filters(tables))
-    return Response([_task_json(task, context.cluster.manifest) for task in found])
+    matching_tasks = apply_filters(tasks, filters, _task_filters(tables))
+    return Response([_task_json(task, context.cluster.manifest) for task in matching_tasks])
 
 
 async def inspect(context: Context, request: HttpRequest) -> Response:
@@ -37,10 +37,10 @@ async def inspect(context: Context, request: HttpRequest) -> Response:
 def _task_filters(tables: TableSnapshot) -> Mapping[str, Match[Task]]:
     services, nodes = {one.id: one for one in tables.services}, {one.id: one for one in tables.nodes}
 
-    def has_label(task: Task, wanted: str) -> bool:
+    def has_label(task: Task, label: str) -> bool:
         """Match the service's labels. If the service was removed, match the task's labels, which name its stack."""
         service = services.get(task.service_id)
-        return label_matches(service.spec.labels if service else task.spec.container_spec.labels, wanted)
+        return label_matches(service.spec.labels if service else task.spec.container_spec.labels, label)
 
     def is_up_to_date(task: Task, _: str) -> bool:
         return task.service_id in services and matches_spec(task, services[task.service_id], nodes.get(task.node_id))
@@ -69,7 +69,7 @@ def _desired_state(task: Task) -> str:
 
 
 def _task_json(task: Task, manifest: Manifest) -> Json:
-    shown = {key: value for key, value in to_api_json(task).items() if key not in ("Name", "Slot")}
-    shown |= {"Spec": template_json(task.spec, manifest), "DesiredState": _desired_state(task)}
-    shown["Status"]["PortStatus"] = {}  # Docker lists only host-mode ports here, and swarmtui has none
-    return shown | ({"Slot": slot} if (slot := _docker_slot(task)) else {})
+    fields = {key: value for key, value in to_api_json(task).items() if key not in ("Name", "Slot")}
+    fields |= {"Spec": template_json(task.spec, manifest), "DesiredState": _desired_state(task)}
+    fields["Status"]["PortStatus"] = {}  # Docker lists only host-mode ports here, and swarmtui has none
+    return fields | ({"Slot": slot} if (slot := _docker_slot(task)) else {})
