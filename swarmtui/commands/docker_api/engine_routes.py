@@ -10,6 +10,7 @@ import re
 from collections.abc import Iterable
 from contextlib import suppress
 from http import HTTPStatus
+from typing import Any
 from urllib.parse import quote, urlsplit
 
 import attrs
@@ -52,7 +53,8 @@ async def forward(context: Context, request: HttpRequest) -> Forward:
 async def container_logs(context: Context, request: HttpRequest) -> Forward | StreamedResponse:
     """Answer for a task whose output only its node has stored, and pass other requests on."""
     container = JsonFields(await ask_engine(context, lambda engine: engine.inspect(quote(request.name))) or {})
-    labels, driver = container["Config"].mapping("Labels"), container["HostConfig"]["LogConfig"].text("Type")
+    labels = container["Config"].mapping("Labels")
+    driver = container["HostConfig"]["LogConfig"].text("Type")
     if driver != "none" or not labels.get(NODE) or labels.get(CLUSTER) != context.cluster.manifest.id:
         return await forward(context, request)
     if request.get_time("until"):
@@ -77,13 +79,18 @@ async def remove_volume(context: Context, request: HttpRequest) -> Forward:
 async def create_container(context: Context, request: HttpRequest) -> Forward:
     """Pass the request on with the engine's names for the cluster's networks and volumes."""
     body = request.json()
-    host_config, networking = body.get("HostConfig"), body.get("NetworkingConfig")
+    host_config = body.get("HostConfig")
+    networking = body.get("NetworkingConfig")
     if isinstance(host_config, dict):
         await _rename_volumes(context, host_config)
     mode = host_config.get("NetworkMode") if isinstance(host_config, dict) else None
     endpoints = networking.get("EndpointsConfig") if isinstance(networking, dict) else None
-    endpoints = endpoints if isinstance(endpoints, dict) else {}
-    names = await _engine_names(context, request, [*endpoints, *([mode] if isinstance(mode, str) else [])])
+    if not isinstance(endpoints, dict):
+        endpoints = {}
+    requested_names = list(endpoints)
+    if isinstance(mode, str):
+        requested_names.append(mode)
+    names = await _engine_names(context, request, requested_names)
     if not names and body == request.json():
         return await forward(context, request)
     if isinstance(mode, str):
@@ -96,7 +103,9 @@ async def create_container(context: Context, request: HttpRequest) -> Forward:
 
 
 async def _rename_volumes(context: Context, host_config: Json) -> None:
-    binds, mounts = (items if isinstance(items := host_config.get(key), list) else [] for key in ("Binds", "Mounts"))
+    """Replace the names of the cluster's volumes in `host_config` with their names in the engine."""
+    binds = _list_field(host_config, "Binds")
+    mounts = _list_field(host_config, "Mounts")
     for index, bind in enumerate(binds):
         if isinstance(bind, str) and ":" in bind:
             source, rest = bind.split(":", 1)
@@ -107,14 +116,20 @@ async def _rename_volumes(context: Context, host_config: Json) -> None:
                 mount["Source"] = await name_for_container(context, source)
 
 
+def _list_field(owner: Json, key: str) -> list[Any]:
+    value = owner.get(key)
+    return value if isinstance(value, list) else []
+
+
 async def connect_or_disconnect(context: Context, request: HttpRequest) -> Forward:
-    name = (await _engine_names(context, request, [request.name])).get(request.name, request.name)
+    engine_names = await _engine_names(context, request, [request.name])
+    name = engine_names.get(request.name, request.name)
     prefix, _, action = request.target.partition("?")[0].rsplit("/", 2)
     return await _forward_as(context, request, f"{prefix}/{quote(name)}/{action}", request.body)
 
 
 async def _engine_names(context: Context, request: HttpRequest, names: Iterable[str]) -> dict[str, str]:
-    """Create those of the networks that are the cluster's in the engine, and return their names there."""
+    """Create each named network of the cluster in the engine. Map its name to the name that it has there."""
     requested_names = {name for name in names if not name.startswith(CONTAINER_MODE)} - {
         "",
         DEFAULT_NETWORK,
@@ -123,17 +138,18 @@ async def _engine_names(context: Context, request: HttpRequest, names: Iterable[
     if not requested_names:  # Such a container needs no quorum.
         return {}
     networks = await cluster_networks(context, (await read_tables(context, "service")).services)
-    return {
-        network.name: await _create_in_engine(context, request, network)
-        for network in networks
-        if network.name in requested_names
-    }
+    engine_names = {}
+    for network in networks:
+        if network.name in requested_names:
+            engine_names[network.name] = await _create_in_engine(context, request, network)
+    return engine_names
 
 
 async def _create_in_engine(context: Context, request: HttpRequest, network: Network) -> str:
     if not network.is_attachable:
         raise ApiError(f"network {network.name} not manually attachable", HTTPStatus.FORBIDDEN)
-    manifest, directory = context.cluster.manifest, context.cluster.directory
+    manifest = context.cluster.manifest
+    directory = context.cluster.directory
     env = Project(directory.parent, "", manifest, {}).task_environment(context.place.environment)
     try:
         async with connect_to_engine(_find_engine(context, request)) as engine, cluster_lock(env):
@@ -151,7 +167,8 @@ async def _forward_as(context: Context, request: HttpRequest, target: str, body:
         # The docker command has agreed on a version with swarmtui, and an engine refuses one above its own.
         async with connect_to_engine(address) as engine:
             with suppress(EngineRefused):
-                engine_minor, requested_version = await engine.newest_version(), VERSION_PREFIX.match(target)
+                engine_minor = await engine.newest_version()
+                requested_version = VERSION_PREFIX.match(target)
                 if requested_version and 0 < engine_minor < int(requested_version[1].partition(".")[2]):
                     target = f"/v1.{engine_minor}{target[requested_version.end() :]}"
         return Forward(await _open_stream(address), target, body)

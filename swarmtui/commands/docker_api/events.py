@@ -49,8 +49,15 @@ FILTERS: Mapping[str, Match[ObjectEvent]] = {
 
 
 async def stream_events(context: Context, request: HttpRequest) -> StreamedResponse:
-    since, until, filters = request.get_time("since"), request.get_time("until"), request.filters()
-    start_time = since if since is not None else context.wall() if until is None else 0.0
+    since = request.get_time("since")
+    until = request.get_time("until")
+    filters = request.filters()
+    if since is not None:
+        start_time = since
+    elif until is None:
+        start_time = context.wall()
+    else:
+        start_time = 0.0
     end_time = math.inf if until is None else until
     if start_time > end_time:
         raise ApiError("since cannot be after until")
@@ -87,10 +94,12 @@ class Tracker:
             self._current.pop(id, None)
         if update.more or update.index < self._index:  # after a switch, the new manager may have older state
             return []
-        old_records, self._reported, self._index = self._reported, dict(self._current), update.index
-        events = [
-            change for id, record in self._current.items() for change in _diff_record(old_records.get(id), record)
-        ]
+        old_records = self._reported
+        self._reported = dict(self._current)
+        self._index = update.index
+        events: list[ObjectEvent] = []
+        for id, record in self._current.items():
+            events += _diff_record(old_records.get(id), record)
         events += [_make_change(record, "remove", now) for id, record in old_records.items() if id not in self._current]
         return sorted(events, key=lambda change: change.time)
 
@@ -101,13 +110,16 @@ def _diff_record(old_record: Watched | None, record: Watched) -> Iterator[Object
         if record.updated_at != record.created_at:
             yield _make_change(record, "update", record.updated_at)
     elif old_record.version != record.version:
-        old, new = _event_attributes(old_record), _event_attributes(record)
-        changed = {
-            f"{key}.{side}": str(value)
-            for key in new
-            for side, value in (("old", old[key]), ("new", new[key]))
-            if old[key] != new[key] and value is not None
-        }
+        old = _event_attributes(old_record)
+        new = _event_attributes(record)
+        changed = {}
+        for key in new:
+            if old[key] == new[key]:
+                continue
+            if old[key] is not None:
+                changed[f"{key}.old"] = str(old[key])
+            if new[key] is not None:
+                changed[f"{key}.new"] = str(new[key])
         yield _make_change(record, "update", record.updated_at, changed)
 
 

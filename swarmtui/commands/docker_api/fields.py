@@ -10,7 +10,8 @@ from typing import Any
 
 from swarmtui.commands.docker_api.messages import ApiError, Json
 
-COUNT, INTEGER = range(2**63), range(-(2**63), 2**63)
+COUNT = range(2**63)
+INTEGER = range(-(2**63), 2**63)
 
 _FILE = {"Name": str, "UID": str, "GID": str, "Mode": COUNT}
 _AMOUNTS = {"NanoCPUs": COUNT, "MemoryBytes": COUNT}
@@ -119,7 +120,8 @@ def split_known_fields(value: Json, shape: Json) -> tuple[Json, list[str]]:
     As in Go, names match in any case and empty values are left out. Raises ApiError for a wrong type.
     """
     unknown_paths: list[str] = []
-    return _filter_fields(value, shape, "", unknown_paths), list(dict.fromkeys(unknown_paths))
+    known_fields = _filter_fields(value, shape, "", unknown_paths)
+    return known_fields, list(dict.fromkeys(unknown_paths))
 
 
 def _filter_fields(value: Any, shape: Any, path: str, unknown_paths: list[str]) -> Any:
@@ -130,12 +132,14 @@ def _filter_fields(value: Any, shape: Any, path: str, unknown_paths: list[str]) 
         return [_filter_fields(item, shape[0], path, unknown_paths) for item in value]
     if not isinstance(shape, dict):
         return value
-    names, known_fields = {name.lower(): name for name in shape}, {}
+    names = {name.lower(): name for name in shape}
+    known_fields = {}
     for key, item in value.items():
         name = names.get(key.lower(), key)
         item_path = f"{path}.{name}" if path else name
         if name not in shape:
-            unknown_paths += [item_path] if _is_non_empty(item) else []
+            if _is_non_empty(item):
+                unknown_paths.append(item_path)
         elif item is not False and item not in (None, "", []):
             known_fields[name] = _filter_fields(item, shape[name], item_path, unknown_paths)
     return known_fields
@@ -147,7 +151,8 @@ def _check_type(value: Any, shape: Any, path: str) -> None:
             raise ApiError(f"invalid {path}: expected an integer from {shape[0]} to {shape[-1]}")
         return
     kind = shape if isinstance(shape, type) else type(shape)
-    if not isinstance(value, {list: (list, tuple), float: (float, int)}.get(kind, kind)):
+    accepted_types = {list: (list, tuple), float: (float, int)}.get(kind, kind)
+    if not isinstance(value, accepted_types):
         raise ApiError(f"invalid {path}: expected {_EXPECTED[kind]}")
 
 

@@ -26,7 +26,8 @@ async def serve_api(context: Context, name: str) -> AsyncIterator[str]:
     """Serve the API and yield its address. The socket is outside the project, because socket paths must be short."""
 
     async def serve(stream: trio.SocketStream) -> None:
-        answer, explain = partial(route_request, context), partial(to_api_error, context)
+        answer = partial(route_request, context)
+        explain = partial(to_api_error, context)
         await ApiConnection(stream, answer, explain, is_upload=is_upload).serve()
 
     path = f"{local_sockets.socket_directory()}/{OWN_API_PREFIX}{name}"

@@ -18,7 +18,9 @@ from swarmtui.commands.query.inspect_json import format_api_time
 from swarmtui.commands.query.targets import TargetKind
 
 UNSENT_BYTES_MAX = 64 * 1024 * 1024
-STDOUT, STDERR, SERVER_ERROR = 1, 2, 3
+STDOUT = 1
+STDERR = 2
+SERVER_ERROR = 3
 
 
 async def service_logs(context: Context, request: HttpRequest) -> StreamedResponse:
@@ -49,13 +51,15 @@ def _log_response(lines: _LogBuffer, kind: TargetKind, id: str) -> StreamedRespo
             else:
                 lines.finish()
 
-    return StreamedResponse(f"application/vnd.docker.{'raw' if lines.is_terminal else 'multiplexed'}-stream", write)
+    stream_type = "raw" if lines.is_terminal else "multiplexed"
+    return StreamedResponse(f"application/vnd.docker.{stream_type}-stream", write)
 
 
 def _log_arguments(request: HttpRequest) -> Arguments:
     if not (request.get_flag("stdout") or request.get_flag("stderr")):
         raise ApiError("choose at least one of stdout and stderr")
-    since, tail = request.get_time("since"), request.query.get("tail", "all")
+    since = request.get_time("since")
+    tail = request.query.get("tail", "all")
     try:
         count = parse_tail("all" if tail.startswith("-") else tail)
     except ValueError as error:
@@ -100,7 +104,8 @@ class _LogBuffer:
         while self._unsent or not self._is_finished:
             await self._changed.wait()
             self._changed = trio.Event()
-            data, self._unsent = bytes(self._unsent), bytearray()
+            data = bytes(self._unsent)
+            self._unsent = bytearray()
             await send(data)
 
     def _add_line(self, line: Document) -> None:
@@ -109,10 +114,14 @@ class _LogBuffer:
             node = self.context.cluster.manifest.node(line.value["node"])
             ids = {"node": node.id if node else "", "service": self.service_id, "task": line.value["task_id"]}
             prefix += ",".join(f"com.docker.swarm.{kind}.id={id}" for kind, id in ids.items()) + " "
-        self._add_frame(STDERR if line.to_error else STDOUT, prefix.encode() + (line.data or f"{line.text}\n".encode()))
+        stream = STDERR if line.to_error else STDOUT
+        data = line.data or f"{line.text}\n".encode()
+        self._add_frame(stream, prefix.encode() + data)
 
     def _add_frame(self, stream: int, data: bytes) -> None:
-        self._unsent += data if self.is_terminal else struct.pack(">BxxxI", stream, len(data)) + data
+        if not self.is_terminal:
+            self._unsent += struct.pack(">BxxxI", stream, len(data))
+        self._unsent += data
         self._changed.set()
         if len(self._unsent) > UNSENT_BYTES_MAX:
             self.reading.cancel()

@@ -70,15 +70,18 @@ def _container_id(task: Task) -> str:
 
 def _service_json(service: Service, tasks: list[Task], containers: Json) -> Json:
     ports = service.spec.endpoint_spec.ports
+    tasks_json = []
+    for task in tasks:
+        endpoint = containers.get(_container_id(task))
+        if endpoint:
+            tasks_json.append(
+                {
+                    "Name": f"{task.name}.{task.id}",
+                    "EndpointID": endpoint.get("EndpointID", ""),
+                    "EndpointIP": endpoint["IPv4Address"].partition("/")[0],
+                }
+            )
     return {
         "Ports": [f"Target: {port.target_port}, Publish: {port.published_port}" for port in ports],
-        "Tasks": [
-            {
-                "Name": f"{task.name}.{task.id}",
-                "EndpointID": endpoint.get("EndpointID", ""),
-                "EndpointIP": endpoint["IPv4Address"].partition("/")[0],
-            }
-            for task in tasks
-            if (endpoint := containers.get(_container_id(task)))
-        ],
+        "Tasks": tasks_json,
     }

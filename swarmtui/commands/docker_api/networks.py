@@ -50,17 +50,20 @@ FILTERS: Mapping[str, Match[Network]] = {
 
 async def all_networks(context: Context, services: Sequence[Service]) -> list[Network]:
     """Return the networks that a service can join. The cluster's own hide the engine's of the same name."""
-    networks = [*(await ask_engine(context, _engine_networks) or ()), *await cluster_networks(context, services)]
+    networks = list(await ask_engine(context, _engine_networks) or ())
+    networks += await cluster_networks(context, services)
     return list({network.name: network for network in networks}.values())
 
 
 async def _engine_networks(engine: Engine) -> list[Network]:
     """Return the engine's own networks without their labels, so that `stack rm` never takes one for a stack's."""
-    return [
-        Network(network["Name"], NetworkSpec(network["Name"], network["Name"], external=True))
-        for network in await engine.list_networks({})
-        if CLUSTER not in (network.get("Labels") or {}) and network.get("Scope") != "swarm"
-    ]
+    networks = []
+    for fields in await engine.list_networks({}):
+        is_of_a_cluster = CLUSTER in (fields.get("Labels") or {})
+        if not is_of_a_cluster and fields.get("Scope") != "swarm":
+            name = fields["Name"]
+            networks.append(Network(name, NetworkSpec(name, name, external=True)))
+    return networks
 
 
 async def _listed_networks(context: Context, services: Sequence[Service]) -> list[Network]:
@@ -74,7 +77,8 @@ async def list_all(context: Context, request: HttpRequest) -> Response:
 
 
 async def inspect(context: Context, request: HttpRequest) -> Response:
-    tables, manifest = await read_tables(context, "service", "task"), context.cluster.manifest
+    tables = await read_tables(context, "service", "task")
+    manifest = context.cluster.manifest
     network = find_network(request.name, await _listed_networks(context, tables.services))
     in_engine = await ask_engine(context, partial(_inspect_in_engine, network, manifest)) or {}
     members = members_json(network, in_engine, tables, manifest, verbose=request.get_flag("verbose"))
@@ -85,9 +89,9 @@ async def _inspect_in_engine(network: Network, manifest: Manifest, engine: Engin
     if network is INGRESS or network.name in BUILT_IN_NETWORKS:
         return None
     listed_network = await find_in_engine(engine, network.spec, manifest, network.stack)
-    return (
-        await engine.network(listed_network["Id"]) if listed_network else None
-    )  # A listing leaves out the containers.
+    if not listed_network:
+        return None
+    return await engine.network(listed_network["Id"])  # A listing leaves out the containers.
 
 
 async def create(context: Context, request: HttpRequest) -> Response:

@@ -39,7 +39,8 @@ RESTRICTING_FIELDS = ("readonly", "capabilitydrop", "privileges", "readonlyforce
 
 
 def requested_runtime(body: Json, default: Runtime) -> Runtime:
-    word = split_known_fields(body, {"Labels": dict})[0].get("Labels", {}).get(RUNTIME_LABEL, default)
+    fields, _ = split_known_fields(body, {"Labels": dict})
+    word = fields.get("Labels", {}).get(RUNTIME_LABEL, default)
     if word not in tuple(Runtime):
         raise ApiError(f"invalid label {RUNTIME_LABEL}={word}: expected {' or '.join(Runtime)}")
     return Runtime(word)
@@ -74,7 +75,8 @@ def read_spec(
         ignored.append("EndpointSpec.Ports.PublishMode")
     if not all(map(is_label_key, spec.task_template.placement.preferences)):
         ignored.append("TaskTemplate.Placement.Preferences that are not node labels")
-    if fields.get("EndpointSpec", {}).get("Mode", "vip") not in ("vip", "dnsrr" if is_container else "vip"):
+    endpoint_modes = ("vip", "dnsrr") if is_container else ("vip",)
+    if fields.get("EndpointSpec", {}).get("Mode", "vip") not in endpoint_modes:
         ignored.append("EndpointSpec.Mode")
     template = attrs.evolve(spec.task_template, container_spec=program, runtime=runtime)
     ports = tuple(_with_publish_mode(port, is_container) for port in spec.endpoint_spec.ports)
@@ -109,7 +111,8 @@ def _with_mount_options(mount: Mount, fields: Json) -> Mount:
 
 
 def _with_networks(spec: ContainerSpec, networks: Sequence[Network], manifest: Manifest) -> ContainerSpec:
-    attachments, mode = [], ""
+    attachments = []
+    mode = ""
     for attachment in spec.networks:
         network = find_network(attachment.network.key, networks)
         if network.name in BUILT_IN_NETWORKS:
@@ -162,10 +165,15 @@ def _check_program(program: ContainerSpec, is_container: bool) -> None:
     if program.network_mode and program.networks:
         raise ValueError(f"network {program.network_mode} cannot be combined with other networks")
     if program.stop_signal:
-        (check_container_signal if is_container else check_signal)(program.stop_signal)
+        if is_container:
+            check_container_signal(program.stop_signal)
+        else:
+            check_signal(program.stop_signal)
     check = enabled_health_check(program)
-    if check and check.test != (CheckKind.TCP,) and (check.test[0] not in tuple(CheckKind) or not check.test[1:]):
-        raise ValueError("invalid Healthcheck.Test: expected NONE, or CMD or CMD-SHELL and a command")
+    if check and check.test != (CheckKind.TCP,):
+        kind, *command = check.test
+        if kind not in tuple(CheckKind) or not command:
+            raise ValueError("invalid Healthcheck.Test: expected NONE, or CMD or CMD-SHELL and a command")
     hostname = program.engine_options.get("Hostname", "")
     for text in (*program.command, *program.args, *program.env, program.dir, hostname):
         check_template(text)

@@ -51,13 +51,14 @@ def is_stacks_own(mount: Mount, stack: str) -> bool:
 def is_engines_volume(
     mount: Mount, old_mounts: Sequence[Mount], all_mounts: Sequence[Mount], in_engine: InEngine | None
 ) -> bool:
-    """Decide for a volume that no stack owns. `before` are the service's earlier mounts, and `others` all services'.
+    """Whether a volume that no stack owns is the engine's. The service's `old_mounts` count before `all_mounts`.
 
-    `found` is None if the engine did not answer.
+    `all_mounts` are those of all services. `in_engine` is None if the engine did not answer.
     """
     for mounts in (old_mounts, all_mounts):
-        if kinds := {other.external for other in mounts if is_named_volume(other) and other.source == mount.source}:
-            return all(kinds)
+        same_volume = [other for other in mounts if is_named_volume(other) and other.source == mount.source]
+        if same_volume:
+            return all(other.external for other in same_volume)
     return in_engine is not None and not in_engine.has_own
 
 
@@ -65,11 +66,14 @@ async def with_chosen_volumes(
     context: Context, spec: ServiceSpec, stored: ServiceSpec | None, services: Sequence[Service]
 ) -> tuple[ServiceSpec, list[str]]:
     """Return the spec with the engine's volumes marked as external, and warnings."""
-    task, stack, manifest = spec.task_template, stack_of(spec.labels), context.cluster.manifest
+    task = spec.task_template
+    stack = stack_of(spec.labels)
+    manifest = context.cluster.manifest
     old_mounts = stored.task_template.container_spec.mounts if stored else ()
     templates = (service.spec.task_template for service in services)
     all_mounts = [mount for template in templates if template.is_container for mount in template.container_spec.mounts]
-    mounts, warnings = list(task.container_spec.mounts), []
+    mounts = list(task.container_spec.mounts)
+    warnings = []
     for index, mount in enumerate(mounts):
         if not (task.is_container and is_named_volume(mount)) or mount.external:
             continue
@@ -137,7 +141,7 @@ async def _find_under_other_name(context: Context, name: str) -> InEngine | None
 
 async def _look_up(mount: Mount, manifest: Manifest, engine: Engine) -> InEngine:
     cluster_volume = await find_volume(engine, mount, manifest)
-    stack = stack_of((await engine.volume(cluster_volume.name) or {}).get("Labels") or {})
-    return InEngine(
-        cluster_volume.name, cluster_volume.owner is not None, await engine.volume(mount.source) is not None, stack
-    )
+    fields = await engine.volume(cluster_volume.name) or {}
+    stack = stack_of(fields.get("Labels") or {})
+    has_plain = await engine.volume(mount.source) is not None
+    return InEngine(cluster_volume.name, cluster_volume.owner is not None, has_plain, stack)

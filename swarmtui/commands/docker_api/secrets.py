@@ -68,14 +68,15 @@ async def update(kind: str, context: Context, request: HttpRequest) -> Response:
 
 
 async def remove(kind: str, context: Context, request: HttpRequest) -> Response:
-    await value_store(context, kind).remove(
-        find_object(kind, request.name, await _read_newest_versions(kind, context)).name
-    )
+    values = value_store(context, kind)
+    stored = find_object(kind, request.name, await _read_newest_versions(kind, context))
+    await values.remove(stored.name)
     return Response(status=HTTPStatus.NO_CONTENT)
 
 
 async def _read_newest_versions(kind: str, context: Context) -> list[Secret | Config]:
-    return list(newest_by_name((await read_tables(context, kind)).values).values())
+    tables = await read_tables(context, kind)
+    return list(newest_by_name(tables.values).values())
 
 
 def _parse_name_labels_and_data(kind: str, request: HttpRequest) -> tuple[str, dict[str, str], bytes]:

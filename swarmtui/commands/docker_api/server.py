@@ -55,7 +55,10 @@ class ApiConnection:
         api_version: str = API_VERSION,
         is_upload: Callable[[HttpRequest], bool] = lambda request: False,
     ) -> None:
-        self._stream, self._answer, self._explain, self._api_version = stream, answer, explain, api_version
+        self._stream = stream
+        self._answer = answer
+        self._explain = explain
+        self._api_version = api_version
         self._http = h11.Connection(h11.SERVER, HEAD_BYTES_MAX)
         self._is_upload = is_upload
         self._is_head = False
@@ -85,12 +88,15 @@ class ApiConnection:
             head = await self._next_event()
             if not isinstance(head, h11.Request):
                 raise _Disconnected
-            self._head, self._is_head = head, head.method == b"HEAD"
+            self._head = head
+            self._is_head = head.method == b"HEAD"
             path, _, query = head.target.decode().partition("?")
             request = HttpRequest(
                 head.method.decode(), unquote(path), dict(parse_qsl(query)), target=head.target.decode()
             )
-            return request if self._is_upload(request) else attrs.evolve(request, body=await self._receive_body(head))
+            if self._is_upload(request):
+                return request
+            return attrs.evolve(request, body=await self._receive_body(head))
         raise ApiError(f"the request was not complete after {REQUEST_TIMEOUT_S:g}s", HTTPStatus.REQUEST_TIMEOUT)
 
     async def _receive_body(self, head: h11.Request) -> bytes:
@@ -123,9 +129,10 @@ class ApiConnection:
             response = await self._answer(request)
             if isinstance(response, Forward):
                 await self._forward(response)
-            await (
-                self._send_stream(response) if isinstance(response, StreamedResponse) else self._send_response(response)
-            )
+            if isinstance(response, StreamedResponse):
+                await self._send_stream(response)
+            else:
+                await self._send_response(response)
         except Exception as group:
             if isinstance(cause := primary_error(group), _Disconnected):
                 raise cause from None
@@ -149,11 +156,15 @@ class ApiConnection:
         await self._send_response(Response({"message": str(error)}, error.status), *headers)
 
     async def _send_response(self, response: Response, *headers: tuple[str, str]) -> None:
-        body, content_type = response.body, "text/plain"
+        body = response.body
+        content_type = "text/plain"
         if not isinstance(body, bytes):
-            body, content_type = msgspec.json.encode(body) + b"\n", "application/json"
+            body = msgspec.json.encode(body) + b"\n"
+            content_type = "application/json"
         head = self._response_head(response.status, content_type, ("Content-Length", str(len(body))), *headers)
-        await self._send(head, h11.Data(b"" if self._is_head else body), h11.EndOfMessage())
+        if self._is_head:
+            body = b""
+        await self._send(head, h11.Data(body), h11.EndOfMessage())
 
     async def _send_stream(self, response: StreamedResponse) -> None:
         async def send(data: bytes) -> None:

@@ -31,7 +31,7 @@ def service_json(service: Service, manifest: Manifest) -> Json:
     if service.is_job:
         # Report a requested job run as started, or the docker command would wait for the previous run instead.
         status = job_status_of(service)
-        iteration = status.iteration + is_run_requested(service)
+        iteration = status.iteration + 1 if is_run_requested(service) else status.iteration
         fields["JobStatus"] = {
             "JobIteration": {"Index": iteration},
             "LastExecution": format_api_time(status.started_at),
@@ -44,6 +44,7 @@ def service_json(service: Service, manifest: Manifest) -> Json:
 
 
 def idle_reason(service: Service) -> str:
+    """Return why the service starts no tasks at present, or "" if it does."""
     if service.stopped:
         return f"{service.name} is stopped; start it with: swarmtui start {service.name}"
     if service.schedule and not is_run_requested(service) and not job_status_of(service).is_running:

@@ -36,15 +36,17 @@ from swarmtui.objects.updates import apply_force, apply_resume, has_open_update,
 
 
 async def list_all(context: Context, request: HttpRequest) -> Response:
-    tables = await read_tables(context, "service", *(("task", "node") if request.get_flag("status") else ()))
-    tasks, down_node_ids, listing = tables.tasks_by_service(), down_nodes(tables.nodes), []
+    with_status = request.get_flag("status")
+    table_names = ("service", "task", "node") if with_status else ("service",)
+    tables = await read_tables(context, *table_names)
+    tasks = tables.tasks_by_service()
+    down_node_ids = down_nodes(tables.nodes)
+    listing = []
     for service in apply_filters(tables.services, request.filters(), SERVICE_FILTERS):
-        counts = (
-            {"ServiceStatus": task_counts_json(service, tasks[service.id], down_node_ids)}
-            if request.get_flag("status")
-            else {}
-        )
-        listing.append(service_json(service, context.cluster.manifest) | counts)
+        fields = service_json(service, context.cluster.manifest)
+        if with_status:
+            fields["ServiceStatus"] = task_counts_json(service, tasks[service.id], down_node_ids)
+        listing.append(fields)
     return Response(listing)
 
 
@@ -73,7 +75,8 @@ async def create(context: Context, request: HttpRequest) -> Response:
 
 
 async def update(context: Context, request: HttpRequest) -> Response:
-    body, tables = request.json(), await read_tables(context, "service", "cluster")
+    body = request.json()
+    tables = await read_tables(context, "service", "cluster")
     service = find_object("service", request.name, tables.services)
     check_version(request, service)
     if (rollback := request.query.get("rollback", "none")) != "none":
@@ -108,7 +111,10 @@ async def _roll_back(context: Context, service: Service, target: str) -> Respons
 async def _updated_spec(
     context: Context, body: Json, service: Service, tables: TableSnapshot
 ) -> tuple[ServiceSpec, list[str]]:
-    stored, manifest, runtime = service.spec, context.cluster.manifest, service.spec.task_template.runtime
+    """Return the service's spec with the client's changes, and warnings. Raises ApiError."""
+    stored = service.spec
+    manifest = context.cluster.manifest
+    runtime = service.spec.task_template.runtime
     networks = await all_networks(context, tables.services)
     posted, ignored = read_spec(body, runtime, networks, manifest, stored.task_template.container_spec.args)
     if posted.name != stored.name:
@@ -154,5 +160,8 @@ def _ignored_field_warnings(paths: Iterable[str]) -> list[str]:
 
 
 def _refusal_warnings(spec: Json) -> list[str]:
-    """Only warn of what Docker would refuse: this cluster can run it, and earlier releases accepted it."""
+    """Return a warning for each reason why Docker would refuse the spec.
+
+    They are not errors, because this cluster can run the service and earlier releases accepted it.
+    """
     return [f"a Docker swarm would refuse this service: {reason}" for reason in service_refusals(spec)]

@@ -29,10 +29,11 @@ def _patch_field(name: str, stored: Any, served: Any, posted: Any) -> Any:
     if served == posted or (name == "image" and _normalize_image(served) == _normalize_image(posted)):
         return stored
     if type(stored) is type(served) is type(posted) and attrs.has(type(stored)):
-        sides, names = (stored, served, posted), attrs.fields_dict(type(stored))
-        return attrs.evolve(
-            stored, **{field: _patch_field(field, *(getattr(side, field) for side in sides)) for field in names}
-        )
+        patched_fields = {
+            field: _patch_field(field, getattr(stored, field), getattr(served, field), getattr(posted, field))
+            for field in attrs.fields_dict(type(stored))
+        }
+        return attrs.evolve(stored, **patched_fields)
     if isinstance(stored, Mapping):
         removed = {key for key in served if key not in posted and not key.startswith(OWN_LABEL_PREFIX)}
         changed = {key: value for key, value in posted.items() if not _is_unchanged(key, served.get(key), value)}
@@ -45,7 +46,8 @@ def _patch_field(name: str, stored: Any, served: Any, posted: Any) -> Any:
 def _patch_entries(stored: tuple[Any, ...], served: tuple[Any, ...], posted: tuple[Any, ...]) -> tuple[Any, ...]:
     """Merge an unordered list. Unchanged entries keep their position and their swarmtui-only fields."""
     kept_entries = [entry for entry, shown in zip(stored, served, strict=True) if shown in posted or entry in posted]
-    return (*kept_entries, *(entry for entry in posted if entry not in served and entry not in stored))
+    new_entries = [entry for entry in posted if entry not in served and entry not in stored]
+    return (*kept_entries, *new_entries)
 
 
 def _is_unchanged(name: str, served: Any, posted: Any) -> bool:

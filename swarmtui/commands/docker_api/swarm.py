@@ -54,9 +54,12 @@ async def get_unlock_key(context: Context, request: HttpRequest) -> Response:
 async def refuse_init(context: Context, request: HttpRequest) -> Response:
     if JsonFields(request.json()).get("ForceNewCluster", False):
         raise ApiError(f"to recover from a lost quorum, use {FORCE_NEW_CLUSTER}", HTTPStatus.NOT_IMPLEMENTED)
-    is_locked = JsonFields(request.json()).get("AutoLockManagers", False)
-    exists = "swarm init is not supported by swarmtui; this cluster is already a swarm, and swarmtui up creates one"
-    raise ApiError(NO_AUTOLOCK if is_locked else exists, HTTPStatus.NOT_IMPLEMENTED)
+    if JsonFields(request.json()).get("AutoLockManagers", False):
+        raise ApiError(NO_AUTOLOCK, HTTPStatus.NOT_IMPLEMENTED)
+    raise ApiError(
+        "swarm init is not supported by swarmtui; this cluster is already a swarm, and swarmtui up creates one",
+        HTTPStatus.NOT_IMPLEMENTED,
+    )
 
 
 async def update(context: Context, request: HttpRequest) -> Response:
@@ -77,8 +80,8 @@ def _with_posted_settings(cluster: Cluster, request: HttpRequest) -> Cluster:
             refusals.append(_REFUSED_SECTIONS.get(path.partition(".")[0].lower(), default_reason))
     if refusals:
         raise ApiError(refusals[0], HTTPStatus.NOT_IMPLEMENTED)
-    known = JsonFields(split_known_fields(posted, {"Orchestration": {"TaskHistoryRetentionLimit": INTEGER}})[0])
-    limit = known["Orchestration"].get("TaskHistoryRetentionLimit", cluster.task_history_limit)
+    fields, _ = split_known_fields(posted, {"Orchestration": {"TaskHistoryRetentionLimit": INTEGER}})
+    limit = JsonFields(fields)["Orchestration"].get("TaskHistoryRetentionLimit", cluster.task_history_limit)
     return attrs.evolve(cluster, task_history_limit=limit)
 
 

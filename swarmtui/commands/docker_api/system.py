@@ -66,7 +66,8 @@ async def _swarm_info(context: Context) -> Json:
 
     The first reachable manager by name is reported as the local node, so that `self` is the same in every command.
     """
-    tables, status = await fetch(context, "node", "cluster"), await context.cluster.status()
+    tables = await fetch(context, "node", "cluster")
+    status = await context.cluster.status()
     removed_ids = {node.id for node in status.nodes if node.removed}
     managers = [node for node in tables.nodes if node.role is NodeRole.MANAGER and node.id not in removed_ids]
     local_node = min(

@@ -19,12 +19,14 @@ from swarmtui.objects.states import TaskState
 
 async def list_all(context: Context, request: HttpRequest) -> Response:
     tables = await read_tables(context, "service", "node")
-    named: dict[str, tuple[Service | Node, ...]] = {"service": tables.services, "node": tables.nodes}
-    filters = [
-        (key, find_object(key, word, named[key]).id if key in named else word) for key, word in request.filters()
-    ]
-    service_ids = [word for key, word in filters if key == "service"]
-    tasks = (await read_tables(context, "task", service_id=service_ids[0] if len(service_ids) == 1 else "")).tasks
+    objects_by_key: dict[str, tuple[Service | Node, ...]] = {"service": tables.services, "node": tables.nodes}
+    filters = []
+    for key, word in request.filters():
+        value = find_object(key, word, objects_by_key[key]).id if key in objects_by_key else word
+        filters.append((key, value))
+    service_ids = [value for key, value in filters if key == "service"]
+    only_service_id = service_ids[0] if len(service_ids) == 1 else ""
+    tasks = (await read_tables(context, "task", service_id=only_service_id)).tasks
     matching_tasks = apply_filters(tasks, filters, _task_filters(tables))
     return Response([_task_json(task, context.cluster.manifest) for task in matching_tasks])
 
@@ -35,7 +37,12 @@ async def inspect(context: Context, request: HttpRequest) -> Response:
 
 
 def _task_filters(tables: TableSnapshot) -> Mapping[str, Match[Task]]:
-    services, nodes = {one.id: one for one in tables.services}, {one.id: one for one in tables.nodes}
+    services = {service.id: service for service in tables.services}
+    nodes = {node.id: node for node in tables.nodes}
+
+    def has_name_prefix(task: Task, prefix: str) -> bool:
+        name = f"{task.service_name}.{_docker_slot(task) or task.node_id}.{task.id}"
+        return name.startswith(prefix)
 
     def has_label(task: Task, label: str) -> bool:
         """Match the service's labels. If the service was removed, match the task's labels, which name its stack."""
@@ -47,9 +54,7 @@ def _task_filters(tables: TableSnapshot) -> Mapping[str, Match[Task]]:
 
     return {
         **task_filters({}, tables.node_names),
-        "name": lambda task, name: f"{task.service_name}.{_docker_slot(task) or task.node_id}.{task.id}".startswith(
-            name
-        ),
+        "name": has_name_prefix,
         "service": lambda task, id: task.service_id == id,
         "desired-state": lambda task, state: _desired_state(task) == state,
         "runtime": lambda task, runtime: runtime in ("", "container"),
@@ -72,4 +77,6 @@ def _task_json(task: Task, manifest: Manifest) -> Json:
     fields = {key: value for key, value in to_api_json(task).items() if key not in ("Name", "Slot")}
     fields |= {"Spec": template_json(task.spec, manifest), "DesiredState": _desired_state(task)}
     fields["Status"]["PortStatus"] = {}  # Docker lists only host-mode ports here, and swarmtui has none
-    return fields | ({"Slot": slot} if (slot := _docker_slot(task)) else {})
+    if slot := _docker_slot(task):
+        fields["Slot"] = slot
+    return fields
