@@ -68,8 +68,7 @@ def _violations_document(run: LabRun) -> Document:
     value = {"name": script.name, "without": script.without, "moves": run.position, "violations": violations}
     rules = f"without {script.without}" if script.without else "with all rules"
     lines = [f"{script.name}: {counted(run.position, 'move')} {rules}"]
-    for violation in violations:
-        lines.append("VIOLATION at move {move}: {name}\n  {detail}".format_map(violation))
+    lines += ["VIOLATION at move {move}: {name}\n  {detail}".format_map(violation) for violation in violations]
     if not violations:
         lines.append("no violation")
     if run.challenge:

@@ -81,10 +81,9 @@ def run(
     if machine is None:
         machine = ThisMachine()
     context = Context(out=terminal, place=place, machine=machine, read_input=cache(_read_standard_input))
+    can_ask = place.is_terminal
     if parsed.docker:  # ask for confirmation even if standard output is a pipe
         can_ask = sys.stdin.isatty() and sys.stderr.isatty()
-    else:
-        can_ask = place.is_terminal
     context.confirm = _confirm if can_ask else None
     try:
         code = _run_in_trio(command, context, arguments, when_done)

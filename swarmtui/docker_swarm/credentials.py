@@ -142,7 +142,5 @@ def _shortest_value(match: re.Match[str]) -> str:
 
 def _unquoted(value: str) -> str:
     if value.startswith('\\"'):
-        content = value[2:-1].removesuffix("\\")
-    else:
-        content = value.strip("\"'")
-    return content or value
+        return value[2:-1].removesuffix("\\") or value
+    return value.strip("\"'") or value

@@ -58,7 +58,8 @@ class Differences:
             elif isinstance(new, Service):
                 yield from (event("service", new.id, text, name=new.name) for text in _service_changes(old, new))
             elif isinstance(new, Task):
-                if text := _task_change(old, new, node_names.get(new.node_id, "")):
+                text = _task_change(old, new, node_names.get(new.node_id, ""))
+                if text:
                     state = new.status.state.name.lower()
                     yield event("task", new.id, text, state=state, exit_code=new.status.exit_code)
         for table, id in self.removed:

@@ -181,9 +181,7 @@ def _shrinkable_columns(columns: Sequence[Column]) -> tuple[int, ...]:
 def table_lines(rows: Sequence[Sequence[str]], shrinkable: Sequence[int], width: int | None) -> list[str]:
     """Align rows as Docker does: each column but the last is padded by three spaces and is at least ten wide."""
     column_count = max((len(row) for row in rows), default=0)
-    widths = []
-    for column in range(column_count):
-        widths.append(max((cell_width(row[column]) for row in rows if column < len(row)), default=0))
+    widths = [_column_width(rows, column) for column in range(column_count)]
     if width is not None:
         _shrink_columns(widths, shrinkable, width)
     lines = []
@@ -195,6 +193,10 @@ def table_lines(rows: Sequence[Sequence[str]], shrinkable: Sequence[int], width:
         ]
         lines.append("".join([*padded, *parts[-1:]]).rstrip())
     return lines
+
+
+def _column_width(rows: Sequence[Sequence[str]], column: int) -> int:
+    return max((cell_width(row[column]) for row in rows if column < len(row)), default=0)
 
 
 def _shrink_columns(widths: list[int], shrinkable: Sequence[int], width: int) -> None:

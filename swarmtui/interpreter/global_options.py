@@ -54,10 +54,9 @@ def split_global_options(words: list[str]) -> tuple[dict[str, Any], list[str]]:
         if option.is_flag:
             values[option.name] = True
             continue
-        if word == flag and rest:
+        value = word.removeprefix(flag).removeprefix("=")
+        if word == flag and rest:  # the value is the next word
             value = rest.pop(0)
-        else:
-            value = word.removeprefix(flag).removeprefix("=")
         is_missing = not value and word == flag and not rest
         # An empty value usually comes from an unset variable, and must not select another cluster.
         if is_missing or (not value and option.name in _SELECTING):

@@ -1,7 +1,7 @@
 """Answers `docker network`, which `docker stack deploy` and `--network` depend on.
 
-The networks are the cluster's (`deploy.cluster_networks`), those that plain `docker` made in the engine, and `ingress`,
-which stands for the host process's forwarding of published ports.
+The networks are the cluster's (`resources.cluster_networks`), those that plain `docker` made in the engine, and
+`ingress`, which stands for the host process's forwarding of published ports.
 """
 
 from __future__ import annotations

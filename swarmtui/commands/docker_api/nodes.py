@@ -32,11 +32,15 @@ async def inspect(context: Context, request: HttpRequest) -> Response:
 
 
 async def update(context: Context, request: HttpRequest) -> Response:
-    node, nodes = await _find_requested_node(context, request), context.cluster.nodes
+    node = await _find_requested_node(context, request)
     check_version(request, node)
-    old_spec, posted = node.spec, _posted_spec(request, node)
+    old_spec = node.spec
+    posted = _posted_spec(request, node)
     if posted.role is not old_spec.role:  # change the role first, because that may be refused
-        await (nodes.promote if posted.role is NodeRole.MANAGER else nodes.demote)(node.id)
+        if posted.role is NodeRole.MANAGER:
+            await context.cluster.nodes.promote(node.id)
+        else:
+            await context.cluster.nodes.demote(node.id)
         node = await _find_requested_node(context, request)
     spec = node.spec
     if posted.labels != old_spec.labels:

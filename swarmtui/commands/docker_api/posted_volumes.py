@@ -93,7 +93,8 @@ async def with_chosen_volumes(
             keep_volume(context.cluster.directory, in_engine.own_name)  # The user may take it for an external one.
             warnings.append(
                 f"{_describe_choice(mount, in_engine)}; "
-                f"to switch, remove the services that use it, copy its data and run: docker volume rm {in_engine.own_name}"
+                "to switch, remove the services that use it, copy its data and run: "
+                f"docker volume rm {in_engine.own_name}"
             )
     container = attrs.evolve(task.container_spec, mounts=tuple(mounts))
     return attrs.evolve(spec, task_template=attrs.evolve(task, container_spec=container)), warnings
