@@ -41,7 +41,7 @@ if TYPE_CHECKING:
     from swarmtui.commands.framework.machine_api import Machine
 
 # The streaming commands, which are stopped when their output is closed.
-FOLLOWING = frozenset({("logs",), ("service", "logs"), ("events",), ("kv", "watch")})
+STREAMING_COMMANDS = frozenset({("logs",), ("service", "logs"), ("events",), ("kv", "watch")})
 POLL_INTERVAL_S = 0.1
 
 
@@ -105,7 +105,7 @@ def _run_in_trio(
     terminal = context.out
     assert isinstance(terminal, Terminal)
     try:
-        execute_function = _execute_until_closed if command.name in FOLLOWING else execute
+        execute_function = _execute_until_closed if command.name in STREAMING_COMMANDS else execute
         trio.run(execute_function, command, context, arguments, when_done)
     except BaseException as group:
         error = primary_error(group)

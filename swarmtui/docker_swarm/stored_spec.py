@@ -39,7 +39,7 @@ DEFAULTS: dict[str, dict[str, Any]] = {
 IMPLIED_VALUES = {("TaskTemplate", "Runtime"): "container", ("ContainerSpec", "Isolation"): "default"}
 LOWER_CASE = ("Mode", "Protocol", "PublishMode", "Type", "Propagation", "Condition", "Isolation")
 # A secret or config in use cannot be replaced, so its name identifies it. Docker never stores `Consistency`.
-LEFT_OUT = ("SecretID", "ConfigID", "Consistency")
+OMITTED_FIELDS = ("SecretID", "ConfigID", "Consistency")
 FIRST_API_VERSIONS = {
     ("BindOptions", "CreateMountpoint"): (1, 42),
     ("Mounts", "ClusterOptions"): (1, 42),
@@ -86,7 +86,7 @@ class StoredForm:
         stored = dict(DEFAULTS.get(name, {}))
         for key, posted_value in fields.items():
             value = self._normalize_value(key, posted_value)
-            if value is None or key in LEFT_OUT or (name, key) in self._unknown:
+            if value is None or key in OMITTED_FIELDS or (name, key) in self._unknown:
                 continue
             is_object = isinstance(value, dict) and key not in (*TEXT_TABLES, "BindOptions")
             is_set = value or is_object or (name, key) in ZERO_IS_A_VALUE

@@ -61,9 +61,9 @@ class SimulatedCluster(Testbed):
         self.clients = Clients(self)
         self.watchers = Watchers(self)
         self.contenders = Contenders(self)
-        self.scheduling = Scheduling(self, self.faults.power)
+        self.scheduling = Scheduling(self, self.faults.node_faults)
         self.healing = Healing(self, self.faults, self.clients, self.scheduling)
-        self.hooks.crash = self.faults.power.crash
+        self.hooks.crash = self.faults.node_faults.crash
         if self.parameters.services:
             self.hooks.first_applied = self.scheduling.on_applied
             self.hooks.after_step.append(self.scheduling.after_step)

@@ -166,10 +166,10 @@ class NewEpoch:
             ):
                 ghosts = ghosts_with_node
                 late_s = self.rng.uniform(0, GHOSTS_LATE_S)
-                self.cluster.after(late_s, self.faults.power.start, node)
+                self.cluster.after(late_s, self.faults.node_faults.start, node)
                 self.cluster.counts["ghosts"] += 1
             else:
-                node.retired = True
+                node.is_retired = True
 
     @staticmethod
     def _forms_known_quorum(others: list[SimulatedNode], ids: set[str]) -> bool:

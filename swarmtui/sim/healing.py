@@ -51,8 +51,8 @@ class Healing:
         )
         for node in list(cluster.nodes.values()):
             node.effects_left = 0
-            if node.hung:
-                self.faults.power.crash(node)
+            if node.is_disk_hung:
+                self.faults.node_faults.crash(node)
             if node.core is not None:
                 node.remove_clock_drift()
                 if node.paused_since is not None:

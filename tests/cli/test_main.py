@@ -280,7 +280,7 @@ def test_a_streaming_command_ends_when_its_pipe_is_closed(
 
 
 def test_every_listed_streaming_command_exists():
-    assert set(REGISTRY) >= run_command.FOLLOWING
+    assert set(REGISTRY) >= run_command.STREAMING_COMMANDS
 
 
 def test_lines_and_documents_are_printed_in_every_format():

@@ -70,7 +70,7 @@ def compare_with_raft(size: int, cuts: str, killed: tuple[str, ...], seed: int) 
         predicted.live, predicted.needed, predicted.cuts, cluster.leader.id if cluster.leader else ""
     )
     for name in killed:
-        cluster.faults.power.crash(cluster.nodes[name])
+        cluster.faults.node_faults.crash(cluster.nodes[name])
     works = commits(cluster)
     assert works or len(killed) > predicted.may_fail, (cuts, killed)
     outcomes.add((predicted.without(killed).writes, works))

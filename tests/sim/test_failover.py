@@ -40,7 +40,7 @@ def failover(seed: int, nodes: int, wait_s: float = 0.0) -> tuple[float, int]:
     leader, committed, died_at = cluster.leader, len(cluster.observer.committed), cluster.now
     assert leader is not None
     term = leader.core.term
-    cluster.faults.power.crash(leader)
+    cluster.faults.node_faults.crash(leader)
     for node in cluster.nodes.values():
         if wait_s and node is not leader:
             starve(cluster, node, cluster.rng.uniform(0, wait_s))

@@ -64,7 +64,7 @@ async def stream_events(context: Context, request: HttpRequest) -> StreamedRespo
     apply_filters([], filters, FILTERS)  # rejects an invalid filter before the stream begins
 
     async def write(send: Send) -> None:
-        tracker = Tracker()
+        tracker = ChangeTracker()
         with trio.CancelScope() as watching:
             async for step in context.cluster.watch_records(*TABLES):
                 watching.deadline = math.inf  # do not time out in the middle of sending
@@ -78,7 +78,7 @@ async def stream_events(context: Context, request: HttpRequest) -> StreamedRespo
     return StreamedResponse("application/json", write)
 
 
-class Tracker:
+class ChangeTracker:
     """Converts watch responses into changes. After switching to another manager, a watch resends all objects."""
 
     def __init__(self) -> None:

@@ -32,18 +32,22 @@ _VOLUME_NAME = re.compile(r"[a-zA-Z0-9][a-zA-Z0-9_.-]*")
 
 @attrs.frozen
 class InEngine:
-    """What the engine has under a mount's name. `own_name` is the name that the cluster's volume has or would get."""
+    """The volumes in the engine that a mount's name could mean.
 
-    own_name: str
-    has_own: bool
-    has_plain: bool
-    own_stack: str = ""
+    `full_name` is the name that the cluster's volume has or would get, and `owner_stack` the stack in its labels. A
+    plain volume has exactly the mount's name.
+    """
+
+    full_name: str
+    has_cluster_volume: bool
+    has_plain_volume: bool
+    owner_stack: str = ""
 
     def is_ambiguous(self, name: str) -> bool:
-        return self.has_plain and self.own_name != name
+        return self.has_plain_volume and self.full_name != name
 
 
-def is_stacks_own(mount: Mount, stack: str) -> bool:
+def is_owned_by_stack(mount: Mount, stack: str) -> bool:
     labelled_stack = stack_of(mount.engine_options.get("VolumeOptions.Labels", {}))
     return bool(stack) and labelled_stack == stack and mount.source.startswith(prefix_of(stack))
 
@@ -59,7 +63,7 @@ def is_engines_volume(
         same_volume = [other for other in mounts if is_named_volume(other) and other.source == mount.source]
         if same_volume:
             return all(other.external for other in same_volume)
-    return in_engine is not None and not in_engine.has_own
+    return in_engine is not None and not in_engine.has_cluster_volume
 
 
 async def with_chosen_volumes(
@@ -79,7 +83,7 @@ async def with_chosen_volumes(
             continue
         was_external = any(other.external and other.source == mount.source for other in old_mounts)
         in_engine = await ask_engine(context, partial(_look_up, mount, manifest))
-        if is_stacks_own(mount, stack) and not was_external:
+        if is_owned_by_stack(mount, stack) and not was_external:
             if in_engine is not None and in_engine.is_ambiguous(mount.source) and mount not in old_mounts:
                 warnings.append(_describe_choice(mount, in_engine))
         elif mount not in old_mounts and is_engines_volume(mount, old_mounts, all_mounts, in_engine):
@@ -87,21 +91,21 @@ async def with_chosen_volumes(
         elif in_engine is None:
             if mount not in old_mounts:
                 warnings.append(f"the engine did not answer, so {mount.source} is a volume of this cluster")
-        elif in_engine.own_name != mount.source and (
-            in_engine.has_plain or not mount.source.startswith(prefix_of(stack))
+        elif in_engine.full_name != mount.source and (
+            in_engine.has_plain_volume or not mount.source.startswith(prefix_of(stack))
         ):
-            keep_volume(context.cluster.directory, in_engine.own_name)  # The user may take it for an external one.
+            keep_volume(context.cluster.directory, in_engine.full_name)  # The user may take it for an external one.
             warnings.append(
                 f"{_describe_choice(mount, in_engine)}; "
                 "to switch, remove the services that use it, copy its data and run: "
-                f"docker volume rm {in_engine.own_name}"
+                f"docker volume rm {in_engine.full_name}"
             )
     container = attrs.evolve(task.container_spec, mounts=tuple(mounts))
     return attrs.evolve(spec, task_template=attrs.evolve(task, container_spec=container)), warnings
 
 
 def _describe_choice(mount: Mount, in_engine: InEngine) -> str:
-    return f"{mount.target} is the cluster's volume {in_engine.own_name}, not the engine's volume {mount.source}"
+    return f"{mount.target} is the cluster's volume {in_engine.full_name}, not the engine's volume {mount.source}"
 
 
 async def name_for_container(context: Context, name: str) -> str:
@@ -112,37 +116,40 @@ async def name_for_container(context: Context, name: str) -> str:
     in_engine = await _find_under_other_name(context, name)
     if in_engine is None:
         return name
-    if in_engine.has_plain:
-        context.out.show(Note(f"{name} is the engine's volume, not the cluster's volume {in_engine.own_name}"))
+    if in_engine.has_plain_volume:
+        context.out.show(Note(f"{name} is the engine's volume, not the cluster's volume {in_engine.full_name}"))
         return name
-    if not in_engine.own_stack or not name.startswith(prefix_of(in_engine.own_stack)):
+    if not in_engine.owner_stack or not name.startswith(prefix_of(in_engine.owner_stack)):
         raise ApiError(
-            f"the cluster's volume {name} is called {in_engine.own_name}; "
+            f"the cluster's volume {name} is called {in_engine.full_name}; "
             f"use that name, or create an empty volume with: docker volume create {name}"
         )
-    return in_engine.own_name
+    return in_engine.full_name
 
 
 async def refuse_short_name(context: Context, name: str) -> None:
     """Raise ApiError if only the cluster has this volume. Data is deleted only by its full name."""
     in_engine = await _find_under_other_name(context, name)
-    if in_engine is not None and not in_engine.has_plain:
+    if in_engine is not None and not in_engine.has_plain_volume:
         raise ApiError(
-            f"the cluster's volume {name} is called {in_engine.own_name}; use that name", HTTPStatus.CONFLICT
+            f"the cluster's volume {name} is called {in_engine.full_name}; use that name", HTTPStatus.CONFLICT
         )
 
 
 async def _find_under_other_name(context: Context, name: str) -> InEngine | None:
+    """Look up `name`. Return None unless the cluster has this volume under a different name in the engine."""
     if not _VOLUME_NAME.fullmatch(name):
         return None
     mount = Mount(MountType.VOLUME, name, "")
     in_engine = await ask_engine(context, partial(_look_up, mount, context.cluster.manifest))
-    return in_engine if in_engine is not None and in_engine.has_own and in_engine.own_name != name else None
+    if in_engine is None or not in_engine.has_cluster_volume or in_engine.full_name == name:
+        return None
+    return in_engine
 
 
 async def _look_up(mount: Mount, manifest: Manifest, engine: Engine) -> InEngine:
     cluster_volume = await find_volume(engine, mount, manifest)
     fields = await engine.volume(cluster_volume.name) or {}
     stack = stack_of(fields.get("Labels") or {})
-    has_plain = await engine.volume(mount.source) is not None
-    return InEngine(cluster_volume.name, cluster_volume.owner is not None, has_plain, stack)
+    has_plain_volume = await engine.volume(mount.source) is not None
+    return InEngine(cluster_volume.name, cluster_volume.owner is not None, has_plain_volume, stack)

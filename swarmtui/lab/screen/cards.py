@@ -14,7 +14,7 @@ from swarmtui.lab.screen.view import Block, LabView
 from swarmtui.raft.candidate import Candidate
 
 ONE_ROW_WIDTH_MIN = 22  # a narrower card needs two rows for the node's value and what has changed
-STANDINGS = {
+CARD_STYLES = {
     NodeCondition.LEADER: CardStyle.LEADER,
     NodeCondition.DOUBTED: CardStyle.CANDIDATE,
     NodeCondition.FOLLOWER: CardStyle.FOLLOWER,
@@ -42,7 +42,7 @@ def _node_card(view: LabView, node: LabNode, change: ValueChange) -> Card:
     is_replaced = node.is_leader and now.term < max(leader_terms)  # a newer leader exists, unknown to this one
     condition = NodeCondition.DOUBTED if is_replaced else now.condition
     look = LOOKS[condition]
-    standing = STANDINGS[condition]
+    standing = CARD_STYLES[condition]
     votes = _granting_voters(node)
     note: Span | None
     if is_replaced:

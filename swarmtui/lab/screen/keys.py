@@ -53,12 +53,12 @@ KEY_OF_SHOWN = {key.shown: key.keys.split(",")[0] for key in KEYS}
 
 HELP = (*(f"{sign:7}{meaning}" for sign, _, meaning in SIGNS), "", *(f"{key.shown:7}{key.help}" for key in KEYS))
 HINTS_MAX = 6
-ALWAYS = (("?", "help"), ("q", "quit"))
+PERMANENT_HINTS = (("?", "help"), ("q", "quit"))
 
 
 def draw_keys(view: LabView, width: int) -> Line:
     hints = _page_keys(view) if view.is_paging else _move_keys(view)
-    return key_row(list(hints)[:HINTS_MAX], ALWAYS, width)
+    return key_row(list(hints)[:HINTS_MAX], PERMANENT_HINTS, width)
 
 
 def _page_keys(view: LabView) -> Iterator[KeyHint]:

@@ -140,7 +140,7 @@ class _OrderSearch:
         self.best_order: list[Operation] = []
         self.best_register = KeyRegister()
         self.stuck: list[Operation] = []
-        self._read = {operation.value for operation in self.closed if operation.kind is OperationKind.GET}
+        self._read_values = {operation.value for operation in self.closed if operation.kind is OperationKind.GET}
         self._visited: set[tuple[int, int, KeyRegister]] = set()
 
     def run(self) -> LinearizabilityVerdict:
@@ -253,7 +253,7 @@ class _OrderSearch:
             return
         tried_signatures: set[tuple[object, ...]] = set()
         for index, operation in available_writes:
-            observed_value = operation.value if operation.value in self._read else None
+            observed_value = operation.value if operation.value in self._read_values else None
             signature = (operation.kind is OperationKind.DELETE, observed_value, operation.expected, operation.version)
             next_register = None if signature in tried_signatures else apply_operation(register, operation)
             tried_signatures.add(signature)

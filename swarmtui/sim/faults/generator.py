@@ -23,13 +23,13 @@ class Faults:
         self.cluster = cluster
         self.links = RandomLinkFaults(cluster)
         self.members = MemberChanges(cluster, self.links)
-        self.power = NodeFaults(cluster, self.links, self.members)
+        self.node_faults = NodeFaults(cluster, self.links, self.members)
         self.is_active = True
 
     def begin(self) -> None:
         parameters = self.cluster.parameters
         links = self.links
-        power = self.power
+        node_faults = self.node_faults
         for rate, action in (
             (parameters.proposals_rate, self._propose),
             (parameters.reads_rate, self._read),
@@ -40,15 +40,15 @@ class Faults:
             (parameters.one_way_rate, links.cut_one_way),
             (parameters.clogs_rate, links.congest_paths),
             (parameters.resets_rate, links.reset),
-            (parameters.crashes_rate, power.crash_one),
-            (parameters.kills_rate, power.kill_one),
-            (parameters.midway_crashes_rate, power.schedule_mid_step_crash),
-            (parameters.power_cuts_rate, power.cut_power),
-            (parameters.pauses_rate, power.pause_one),
-            (parameters.tick_bursts_rate, power.send_early_ticks),
-            (parameters.disk_failures_rate, power.fail_disk),
-            (parameters.damages_rate, power.damage_disk),
-            (parameters.copies_rate, power.back_up_or_restore),
+            (parameters.crashes_rate, node_faults.crash_one),
+            (parameters.kills_rate, node_faults.kill_one),
+            (parameters.midway_crashes_rate, node_faults.schedule_mid_step_crash),
+            (parameters.power_cuts_rate, node_faults.cut_power),
+            (parameters.pauses_rate, node_faults.pause_one),
+            (parameters.tick_bursts_rate, node_faults.send_early_ticks),
+            (parameters.disk_failures_rate, node_faults.fail_disk),
+            (parameters.damages_rate, node_faults.damage_disk),
+            (parameters.copies_rate, node_faults.back_up_or_restore),
             (parameters.changes_rate, self.members.request_random_change),
         ):
             if rate:
@@ -113,7 +113,7 @@ class Faults:
         if self.cluster.rng.random() < 0.5:
             self.links.cut({(leader.id, other) for other in other_ids} | {(other, leader.id) for other in other_ids})
         else:
-            self.power.pause(leader)
+            self.node_faults.pause(leader)
         for other in other_ids:
             self.cluster.after(
                 self.cluster.rng.expovariate(200.0), self.cluster.nodes[other].feed, LeaderLost(leader.id, term)

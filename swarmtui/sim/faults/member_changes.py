@@ -102,7 +102,7 @@ class MemberChanges:
         """Return a node to add: a spare non-member, or else a new node, which may start late."""
         cluster = self.cluster
         removed_ids = {*cluster.observer.removed, *current.removed}
-        later_nodes = (node for node in cluster.nodes.values() if node.joined_later and not node.cannot_restart)
+        later_nodes = (node for node in cluster.nodes.values() if node.has_joined_later and not node.cannot_restart)
         spare_ids = [node.id for node in later_nodes if node.id not in removed_ids and current.member(node.id) is None]
         if spare_ids:
             id = self.rng.choice(spare_ids)
@@ -141,7 +141,7 @@ class MemberChanges:
         nodes = self.cluster.nodes
         for voters in (configuration.voters, configuration.outgoing):
             staying_ids = (member.id for member in voters if member.id not in excluded_ids)
-            intact_ids = [id for id in staying_ids if not nodes[id].lost and not nodes[id].suspect]
+            intact_ids = [id for id in staying_ids if not nodes[id].lost and not nodes[id].has_undetected_damage]
             if voters and len(intact_ids) < majority(len(voters)) + spare_voters:
                 return False
         return True

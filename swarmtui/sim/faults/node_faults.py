@@ -127,7 +127,7 @@ class NodeFaults:
         if isinstance(failure, CrashKind):
             self.crash(node, failure)
         else:
-            node.hung = True
+            node.is_disk_hung = True
             self.cluster.after(self._fault_duration() * 4, self._crash_hung_node, node, node.incarnation)
 
     def _crash_hung_node(self, node: SimulatedNode, incarnation: int) -> None:
@@ -137,12 +137,12 @@ class NodeFaults:
     def back_up_or_restore(self) -> None:
         """Back up a running node's directory, or restore the backup on a stopped node if a quorum stays intact."""
         node = self._any_node()
-        if not isinstance(node.disk, StoredDisk) or node.cannot_restart or node.suspect:
+        if not isinstance(node.disk, StoredDisk) or node.cannot_restart or node.has_undetected_damage:
             return
         if node.core is not None:
             node.disk.take_backup()
         elif self.members.can_lose_disk(node) and node.disk.restore_backup():
-            node.suspect = True
+            node.has_undetected_damage = True
             self.cluster.note(node.id, "its directory is restored from an older copy", None)
             self.cluster.counts["copies put back"] += 1
 
@@ -164,6 +164,6 @@ class NodeFaults:
         if self.rng.random() < 0.3:
             node.lose_disk("its directory is gone")
         elif node.disk.flip_a_bit():
-            node.suspect = True
+            node.has_undetected_damage = True
             self.cluster.note(node.id, "a bit flips on its disk", None)
             self.cluster.counts["bit flips"] += 1

@@ -18,27 +18,27 @@ from swarmtui.sim.hardware.disk import CrashKind
 from swarmtui.sim.nodes.node import SimulatedNode
 from swarmtui.sim.nodes.testbed import Testbed
 
-STEPS_UNTIL_STRIKE = (0.0, 0.5, 1.0, 3.0)  # mean delays before a fault, in units of one message plus one sync
-STRIKES_MAX = 2  # most faults injected for one rare state
+STEPS_UNTIL_FAULT = (0.0, 0.5, 1.0, 3.0)  # mean delays before a fault, in units of one message plus one sync
+FAULTS_PER_STATE_MAX = 2  # most faults injected for one rare state
 READS_AT_ONCE = 3
-STRIKES_PER_RUN_MAX = 200
+TRIGGERS_PER_RUN_MAX = 200
 
 RareState = tuple[str, int]
 """The name of a rare state, and the index or term that identifies this occurrence of it."""
 
 
 class TimedFaults:
-    """Triggers faults on rare states. `met` holds the occurrences already seen on each node."""
+    """Triggers faults on rare states. `seen_states` holds the occurrences already seen on each node."""
 
     def __init__(self, cluster: Testbed, faults: Faults) -> None:
         self.cluster = cluster
         self.faults = faults
         self.rng = random.Random(f"timed_faults {cluster.seed}")
-        self.met: set[tuple[str, RareState]] = set()
-        self.struck = 0
+        self.seen_states: set[tuple[str, RareState]] = set()
+        self.triggered_count = 0
         parameters = cluster.parameters
         self.step_s = parameters.network.delay_min_s + parameters.network.delay_mean_s + parameters.disk.sync_mean_s
-        self.strikes: tuple[Callable[[SimulatedNode], None], ...] = (
+        self.fault_actions: tuple[Callable[[SimulatedNode], None], ...] = (
             self._crash_leader,
             self._crash_leader,
             self._crash,
@@ -58,18 +58,18 @@ class TimedFaults:
     def after_step(self, node: SimulatedNode) -> None:
         """Possibly schedule faults for each rare state that the node has just entered. Called after every step."""
         for state in rare_states(node):
-            if (node.id, state) in self.met:
+            if (node.id, state) in self.seen_states:
                 continue
-            self.met.add((node.id, state))
-            if self.rng.random() < self.cluster.parameters.timed_faults and self.struck < STRIKES_PER_RUN_MAX:
-                self.struck += 1
-                for _ in range(self.rng.randint(1, STRIKES_MAX)):
-                    delay_s = self.rng.expovariate(1.0) * self.rng.choice(STEPS_UNTIL_STRIKE) * self.step_s
+            self.seen_states.add((node.id, state))
+            if self.rng.random() < self.cluster.parameters.timed_faults and self.triggered_count < TRIGGERS_PER_RUN_MAX:
+                self.triggered_count += 1
+                for _ in range(self.rng.randint(1, FAULTS_PER_STATE_MAX)):
+                    delay_s = self.rng.expovariate(1.0) * self.rng.choice(STEPS_UNTIL_FAULT) * self.step_s
                     self.cluster.after(delay_s, self._inject_faults, node, state)
 
     def _inject_faults(self, node: SimulatedNode, state: RareState) -> None:
         if self.faults.is_active and node.core is not None:
-            fault = self.rng.choice(self.strikes)
+            fault = self.rng.choice(self.fault_actions)
             self.cluster.note("", f"timed_faults at {node.id} {state[0]} {state[1]}: {fault.__name__}", None)
             self.cluster.counts["timed_faults"] += 1
             fault(node)
@@ -77,13 +77,13 @@ class TimedFaults:
     # ---- the faults ----
 
     def _crash(self, node: SimulatedNode) -> None:
-        self.faults.power.crash(node)
+        self.faults.node_faults.crash(node)
 
     def _kill(self, node: SimulatedNode) -> None:
-        self.faults.power.crash(node, CrashKind.KILLED)
+        self.faults.node_faults.crash(node, CrashKind.KILLED)
 
     def _crash_leader(self, node: SimulatedNode) -> None:
-        self.faults.power.crash(self.cluster.leader or node)
+        self.faults.node_faults.crash(self.cluster.leader or node)
 
     def _cut_off(self, node: SimulatedNode) -> None:
         other_ids = [other for other in self.cluster.nodes if other != node.id and self.rng.random() < 0.8]
@@ -115,7 +115,7 @@ class TimedFaults:
                 other.feed(LeaderLost(other.core.role.leader, other.core.term))
 
     def _pause(self, node: SimulatedNode) -> None:
-        self.faults.power.pause(node)
+        self.faults.node_faults.pause(node)
 
     def _change_members(self, node: SimulatedNode) -> None:
         if self.cluster.parameters.changes_rate:

@@ -31,10 +31,11 @@ from swarmtui.storage.errors import DiskFailure, DiskRefuses, StorageError
 from swarmtui.storage.log import RaftStorage
 
 PATH = Path("/node/raft")
-WRITING = frozenset({"write", "sync", "create", "rename", "unlink", "sync directory"})  # file operations that can fail
-NOTE_SYNCED_SHARE = 0.5  # chance that the node's progress file is synced
-NOTED_AT_LAST_SHARE = 0.5  # chance that the progress file is written just before a crash
-NOTED_SHARE = 0.2  # chance that the progress file is written after a batch
+# The file operations that can fail.
+WRITING_OPERATIONS = frozenset({"write", "sync", "create", "rename", "unlink", "sync directory"})
+PROGRESS_SYNCED_SHARE = 0.5  # chance that the node's progress file is synced
+PROGRESS_BEFORE_CRASH_SHARE = 0.5  # chance that the progress file is written just before a crash
+PROGRESS_AFTER_BATCH_SHARE = 0.2  # chance that the progress file is written after a batch
 CUT_START_SHARE = 0.2  # chance that the power fails while a node updates its start counter
 START_STEPS = 20
 EPOCH_STEPS = 60  # During --force-new-cluster, the power is cut after at most this many file operations.
@@ -74,8 +75,9 @@ class StoredDisk(SimulatedDisk):
         RaftStorage.create(PATH, node_id, initial_members, file_ops=self.files, segment_bytes=segment_bytes)
         self.storage = self._open()
         self.counts_starts = counts_starts
-        self.seen = self.started = Seen(member=node_id)  # the start count, term and commit index known to be durable
-        self.copy: tuple[Seen, int, simulated.SimulatedFileSystem] | None = None
+        self.progress_at_start = Seen(member=node_id)
+        self.durable_progress = self.progress_at_start  # the start count, term and commit index known to be durable
+        self.backup: tuple[Seen, int, simulated.SimulatedFileSystem] | None = None
         self.is_older = False
 
     def _open(self) -> RaftStorage:
@@ -87,7 +89,7 @@ class StoredDisk(SimulatedDisk):
         self._store(self.working)
         reports = super().finish_batch()
         self._chunk_results.clear()
-        if self.counts_starts and self.rng.random() < NOTED_SHARE:
+        if self.counts_starts and self.rng.random() < PROGRESS_AFTER_BATCH_SHARE:
             self._write_progress_file()
         return reports
 
@@ -150,7 +152,7 @@ class StoredDisk(SimulatedDisk):
     def crash(self, kind: CrashKind) -> None:
         """Crash partway through the batch, and check that the recovered storage holds a prefix of it."""
         batch = self.working
-        if self.counts_starts and self.rng.random() < NOTED_AT_LAST_SHARE:
+        if self.counts_starts and self.rng.random() < PROGRESS_BEFORE_CRASH_SHARE:
             self._write_progress_file()
         self._store_with_failure(batch, kind)
         if kind is CrashKind.POWER:
@@ -223,7 +225,7 @@ class StoredDisk(SimulatedDisk):
                 return
             if kind in (CrashKind.POWER, CrashKind.KILLED):
                 raise PowerCut
-            if operation in WRITING:
+            if operation in WRITING_OPERATIONS:
                 self.files.on_step = None  # fail only once: a retried fsync falsely succeeds (fsyncgate)
                 number = errno.EIO if kind is CrashKind.IO_ERROR else errno.ENOSPC
                 raise OSError(number, os.strerror(number), str(path))
@@ -259,7 +261,12 @@ class StoredDisk(SimulatedDisk):
         self.storage = self._open()
         if self.counts_starts:
             self._record_start_with_faults()
-            require(not self.is_older, "a directory that was put back is refused", node=self.node_id, seen=self.seen)
+            require(
+                not self.is_older,
+                "a directory that was put back is refused",
+                node=self.node_id,
+                seen=self.durable_progress,
+            )
         newest = self.storage.restored.snapshot
         if newest is not None:
             for _ in self.storage.snapshots.open_chunks(newest):
@@ -333,32 +340,42 @@ class StoredDisk(SimulatedDisk):
         last_index = restored.entries[-1].index if restored.entries else snapshot_index
         commit = max(restored.hard_state.commit, snapshot_index)
         progress = Seen(member=self.node_id, term=restored.hard_state.term, commit=commit)
-        self.seen = self.started = record_start(PATH.parent, PATH, progress, last_index, self.files)
+        self.durable_progress = self.progress_at_start = record_start(
+            PATH.parent, PATH, progress, last_index, self.files
+        )
 
     def _write_progress_file(self) -> None:
         """Save the term and commit index to the progress file. Until it is synced, a power cut may lose it."""
         progress = attrs.evolve(
-            self.started, term=self.hard_state.term, commit=min(self.hard_state.commit, self.last_index)
+            self.progress_at_start, term=self.hard_state.term, commit=min(self.hard_state.commit, self.last_index)
         )
-        self.seen = self.started
+        self.durable_progress = self.progress_at_start
         record_progress(PATH.parent, progress, self.files)
-        if self.rng.random() < NOTE_SYNCED_SHARE:
+        if self.rng.random() < PROGRESS_SYNCED_SHARE:
             self.files.open(progress_path(PATH.parent)).sync()
             self.files.sync_directory(PATH.parent.parent)
-            self.seen = progress
+            self.durable_progress = progress
 
     def take_backup(self) -> None:
-        self.copy = (attrs.evolve(self.seen, term=self.hard_state.term), self.last_index, self.files.copy())
+        self.backup = (
+            attrs.evolve(self.durable_progress, term=self.hard_state.term),
+            self.last_index,
+            self.files.copy(),
+        )
 
     def restore_backup(self) -> bool:
         """Restore a stopped node's backup, but only if the node will detect the restore. Return whether it was done.
 
         A backup is detectable if it predates the node's last start or the last synced progress file.
         """
-        if self.copy is None:
+        if self.backup is None:
             return False
-        backed_up, last_index, files = self.copy
-        if backed_up.starts == self.seen.starts and backed_up.term >= self.seen.term and last_index >= self.seen.commit:
+        backed_up, last_index, files = self.backup
+        if (
+            backed_up.starts == self.durable_progress.starts
+            and backed_up.term >= self.durable_progress.term
+            and last_index >= self.durable_progress.commit
+        ):
             return False
         self.files.restore_from(files, PATH.parent)
         self.is_older = True

@@ -22,12 +22,12 @@ CAPACITY_BYTES = 1 << 40
 class Content:
     """The bytes of one file (an inode): the visible state, the durable state, and the unsynced writes."""
 
-    seen: bytearray = attrs.field(factory=bytearray)
+    visible: bytearray = attrs.field(factory=bytearray)
     durable: bytearray = attrs.field(factory=bytearray)
     unsynced: list[tuple[int, bytes]] = attrs.field(factory=list)
 
     def write(self, offset: int, data: bytes) -> None:
-        _overwrite_bytes(self.seen, offset, data)
+        _overwrite_bytes(self.visible, offset, data)
         self.unsynced.append((offset, data))
 
     def sync(self) -> None:
@@ -45,7 +45,7 @@ class Content:
 
     def lose_power(self, draw: Callable[[], float]) -> None:
         self.fail_to_sync(draw)
-        self.seen = bytearray(self.durable)
+        self.visible = bytearray(self.durable)
 
 
 def _overwrite_bytes(content: bytearray, offset: int, data: bytes) -> None:
@@ -79,7 +79,7 @@ class SimulatedFile:
 
     def write_at(self, data: bytes, offset: int) -> None:
         self._begin_operation("write", len(data))
-        added_bytes = offset + len(data) - len(self._content.seen)
+        added_bytes = offset + len(data) - len(self._content.visible)
         self._disk.require_space(max(0, added_bytes), self._path)
         self._content.write(offset, bytes(data))
 
@@ -90,12 +90,12 @@ class SimulatedFile:
 
     def read_at(self, offset: int, length: int) -> bytes:
         self._begin_operation("read", length)
-        return bytes(self._content.seen[offset : offset + length])
+        return bytes(self._content.visible[offset : offset + length])
 
     def truncate(self, size: int) -> None:
         """Truncate the file durably at once, to expose any caller that relies on a power cut undoing it."""
         self._begin_operation("truncate", size)
-        del self._content.seen[size:]
+        del self._content.visible[size:]
         del self._content.durable[size:]
 
     def sync(self) -> None:
@@ -108,7 +108,7 @@ class SimulatedFile:
 
     def drop_cache(self) -> None:
         self.sync()
-        self._content.seen = bytearray(self._content.durable)
+        self._content.visible = bytearray(self._content.durable)
 
     def close(self) -> None:
         """Do nothing: closing a file does not sync it."""
@@ -132,7 +132,7 @@ class SimulatedFileSystem:
         self.draw: Callable[[], float] = lambda: 1.0
         self.steps = 0
         self.generation = 0  # incremented to invalidate all open files
-        self._seen: dict[Path, Content] = {}
+        self._visible: dict[Path, Content] = {}
         self._durable: dict[Path, Content] = {}
         self._unsynced: list[NameChange] = []
         self._directories: set[Path] = set()
@@ -147,10 +147,10 @@ class SimulatedFileSystem:
         self.begin_operation("list", directory)
         if directory not in self._directories:
             raise FileNotFoundError(errno.ENOENT, os.strerror(errno.ENOENT), str(directory))
-        return sorted(path.name for path in self._seen if path.parent == directory)
+        return sorted(path.name for path in self._visible if path.parent == directory)
 
     def size(self, path: Path) -> int:
-        return len(self._find(path).seen)
+        return len(self._find(path).visible)
 
     def create(self, path: Path, size: int) -> SimulatedFile:
         self.begin_operation("create", path)
@@ -173,7 +173,7 @@ class SimulatedFileSystem:
 
     def unlink(self, path: Path) -> None:
         self.begin_operation("unlink", path)
-        if path in self._seen:
+        if path in self._visible:
             self._set_directory_entry(path, None)
 
     def sync_directory(self, directory: Path) -> None:
@@ -184,7 +184,7 @@ class SimulatedFileSystem:
         self._unsynced = [change for change in self._unsynced if change[0].parent != directory]
 
     def free_bytes(self, directory: Path) -> int:
-        return self.capacity_bytes - sum(len(content.seen) for content in self._seen.values())
+        return self.capacity_bytes - sum(len(content.visible) for content in self._visible.values())
 
     def is_writable(self, directory: Path) -> bool:
         return True
@@ -200,34 +200,34 @@ class SimulatedFileSystem:
         self._unsynced.clear()
         for content in dict.fromkeys(self._durable.values()):
             content.lose_power(draw)
-        self._seen = dict(self._durable)
+        self._visible = dict(self._durable)
 
     def kill_process(self) -> None:
         """Simulate a killed process: invalidate open files, but keep all writes visible."""
         self.generation += 1
 
     def flip_bit(self, path: Path, offset: int, bit: int) -> None:
-        self.damage(path, offset, bytes([self._find(path).seen[offset] ^ (1 << bit)]))
+        self.damage(path, offset, bytes([self._find(path).visible[offset] ^ (1 << bit)]))
 
     def damage(self, path: Path, offset: int, data: bytes) -> None:
         """Overwrite bytes in both the visible and the durable state, as disk corruption does."""
         content = self._find(path)
-        _overwrite_bytes(content.seen, offset, data)
+        _overwrite_bytes(content.visible, offset, data)
         _overwrite_bytes(content.durable, offset, data)
 
     def read(self, path: Path) -> bytes:
-        return bytes(self._find(path).seen)
+        return bytes(self._find(path).visible)
 
     def copy(self) -> SimulatedFileSystem:
         """Return an independent disk with the same visible, durable and unsynced content."""
         other = SimulatedFileSystem(self.capacity_bytes)
-        contents = {*self._seen.values(), *self._durable.values()}
+        contents = {*self._visible.values(), *self._durable.values()}
         contents |= {content for _, content in self._unsynced if content is not None}
         copies = {
-            id(content): Content(bytearray(content.seen), bytearray(content.durable), list(content.unsynced))
+            id(content): Content(bytearray(content.visible), bytearray(content.durable), list(content.unsynced))
             for content in contents
         }
-        other._seen = {path: copies[id(content)] for path, content in self._seen.items()}
+        other._visible = {path: copies[id(content)] for path, content in self._visible.items()}
         other._durable = {path: copies[id(content)] for path, content in self._durable.items()}
         other._unsynced = [(path, None if content is None else copies[id(content)]) for path, content in self._unsynced]
         other._directories = set(self._directories)
@@ -236,13 +236,15 @@ class SimulatedFileSystem:
     def restore_from(self, copy: SimulatedFileSystem, directory: Path) -> None:
         """Durably replace everything below `directory` with the copy's visible state, and invalidate open files."""
         self.generation += 1
-        for names in (self._seen, self._durable):
+        for names in (self._visible, self._durable):
             for path in [path for path in names if path.is_relative_to(directory)]:
                 del names[path]
         self._unsynced = [change for change in self._unsynced if not change[0].is_relative_to(directory)]
-        for path, content in copy._seen.items():
+        for path, content in copy._visible.items():
             if path.is_relative_to(directory):
-                self._seen[path] = self._durable[path] = Content(bytearray(content.seen), bytearray(content.seen))
+                self._visible[path] = self._durable[path] = Content(
+                    bytearray(content.visible), bytearray(content.visible)
+                )
 
     def begin_operation(self, operation: str, path: Path, length: int = 0) -> None:
         self.steps += 1
@@ -254,13 +256,13 @@ class SimulatedFileSystem:
             raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC), str(path))
 
     def _find(self, path: Path) -> Content:
-        content = self._seen.get(path)
+        content = self._visible.get(path)
         if content is None:
             raise FileNotFoundError(errno.ENOENT, os.strerror(errno.ENOENT), str(path))
         return content
 
     def _set_directory_entry(self, path: Path, content: Content | None) -> None:
-        _link_or_unlink(self._seen, path, content)
+        _link_or_unlink(self._visible, path, content)
         self._unsynced.append((path, content))
 
 

@@ -64,8 +64,8 @@ class SimulatedNode:
         self.sim = sim
         self.hooks = hooks
         self.id = id
-        self.joined_later = genesis is None
-        self.retired = False  # it was removed from the cluster and has stopped
+        self.has_joined_later = genesis is None
+        self.is_retired = False  # it was removed from the cluster and has stopped
         disk_rng = random.Random(f"disk {sim.seed} {id}")
         segment_bytes = sim.parameters.segment_bytes
         self.disk: SimulatedDisk
@@ -77,8 +77,8 @@ class SimulatedNode:
         self.machine = self._new_machine()
         self.incarnation = 0  # incremented on each start and crash, to invalidate stale callbacks
         self.paused_since: float | None = None
-        self.hung = False  # the disk completes nothing until the next crash
-        self.suspect = False  # the disk has damage that is not yet detected
+        self.is_disk_hung = False  # the disk completes nothing until the next crash
+        self.has_undetected_damage = False  # the disk has damage that is not yet detected
         self.lost = False  # the disk is unusable, so the node never starts again
         self.effects_left = 0  # effects to carry out before a planned crash; 0 if none is planned
         self.to_apply: deque[Entry] = deque()
@@ -87,7 +87,7 @@ class SimulatedNode:
         self.clock = SimulatedClock(lambda: sim.now)
         self.commit_seen = 0
         self.snapshot_due_after = 0
-        self.saving = False
+        self.is_saving_snapshot = False
         self.requests = Requests(sim, self)
 
     def _new_machine(self) -> StateMachine:
@@ -98,7 +98,7 @@ class SimulatedNode:
     @property
     def cannot_restart(self) -> bool:
         """Whether the node will never start again."""
-        return self.lost or self.retired
+        return self.lost or self.is_retired
 
     @property
     def is_running(self) -> bool:
@@ -124,7 +124,7 @@ class SimulatedNode:
         )
         self.commit_seen = self.core.log.commit
         self.snapshot_due_after = self.machine.index + sim.parameters.snapshot_entries
-        self.saving = self.hung = False
+        self.is_saving_snapshot = self.is_disk_hung = False
         self.tick_at = None
         sim.note(self.id, "start", None)
         self.run_effects()
@@ -134,17 +134,17 @@ class SimulatedNode:
         try:
             self.disk.reopen()
         except StorageError as error:
-            if not self.suspect:
+            if not self.has_undetected_damage:
                 raise InvariantViolation("a disk that nobody damaged can be read", node=self.id, error=error) from None
             self.lose_disk(str(error))
             return False
-        self.suspect = False
+        self.has_undetected_damage = False
         return True
 
     def lose_disk(self, reason: str) -> None:
         """Take the node out for good, because a voter that has forgotten its vote must not vote again."""
         self.lost = True
-        self.suspect = False
+        self.has_undetected_damage = False
         self.sim.note(self.id, f"lost: {reason}", None)
         self.sim.counts["disks lost"] += 1
 
@@ -163,7 +163,7 @@ class SimulatedNode:
     def _retire(self, incarnation: int) -> None:
         if self.incarnation == incarnation and self.core is not None:
             self.crash(CrashKind.KILLED)
-            self.retired = True
+            self.is_retired = True
             self.sim.counts["retired"] += 1
 
     def resume(self) -> None:
@@ -354,12 +354,12 @@ class SimulatedNode:
         self._start_disk_batch()
 
     def _start_disk_batch(self) -> None:
-        if not self.hung and self.disk.take_batch():
+        if not self.is_disk_hung and self.disk.take_batch():
             self.sim.after(self.sim.draw_sync_duration(), self._on_disk_synced, self.incarnation)
 
     def _on_disk_synced(self, incarnation: int) -> None:
         """Finish the disk's batch and report it. During a pause the disk works on, but its reports are held back."""
-        if incarnation != self.incarnation or self.hung:
+        if incarnation != self.incarnation or self.is_disk_hung:
             return
         old_entries = list(self.disk.entries)
         base = self.disk.base
@@ -378,7 +378,7 @@ class SimulatedNode:
             if self.incarnation != incarnation:
                 return  # the node crashed while handling the previous report
             if isinstance(report, SnapshotTaken):
-                self.saving = False
+                self.is_saving_snapshot = False
             elif isinstance(report, SnapshotInstalled):
                 self._restore_machine(report.mark)
             self.feed(report)
@@ -395,13 +395,18 @@ class SimulatedNode:
 
     def _snapshot_if_due(self) -> None:
         core = self.core
-        if core is None or self.saving or self.machine.index < self.snapshot_due_after or core.incoming.is_installing:
+        if (
+            core is None
+            or self.is_saving_snapshot
+            or self.machine.index < self.snapshot_due_after
+            or core.incoming.is_installing
+        ):
             return
         index = self.machine.index
         term = core.term_at(index)
         if term is None or index != core.applied:
             return
-        self.saving = True
+        self.is_saving_snapshot = True
         self.snapshot_due_after = index + self.sim.parameters.snapshot_entries
         data = self.machine.snapshot()
         self.sim.observer.check_state_machine(self)

@@ -176,34 +176,38 @@ class LeaderManager:
 class LeaderMembers:
     """Lets the role manager read and change the Raft membership of a simulated leader."""
 
-    def __init__(self, leading: LeaderManager) -> None:
-        self.leading = leading
-        self._known: Memberships | None = None
+    def __init__(self, leader: LeaderManager) -> None:
+        self.leader = leader
+        self._last_memberships: Memberships | None = None
 
     def memberships(self) -> Memberships:
-        core = self.leading.node.core
+        core = self.leader.node.core
         assert core is not None
         return current_memberships(core)
 
     def is_ready(self, node_id: str) -> bool:
         """Whether the node is running and reachable from the leader in both directions."""
-        target = self.leading.agents[node_id].node
-        leader = self.leading.node
-        cuts = self.leading.cluster.network.cuts
-        return target.core is not None and (leader.id, target.id) not in cuts and (target.id, leader.id) not in cuts
+        target = self.leader.agents[node_id].node
+        leader_node = self.leader.node
+        cuts = self.leader.cluster.network.cuts
+        return (
+            target.core is not None
+            and (leader_node.id, target.id) not in cuts
+            and (target.id, leader_node.id) not in cuts
+        )
 
     def have_changed(self) -> bool:
         """Return whether the membership has changed since the last call."""
-        previous = self._known
-        self._known = self.memberships()
-        return previous != self._known
+        previous = self._last_memberships
+        self._last_memberships = self.memberships()
+        return previous != self._last_memberships
 
     def submit(self, request: MembershipRequest) -> None:
-        self.leading.node.requests.change_members((to_raft_change(request),), self._on_membership_result)
+        self.leader.node.requests.change_members((to_raft_change(request),), self._on_membership_result)
 
     def _on_membership_result(self, refused: Refused | None) -> None:
-        if self.leading.is_active:
+        if self.leader.is_active:
             refusal = None if refused is None else MembershipRefusal(refused.rule, refused.reason)
-            self.leading.manager.on_membership_result(refusal, self.leading.moment)
-            self.leading.cluster.counts["memberships changed" if refused is None else "memberships refused"] += 1
-            self.leading.step_soon()
+            self.leader.manager.on_membership_result(refusal, self.leader.moment)
+            self.leader.cluster.counts["memberships changed" if refused is None else "memberships refused"] += 1
+            self.leader.step_soon()

@@ -43,7 +43,7 @@ MODES: tuple[ServiceMode, ...] = (ReplicatedMode(3), GlobalMode()) * 2 + JOB_MOD
 
 class Operator:
     def __init__(
-        self, scheduling: SchedulingState, agents: Mapping[str, SimulatedAgent], jobs: Jobs, power: NodeFaults
+        self, scheduling: SchedulingState, agents: Mapping[str, SimulatedAgent], jobs: Jobs, node_faults: NodeFaults
     ) -> None:
         self.scheduling = scheduling
         self.agents = agents
@@ -51,7 +51,7 @@ class Operator:
         self.cluster = scheduling.cluster
         self.rng = scheduling.rng
         self.is_varied = self.cluster.parameters.varied
-        self.updates = UpdateOperator(scheduling, agents, power) if self.cluster.parameters.updates else None
+        self.updates = UpdateOperator(scheduling, agents, node_faults) if self.cluster.parameters.updates else None
         self.overlapping: set[str] = set()  # services that have ever had a start-first update
 
     def submit_command(self) -> None:

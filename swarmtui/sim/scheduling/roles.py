@@ -35,10 +35,12 @@ DEMOTIONS_SHARE = 0.6  # chance that a request is a demotion, if another manager
 class SimulatedRoles:
     """Simulates the operator and the host process in role changes. Does nothing if `roles_rate` is 0."""
 
-    def __init__(self, scheduling: SchedulingState, agents: Mapping[str, SimulatedAgent], power: NodeFaults) -> None:
+    def __init__(
+        self, scheduling: SchedulingState, agents: Mapping[str, SimulatedAgent], node_faults: NodeFaults
+    ) -> None:
         self.scheduling = scheduling
         self.agents = agents
-        self.power = power
+        self.node_faults = node_faults
         self.cluster = scheduling.cluster
         self.rate = self.cluster.parameters.roles_rate
         self.rng = random.Random(f"roles {self.cluster.seed}")
@@ -112,8 +114,8 @@ class SimulatedRoles:
     def _retire(self, node: SimulatedNode) -> None:
         """Stop a member for good, as if its log and vote were deleted."""
         if node.core is not None:
-            self.power.crash(node, CrashKind.KILLED)
-        node.retired = True
+            self.node_faults.crash(node, CrashKind.KILLED)
+        node.is_retired = True
 
     def _new_member(self, record: Node, initial_members: Configuration) -> SimulatedNode:
         cluster = self.cluster
@@ -121,7 +123,7 @@ class SimulatedRoles:
             cluster, cluster.hooks, record.member_id, initial_members, None
         )
         cluster.counts["promoted again"] += 1
-        self.power.start(node)
+        self.node_faults.start(node)
         return node
 
     # ---- convergence ----

@@ -45,14 +45,14 @@ SETTLED_S = 40.0  # time allowed for all services to converge after recovery
 class Scheduling:
     """The managers, agents, operator and task checks of one run. Does nothing in a run without services."""
 
-    def __init__(self, cluster: Testbed, power: NodeFaults) -> None:
+    def __init__(self, cluster: Testbed, node_faults: NodeFaults) -> None:
         self.cluster = cluster
         self.state = SchedulingState(cluster)
-        self.leading: dict[str, LeaderManager] = {}
+        self.managers: dict[str, LeaderManager] = {}
         self.agents: dict[str, SimulatedAgent] = {}
-        self.roles = SimulatedRoles(self.state, self.agents, power)
+        self.roles = SimulatedRoles(self.state, self.agents, node_faults)
         self.jobs = Jobs(self.state)
-        self.operator = Operator(self.state, self.agents, self.jobs, power)
+        self.operator = Operator(self.state, self.agents, self.jobs, node_faults)
         self._completed_at: dict[str, float] = {}
         self.verdicts = UpdateVerdicts(self.state) if cluster.parameters.updates else None
         self.transitions = Transitions()
@@ -72,11 +72,11 @@ class Scheduling:
 
     def after_step(self, node: SimulatedNode) -> None:
         """Start or stop the node's manager to match its leadership. Called after every step of the node."""
-        manager = self.leading.get(node.id)
+        manager = self.managers.get(node.id)
         core = node.core
         if manager is not None and not manager.is_active:
             manager.manager.close()
-            del self.leading[node.id]
+            del self.managers[node.id]
             manager = None
         if manager is not None:
             manager.notify_if_members_changed()
@@ -84,7 +84,7 @@ class Scheduling:
         if not self.state.is_active or core is None or not isinstance(core.role, Leader):
             return
         if isinstance(node.machine, StoreMachine) and node.machine.index >= core.role.first_index:
-            self.leading[node.id] = LeaderManager(
+            self.managers[node.id] = LeaderManager(
                 self.state, self.agents, self.jobs, self.transitions, node, node.machine.store
             )
             self.cluster.counts["leaderships"] += 1
@@ -99,7 +99,7 @@ class Scheduling:
     def _on_agent_message(
         self, leader: SimulatedNode, agent: SimulatedAgent, session: SimulatedSession, message: DispatchMessage
     ) -> None:
-        manager = self.leading.get(leader.id)
+        manager = self.managers.get(leader.id)
         if manager is not None:
             manager.receive(agent, session, message)
 

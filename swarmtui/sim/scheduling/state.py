@@ -5,7 +5,7 @@ from __future__ import annotations
 from swarmtui.sim.nodes.testbed import Testbed
 from swarmtui.sim.scheduling.programs import Execution
 
-WALL = 1_700_000_000.0
+WALL_TIME_AT_START = 1_700_000_000.0
 
 
 class SchedulingState:
@@ -18,7 +18,7 @@ class SchedulingState:
 
     @property
     def wall_time(self) -> float:
-        return WALL + self.cluster.now
+        return WALL_TIME_AT_START + self.cluster.now
 
     def new_id(self) -> str:
         self.ids += 1

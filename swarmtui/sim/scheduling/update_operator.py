@@ -47,10 +47,12 @@ POLICIES = (
 
 
 class UpdateOperator:
-    def __init__(self, scheduling: SchedulingState, agents: Mapping[str, SimulatedAgent], power: NodeFaults) -> None:
+    def __init__(
+        self, scheduling: SchedulingState, agents: Mapping[str, SimulatedAgent], node_faults: NodeFaults
+    ) -> None:
         self.scheduling = scheduling
         self.agents = agents
-        self.power = power
+        self.node_faults = node_faults
         self.cluster = scheduling.cluster
         self.rng = scheduling.rng
         self._downs: set[int] = set()  # shutdowns already carried out, identified by the cluster record's version
@@ -115,7 +117,7 @@ class UpdateOperator:
 
     def _power_off_nodes(self) -> None:
         if self.scheduling.in_fault_phase:
-            self.power.cut_power()
+            self.node_faults.cut_power()
 
     def _random_service_change(self, service: Service) -> Service:
         chance = self.rng.random()

@@ -13,7 +13,7 @@ from trio.testing import memory_stream_pair
 
 from swarmtui.commands.docker_api import routes
 from swarmtui.commands.docker_api.engine_routes import is_upload
-from swarmtui.commands.docker_api.posted_volumes import InEngine, is_engines_volume, is_stacks_own
+from swarmtui.commands.docker_api.posted_volumes import InEngine, is_engines_volume, is_owned_by_stack
 from swarmtui.commands.docker_api.server import ApiConnection, _forwarded_request
 from swarmtui.objects.specs import Mount
 from swarmtui.objects.stacks import STACK_LABEL
@@ -76,7 +76,7 @@ OWN, ENGINES = (Mount(MountType.VOLUME, "data", "/old", external=external) for e
 
 
 @pytest.mark.parametrize(
-    ("before", "others", "has_own", "expected"),
+    ("before", "others", "has_cluster_volume", "expected"),
     [
         ([], [], False, True),
         ([], [], True, False),
@@ -89,8 +89,8 @@ OWN, ENGINES = (Mount(MountType.VOLUME, "data", "/old", external=external) for e
         ([], [OWN, ENGINES], True, False),
     ],
 )
-def test_a_volume_is_the_engines_unless_the_cluster_has_it(before, others, has_own, expected) -> None:
-    found = None if has_own is None else InEngine("one_data", has_own, has_plain=True)
+def test_a_volume_is_the_engines_unless_the_cluster_has_it(before, others, has_cluster_volume, expected) -> None:
+    found = None if has_cluster_volume is None else InEngine("one_data", has_cluster_volume, has_plain_volume=True)
     assert is_engines_volume(Mount(MountType.VOLUME, "data", "/data"), before, others, found) is expected
 
 
@@ -105,4 +105,4 @@ def test_a_volume_is_the_engines_unless_the_cluster_has_it(before, others, has_o
 )
 def test_a_stack_owns_the_volumes_with_its_prefix_and_label(source, label, stack, expected) -> None:
     mount = Mount(MountType.VOLUME, source, "/data", engine_options={"VolumeOptions.Labels": {STACK_LABEL: label}})
-    assert is_stacks_own(mount, stack) is expected
+    assert is_owned_by_stack(mount, stack) is expected

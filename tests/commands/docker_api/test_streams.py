@@ -7,7 +7,7 @@ import struct
 import trio
 
 from swarmtui.commands.docker_api import logs
-from swarmtui.commands.docker_api.events import Tracker
+from swarmtui.commands.docker_api.events import ChangeTracker
 from swarmtui.commands.docker_api.messages import HttpRequest
 from swarmtui.commands.framework.output import Document
 from swarmtui.objects.records import Config
@@ -16,7 +16,7 @@ from swarmtui.wire.node_calls import RecordsChanged
 
 def test_a_change_of_manager_repeats_and_invents_no_event():
     a, b, c = (Config(id=name, name=name) for name in "abc")
-    tracker = Tracker()
+    tracker = ChangeTracker()
 
     def events(index, reset, *records, more=False):
         return [(one.action, one.name) for one in tracker.changes(RecordsChanged(index, reset, records, more=more), 9)]
