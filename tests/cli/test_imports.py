@@ -46,6 +46,6 @@ def test_status_imports_no_more_than_it_needs(tmp_path: Path) -> None:
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="commands are ordinary processes elsewhere")
-def test_a_command_that_a_warm_process_runs_imports_next_to_nothing(tmp_path: Path) -> None:
+def test_the_handover_to_a_warm_process_imports_no_slow_module(tmp_path: Path) -> None:
     modules = imported("import swarmtui.cli.start; from swarmtui.cli.handover import run_in_warm_process", tmp_path)
     assert not modules & SLOW_STDLIB

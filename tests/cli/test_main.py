@@ -113,7 +113,7 @@ def test_service_commands_print_the_expected_text_in_each_format(swarmtui, machi
         (NoQuorum(1, 2, 3), 4),
     ],
 )
-def test_expected_errors_are_one_line_and_their_code(swarmtui, machine, error, code):
+def test_an_expected_error_prints_one_line_and_exits_with_its_code(swarmtui, machine, error, code):
     machine.cluster.fails = error
     outcome = swarmtui("kv put a b")
     assert outcome == Outcome(code, "", f"swarmtui: {error}\n")
@@ -153,7 +153,7 @@ def test_a_partial_failure_is_reported_once_and_exits_with_1(swarmtui):
     assert outcome.error.count("\n") == 1
 
 
-def test_an_unexpected_error_is_one_line_and_a_file(swarmtui, machine, tmp_path, monkeypatch):
+def test_an_unexpected_error_prints_one_line_and_saves_its_traceback(swarmtui, machine, tmp_path, monkeypatch):
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
     machine.cluster.fails = ZeroDivisionError("oh\nno")
     outcome = swarmtui("kv put a b")
@@ -164,7 +164,7 @@ def test_an_unexpected_error_is_one_line_and_a_file(swarmtui, machine, tmp_path,
     assert "Traceback" in details
 
 
-def test_an_interrupted_wait_says_that_it_goes_on(swarmtui, machine):
+def test_an_interrupted_wait_says_that_the_operation_continues(swarmtui, machine):
     def interrupt(*_: Any, **__: Any) -> Any:
         raise KeyboardInterrupt
 
@@ -190,7 +190,7 @@ def test_the_cluster_variable_names_a_cluster(swarmtui, monkeypatch):
     assert swarmtui("status").code == 0
 
 
-def test_stale_views_are_0_with_a_line_on_standard_error(swarmtui, machine):
+def test_a_stale_view_exits_with_0_and_warns_on_standard_error(swarmtui, machine):
     swarmtui("service create -d --name web -- sleep 1")
     machine.cluster.stale, machine.cluster.leader = True, None
     outcome = swarmtui("service ls --format json")
@@ -381,7 +381,7 @@ def test_a_live_table_clears_the_screen_only_on_a_terminal():
         assert screen.out.getvalue() == shown
 
 
-def test_inspections_are_an_array():
+def test_inspect_prints_a_json_array():
     shown = terminal()
     shown.show(Inspection([]))
     assert shown.out.getvalue() == "[]\n"
@@ -446,7 +446,7 @@ def test_closed_standard_streams_are_no_error(words: str, closed: str, tmp_path)
 @pytest.mark.slow
 @pytest.mark.skipif(not os.path.exists("/dev/full"), reason="no /dev/full here")
 @pytest.mark.parametrize("words", ["--help", "ls"])
-def test_output_that_cannot_be_written_is_one_line(words: str):
+def test_a_failure_to_write_the_output_is_reported_in_one_line(words: str):
     script = f"{sys.executable} -m swarmtui {words} >/dev/full"
     process = subprocess.run(["bash", "-c", script], capture_output=True, check=False)
     assert process.returncode == 1

@@ -117,7 +117,9 @@ def test_long_running_interactive_and_invalid_commands_are_declined(run, words: 
     assert run("ask", *words.split()) == (NOT_RUN, b"")
 
 
-def test_a_command_that_is_declined_wakes_no_other_cluster(run, environment: dict[str, str], tmp_path: Path) -> None:
+def test_a_declined_command_is_not_offered_to_another_warm_process(
+    run, environment: dict[str, str], tmp_path: Path
+) -> None:
     (own,) = sockets(environment)
     (tmp_path / ".swarmtui").mkdir()
     (tmp_path / ".swarmtui" / "host.json").write_text(json.dumps({"command_socket": str(own)}))
@@ -325,7 +327,7 @@ def test_the_warm_process_survives_the_loss_of_its_spare_fork(run, warm: subproc
     assert run("ask", "ps")[0] == 7
 
 
-def test_lower_limits_of_the_cluster_matter_only_where_a_command_could_reach_them(
+def test_lower_resource_limits_prevent_the_handover_only_if_a_command_could_hit_them(
     run, warm: subprocess.Popen[bytes]
 ) -> None:
     """A cluster started over ssh or by a service often has a lower file limit than a desktop shell."""

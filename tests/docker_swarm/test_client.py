@@ -54,7 +54,7 @@ async def test_cancelling_leaves_no_process(fake_swarm):
     assert not docker_children()
 
 
-async def test_variables_and_the_current_context_do_not_redirect(fake_swarm, monkeypatch):
+async def test_docker_variables_and_the_current_context_do_not_override_the_named_context(fake_swarm, monkeypatch):
     with fake_engine() as other:
         write_context(fake_swarm.config, "other", other.address)
         (fake_swarm.config / "config.json").write_text('{"currentContext": "other"}')

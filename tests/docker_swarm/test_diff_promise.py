@@ -147,7 +147,7 @@ def push(swarm, version):
 
 
 @pytest.mark.parametrize("mode", ["always", "changed", "never"])
-def test_the_diff_holds_for_a_stack_that_docker_deployed(stack, mode):
+def test_the_diff_predicts_the_deploy_of_a_stack_that_docker_deployed(stack, mode):
     swarm, same = stack.swarm, box(image=IMAGE)
     edits = {
         "same": {},
@@ -171,7 +171,7 @@ def test_the_diff_holds_for_a_stack_that_docker_deployed(stack, mode):
     assert replaced == (edits.keys() if mode == "always" else {"variable", "renamed"})
 
 
-def test_the_diff_holds_for_fields_that_docker_rewrites(stack, monkeypatch):
+def test_the_diff_predicts_the_deploy_of_fields_that_docker_rewrites(stack, monkeypatch):
     tables = {
         "volumes": {"data": {"driver_opts": {"type": "tmpfs", "device": "tmpfs"}}},
         "secrets": {"token": {"environment": "TOKEN"}},
@@ -193,7 +193,7 @@ def test_the_diff_holds_for_fields_that_docker_rewrites(stack, monkeypatch):
 
 
 @pytest.mark.usefixtures("external")
-def test_the_diff_holds_for_every_key_of_dockers_schema(stack, tmp_path, monkeypatch):
+def test_the_diff_predicts_the_deploy_of_every_key_of_dockers_schema(stack, tmp_path, monkeypatch):
     test_same_as_docker.Stack(stack.swarm, tmp_path, monkeypatch).use("every_key")
     words = ("--detach", "--resolve-image=never", "-c", "stack.yml")
     assert stack.deploy(*words)
@@ -201,7 +201,7 @@ def test_the_diff_holds_for_every_key_of_dockers_schema(stack, tmp_path, monkeyp
     assert [service["Fields"] for service in again["Services"] if service["Fields"]] == []
 
 
-def test_the_diff_holds_in_the_middle_of_an_update_of_ports(stack):
+def test_the_diff_predicts_a_deploy_in_the_middle_of_an_update_of_ports(stack):
     def write(delay, **keys):
         stack.write({"web": box(deploy={"replicas": 2, "update_config": {"monitor": "1s", "delay": delay}}, **keys)})
 

@@ -88,7 +88,7 @@ def sshd(fake_swarm, tmp_path, monkeypatch):
             process.terminate()
 
 
-async def test_a_broken_ssh_connection_comes_back(fake_swarm, sshd, tmp_path):
+async def test_a_broken_ssh_connection_is_reopened(fake_swarm, sshd, tmp_path):
     async with observing("remote") as seen:
         (tmp_path / "user.pub").rename(tmp_path / "revoked")
         for session in sshd.children(recursive=True):

@@ -182,7 +182,7 @@ def test_the_specs_are_dockers_after_a_takeover_and_after_a_first_deploy(stack, 
     assert_same(dockers, stack.stored())
 
 
-def test_each_exception_changes_only_the_values_that_the_diff_names(stack):
+def test_each_deviation_from_docker_changes_only_the_values_that_the_diff_names(stack):
     assert {*ConversionReason} - {*EXCEPTIONS} == WITH_OWN_TEST
     stack.use("exceptions")
     dockers = stack.deploy_with_docker()

@@ -169,7 +169,7 @@ def test_every_problem_is_named_before_anything_changes(project):
     assert (project.names("service"), project.names("secret")) == (["app_taken", "proxy"], [])
 
 
-def test_a_service_gets_the_users_login_and_never_loses_its_own(project):
+def test_a_deploy_passes_on_the_registry_login_and_never_erases_a_stored_one(project):
     swarm, image = project.swarm, f"{REGISTRY}/private"
     colleague = Project(project.directory, swarm)
     colleague.environment["DOCKER_CONFIG"] = str(shutil.copytree(swarm.config, project.directory / "colleague"))

@@ -201,7 +201,7 @@ IN_A_SHELL = {
         ("~/nothing/swarmtui serv", []),
     ],
 )
-def test_a_shell_completes(tmp_path: Path, shell: str, line: str, words: list[str]) -> None:
+def test_the_completion_script_works_in_a_real_shell(tmp_path: Path, shell: str, line: str, words: list[str]) -> None:
     if (program := shutil.which(shell)) is None:
         pytest.skip(f"no {shell} here")
     (tmp_path / "completion").write_text(SCRIPTS[shell])

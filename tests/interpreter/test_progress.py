@@ -155,7 +155,7 @@ def test_json_in_a_pipe_has_no_progress():
     assert both.getvalue() == ""
 
 
-def test_a_pipe_gets_no_repetitions_from_services_that_take_turns():
+def test_alternating_services_do_not_repeat_their_progress_lines_in_a_pipe():
     error = io.StringIO()
     terminal = Terminal(io.StringIO(), error)
     for name in ("web", "db") * 3:
@@ -164,7 +164,7 @@ def test_a_pipe_gets_no_repetitions_from_services_that_take_turns():
 
 
 @pytest.mark.parametrize(("ascii_only", "end"), [(False, "…"), (True, "...")])
-def test_a_line_that_is_cut_says_so(screen, ascii_only, end):
+def test_a_truncated_line_ends_with_an_ellipsis(screen, ascii_only, end):
     live(screen, form=Format(ascii_only=ascii_only)).show(
         up(ProgressLine("db", SlotMark.FAILED, "failed", "word" * 40))
     )

@@ -97,7 +97,7 @@ def test_a_stopped_dependency_stays_stopped() -> None:
     check(UP, move(User.stop, "db"), *EDITS, move(User.up, "web", no_deps=True), UP)
 
 
-def test_a_renamed_database_starts_only_in_place_of_the_old_one() -> None:
+def test_a_renamed_database_starts_only_once_the_old_one_is_removed() -> None:
     check(UP, move(User.rename, "db", "store"), UP, move(User.up, remove_orphans=True))
 
 

@@ -51,11 +51,11 @@ def test_containers_follow_the_manual(seed: int, engine: OwnEngine) -> None:
 @pytest.mark.timeout(300)
 @pytest.mark.skipif(bool(why_no_compose()), reason=why_no_compose())
 @pytest.mark.parametrize("seed", SEEDS[Variant.COMPARED])
-def test_docker_compose_does_the_same(seed: int, engine: OwnEngine) -> None:
+def test_docker_compose_passes_the_same_sequences(seed: int, engine: OwnEngine) -> None:
     passes(seed, Variant.COMPARED, engine)
 
 
-def test_a_command_that_only_exits_with_0_is_found_and_reported_as_a_script() -> None:
+def test_a_command_that_does_nothing_is_detected_and_reported_with_a_script() -> None:
     outcome = run_seed(1, Variant.PROCESSES, None, ["true"])
     assert outcome.finding == "exit code 0 came before web was in its new state; it runs []"
     assert outcome.report().startswith("seed 1 (processes), step 2")

@@ -31,7 +31,7 @@ def first_failure() -> str:
     return "nothing was noticed"
 
 
-def test_watches_meet_gaps_and_the_lock_changes_hands():
+def test_runs_include_watch_gaps_and_several_lock_holders():
     counts = dict(SimulatedCluster(0, SHARING).run().counts)
     assert counts["watched changes"] > counts["watched changes missed"] > 0
     assert counts["locks held"] > 5
@@ -99,7 +99,7 @@ def deletion(key: str, version: int, missed: bool = False) -> KeyChange:
         ([deletion("a", 6), put("b", 7), put("b", 8), put("c", 9)], "only real changes"),
     ],
 )
-def test_each_rule_of_a_watch(changes: list[KeyChange], broken: str):
+def test_a_violation_of_each_watch_rule_is_noticed(changes: list[KeyChange], broken: str):
     history = [
         Operation(client="c", key=key, kind=kind, began=0.0, ending=OperationEnding.DONE, value=value, version=version)
         for key, kind, value, version in [
@@ -124,6 +124,6 @@ def test_each_rule_of_a_watch(changes: list[KeyChange], broken: str):
         (LockHold("b", 2.0, 3.0, 9), ["c"], "every waiter"),
     ],
 )
-def test_each_rule_of_a_lock(second: LockHold, waiting: list[str], broken: str):
+def test_a_violation_of_each_lock_rule_is_noticed(second: LockHold, waiting: list[str], broken: str):
     with pytest.raises(InvariantViolation, match=broken):
         check_holds([second, LockHold("a", 1.0, 2.0, 5)], waiting)

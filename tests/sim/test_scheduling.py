@@ -51,7 +51,7 @@ def test_services_converge_despite_faults(seed):
     "seeds", [range(3), pytest.param(range(3, 100), marks=[pytest.mark.soak, pytest.mark.timeout(600)])]
 )
 @pytest.mark.slow
-def test_the_table_of_transitions_holds_and_every_row_is_met(monkeypatch: pytest.MonkeyPatch, seeds: range):
+def test_all_transitions_are_in_the_table_and_every_row_occurs(monkeypatch: pytest.MonkeyPatch, seeds: range):
     monkeypatch.setattr("swarmtui.manager.nodes.ORPHANED_AFTER_S", 0.5)
     seen = set()
     for seed in seeds:

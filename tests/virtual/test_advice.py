@@ -60,7 +60,9 @@ def has_row(world: World) -> bool:
 
 @pytest.mark.parametrize("selection", SELECTIONS)
 @simulated
-async def test_a_renamed_service_replaces_only_its_old_self(world: World, selection: str) -> None:
+async def test_following_the_advice_for_a_renamed_service_removes_only_the_old_service(
+    world: World, selection: str
+) -> None:
     async with beside_blog(world, selection) as user:
         compose(world, postgres="data")
         await user.follow("up -d", "first stop db")
@@ -105,7 +107,7 @@ async def test_a_second_file_is_not_advised_to_replace_the_cluster(world: World)
 
 
 @simulated
-async def test_a_cluster_makes_room_for_a_backup(world: World) -> None:
+async def test_following_the_advice_lets_a_backup_replace_the_cluster(world: World) -> None:
     async with beside_blog(world) as user:
         await world.must("raft snapshot save ../saved")
         await user.follow("up -d --restore ../saved", "delete this cluster's data")
@@ -114,7 +116,7 @@ async def test_a_cluster_makes_room_for_a_backup(world: World) -> None:
 
 @pytest.mark.parametrize("line", ["status", "stop db"])
 @simulated
-async def test_a_paused_node_ends_with_its_task(world: World, line: str) -> None:
+async def test_following_the_advice_ends_a_paused_node_and_its_task(world: World, line: str) -> None:
     async with beside_blog(world, top=NODES) as user:
         compose(world, top=NODES, db={"volumes": ["data:/data"], "restart": "always"}, worker={"restart": "always"})
         await world.must("drain n1")
@@ -128,7 +130,7 @@ async def test_a_paused_node_ends_with_its_task(world: World, line: str) -> None
 
 
 @simulated
-async def test_a_node_that_the_file_lacks_leaves(world: World) -> None:
+async def test_following_the_advice_removes_a_node_that_the_file_lacks(world: World) -> None:
     async with beside_blog(world, top=NODES) as user:
         await world.must("swarm join --name extra")
         await user.follow("up -d", "extra is in the cluster but not in the file")
@@ -136,7 +138,7 @@ async def test_a_node_that_the_file_lacks_leaves(world: World) -> None:
 
 
 @simulated
-async def test_a_cluster_that_a_run_has_named_makes_room(world: World) -> None:
+async def test_following_the_advice_deletes_a_cluster_that_run_left_under_another_name(world: World) -> None:
     compose(world, db="data")
     await world.must("-p ci run db true")
     user = User(world, "")
@@ -156,7 +158,7 @@ async def test_a_refused_deletion_advises_no_deletion_of_other_data(world: World
 
 
 @simulated
-async def test_a_deleted_project_is_not_offered_for_deletion_under_a_living_ones_name(world: World) -> None:
+async def test_down_volumes_is_not_advised_for_a_deleted_project_whose_name_is_in_use(world: World) -> None:
     (world.root / "old").mkdir()
     compose(world, "../old/shop/compose.yaml", db="data")
     await world.must("-f ../old/shop run db true")

@@ -182,7 +182,7 @@ NEIGHBOURS = [
 @pytest.mark.slow
 @pytest.mark.parametrize(("before", "refused", "error", "neighbour"), NEIGHBOURS, ids=[row[1] for row in NEIGHBOURS])
 @simulated
-async def test_the_neighbour_of_a_refused_command_succeeds(world: World, before, refused, error, neighbour) -> None:
+async def test_a_valid_variant_of_a_refused_command_succeeds(world: World, before, refused, error, neighbour) -> None:
     web = {"deploy": {"replicas": 2}, "depends_on": {"db": {"condition": "service_healthy"}}}
     compose(world, top={"volumes": {"data": {"name": "fixed"}}}, db="data", web=web)
     await world.must("up -d")

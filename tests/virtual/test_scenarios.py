@@ -123,7 +123,7 @@ async def carry_out(world: World, line: str) -> list[str]:
 
 @pytest.mark.parametrize("seed", SEEDS)
 @pytest.mark.parametrize("path", SCENARIOS, ids=lambda path: path.stem)
-def test_scenario(path, seed):
+def test_a_scenario_has_exactly_the_expected_effects(path, seed):
     async def scenario(world):
         world.write("cluster.toml", "[cluster]\n")
         world.programs["stubborn.sh"] = ignore_signals

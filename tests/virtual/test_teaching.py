@@ -26,7 +26,7 @@ async def test_a_cluster_still_comes_up_after_its_file_has_got_the_settings_of_t
 
 
 @simulated
-async def test_a_snapshot_says_when_it_leaves_the_log_complete(world: World):
+async def test_raft_snapshot_says_when_it_compacts_no_entries(world: World):
     world.write("cluster.toml", FILE + "keep_entries = 20")
     await world.must("up -d")
     assert "keeps its last 20 entries" in (await world.run("raft snapshot")).error
@@ -45,7 +45,7 @@ async def test_an_offer_says_that_the_leader_has_stepped_down(world: World):
 
 
 @simulated
-async def test_a_finished_promotion_does_not_say_in_the_console_that_it_waits(world: World):
+async def test_a_finished_promotion_leaves_no_progress_message_in_the_console(world: World):
     await world.must("up -d --managers 1 --workers 1")
     await world.must("link n1 n2 delay=200ms")
     async with connect_to(world.cluster_directory) as cluster:

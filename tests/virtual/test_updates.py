@@ -203,7 +203,7 @@ async def test_up_keeps_a_manual_scale_until_reset_and_retries_a_rolled_back_ver
 
 @pytest.mark.parametrize("order", ["stop-first", "start-first"])
 @simulated
-async def test_an_update_that_fits_no_node_names_the_way_back(world, order):
+async def test_an_update_that_fits_no_node_advises_a_rollback(world, order):
     await create(world, f"{QUICK} --update-order {order} --update-failure-action rollback")
     advice = "the update waits for a suitable node; roll back with: swarmtui service rollback shop"
     assert advice in await world.must_fail("service update --constraint-add node.labels.zoen==a shop")

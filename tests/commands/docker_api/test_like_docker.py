@@ -57,7 +57,7 @@ def same_with_sdk(steps, ours, real):
 
 
 @pytest.mark.timeout(480)
-def test_the_tutorial_prints_the_same(ours, real):
+def test_the_tutorial_prints_the_same_output_as_on_docker(ours, real):
     def run(client):
         script = ["bash", Path(__file__).with_name("tutorial.sh"), *client]
         where = {"cwd": ours.cluster.directory, "env": ours.cluster.environment}
@@ -69,7 +69,7 @@ def test_the_tutorial_prints_the_same(ours, real):
     assert "redis.1 n1\nredis.2 n1\n" in output
 
 
-def test_the_sdk_does_the_same_steps(ours, real):
+def test_the_sdk_gets_the_same_results_as_on_docker(ours, real):
     def steps(client):
         names = {node.id: node.attrs["Description"]["Hostname"] for node in client.nodes.list()}
 
@@ -116,7 +116,7 @@ def test_the_sdk_does_the_same_steps(ours, real):
     assert {"name": "sdk", "replicas.old": "0", "replicas.new": "2"} in same_with_sdk(steps, ours, real)
 
 
-def test_errors_and_filters_are_the_same(ours, real):
+def test_errors_and_filters_are_the_same_as_on_docker(ours, real):
     def steps(client):
         api, task, idle = client.api, {"ContainerSpec": {"Image": IMAGE}}, {"Replicated": {"Replicas": 0}}
         secret = client.secrets.create(name="key", data=b"1")

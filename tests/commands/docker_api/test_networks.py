@@ -73,7 +73,7 @@ async def test_a_task_that_does_not_stop_in_time_is_named(fake, autojump_clock):
 
 
 @pytest.mark.parametrize("stops_after", [0.005, 10])
-async def test_a_container_from_outside_is_named_and_not_a_stopping_task(fake, autojump_clock, stops_after):
+async def test_the_error_names_an_outside_container_rather_than_a_stopping_task(fake, autojump_clock, stops_after):
     fake.leaves_at = {"task": trio.current_time() + stops_after, "guest": float("inf")}
     with pytest.raises(ApiError, match="in use by container guest"):
         await remove()

@@ -155,7 +155,7 @@ def test_a_template_gives_each_slot_its_volume(api: Served) -> None:
     assert "docker volume rm NAME" in api.docker("volume", "prune", "--force", expect=1)
 
 
-def test_whose_volumes_a_stack_gets_and_which_are_deleted(api: Served, engine: OwnEngine) -> None:
+def test_a_stack_uses_existing_volumes_and_only_its_own_are_deleted(api: Served, engine: OwnEngine) -> None:
     """This test deletes the cluster, so it is the last."""
     for name in ("rows", "old"):
         engine.docker("run", "--rm", "--volume", f"{name}:/data", IMAGE, "touch", "/data/of-the-engine")

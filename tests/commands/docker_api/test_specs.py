@@ -55,7 +55,7 @@ def test_an_invalid_spec_is_refused(posted, message):
         read(posted)
 
 
-def test_networks_may_stand_where_api_versions_before_1_44_had_them():
+def test_top_level_networks_of_api_versions_before_1_44_are_accepted():
     networks = {"Networks": [{"Target": "backend"}]}
     assert read_spec(body() | networks, Runtime.CONTAINER, NETWORKS, MANIFEST) == (read(body(networks)), [])
 
@@ -141,7 +141,7 @@ def test_a_spread_over_something_that_is_no_label_is_accepted_and_reported():
 @pytest.mark.parametrize("runtime", Runtime)
 @pytest.mark.parametrize("protocol", ["tcp", "udp"])
 @pytest.mark.parametrize("mode", ["host", "ingress"])
-def test_a_port_keeps_the_mode_by_which_publish_rm_finds_it(runtime, protocol, mode):
+def test_a_port_is_served_with_its_posted_mode_so_that_it_can_be_removed(runtime, protocol, mode):
     ports = [{"Protocol": protocol, "TargetPort": 80, "PublishedPort": 8080, "PublishMode": mode}]
     stored = read(body(Args=["run"]) | {"EndpointSpec": {"Ports": ports}}, runtime)
     served = spec_json(stored, MANIFEST)

@@ -63,17 +63,17 @@ def test_tasks_outlast_a_partition_without_a_majority_and_its_end(timing):
 
 
 @pytest.mark.parametrize("case", random.Random(1).sample(list(pair_cases(seed=1)), PAIRS_SAMPLED), ids=str)
-def test_a_sample_of_the_pairs_of_faults(case):
+def test_the_cluster_survives_a_sample_of_the_pairs_of_faults(case):
     check(case)
 
 
 @pytest.mark.soak
 @pytest.mark.parametrize("case", pair_cases(seed=2), ids=str)
-def test_every_pair_of_faults(case):
+def test_the_cluster_survives_every_pair_of_faults(case):
     check(case)
 
 
 @pytest.mark.soak
 @pytest.mark.parametrize("attempt", range(50))
-def test_random_faults(attempt):
+def test_the_cluster_survives_random_faults(attempt):
     check(random_case(random.SystemRandom().randrange(10**9)))

@@ -16,19 +16,19 @@ FINDINGS = {
 
 @pytest.mark.slow
 @pytest.mark.parametrize("case", list(pairwise_cover()), ids=lambda case: f"{case.program}-{case.seed}")
-def test_a_case_of_the_pairwise_cover(case):
+def test_each_case_of_the_pairwise_cover_passes(case):
     check(case)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("case", FINDINGS, ids=FINDINGS.get)
-def test_a_case_that_once_failed(case):
+def test_a_case_that_once_failed_passes(case):
     check(case)
 
 
 @pytest.mark.soak
 @pytest.mark.parametrize("number", range(SOAK_CASES))
-def test_a_random_case(number):
+def test_a_random_case_passes(number):
     case = random_case(random.SystemRandom().randrange(1 << 32))
     print(f"python -m tests.virtual.programs {case}")
     check(case)
