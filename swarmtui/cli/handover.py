@@ -124,9 +124,8 @@ def _run_in_fork(connection: socket, pid: int) -> int | None:
     directory_descriptor = open_path(".")
     descriptors = b"".join(number.to_bytes(4, sys.byteorder) for number in (0, 1, 2, directory_descriptor))
     connection.settimeout(None)
-    previous_mask = signal.pthread_sigmask(
-        signal.SIG_BLOCK, FORWARDED_SIGNALS
-    )  # until the forwarding handlers are installed
+    # Block the signals until the forwarding handlers are installed.
+    previous_mask = signal.pthread_sigmask(signal.SIG_BLOCK, FORWARDED_SIGNALS)
     try:
         connection.sendmsg([GO], [(SOL_SOCKET, SCM_RIGHTS, descriptors)])
         previous_handlers = {number: signal.getsignal(number) for number in FORWARDED_SIGNALS}

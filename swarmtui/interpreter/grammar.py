@@ -370,9 +370,8 @@ def _unknown_option_message(command: IndexedCommand, error: click.NoSuchOption) 
         text = _lower_first(error.format_message())
         metavars = [parameter.metavar for parameter in command.parameters if not parameter.flags]
         first_character = error.option_name[1:2]
-        if command.words == "kill" and (
-            first_character.isdecimal() or first_character.isupper()
-        ):  # a signal, as for kill(1)
+        looks_like_signal = first_character.isdecimal() or first_character.isupper()  # as for kill(1)
+        if command.words == "kill" and looks_like_signal:
             text = f"{text.rstrip('.')}; kill always sends SIGKILL. To stop gracefully: {PROGRAM} stop TARGET"
         elif command.name[0] == "kv" and first_character.isdecimal():
             example = f"{PROGRAM} {command.words} -- {' '.join(metavars)}"

@@ -109,9 +109,8 @@ async def create(context: Context, request: HttpRequest) -> Response:
     if name in (DEFAULT_NETWORK, *BUILT_IN_NETWORKS):
         raise ApiError(f"{name} is a pre-defined network and cannot be created", HTTPStatus.FORBIDDEN)
     existing_networks = await cluster_networks(context, (await read_tables(context, "service")).services)
-    if all(
-        existing.name != name for existing in existing_networks
-    ):  # An earlier network of this name may have left its bridge.
+    if all(existing.name != name for existing in existing_networks):
+        # An earlier network of this name may have left its bridge.
         await remove_bridge(context, network)
     try:
         await context.cluster.kv.cas(KEY_PREFIX + name, 0, definition)

@@ -111,7 +111,8 @@ def _describe_choice(mount: Mount, in_engine: InEngine) -> str:
 async def name_for_container(context: Context, name: str) -> str:
     """Return the engine's name for a volume of `docker run`, so that it does not get an empty one by mistake.
 
-    Raises ApiError for a volume of the cluster that is not known to be a stack's: in Docker, `data` is not a project's.
+    Raises ApiError for a volume of the cluster that is not known to belong to a stack, because in Docker a short name
+    such as `data` never means a project's volume.
     """
     in_engine = await _find_under_other_name(context, name)
     if in_engine is None:
