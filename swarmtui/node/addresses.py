@@ -40,11 +40,11 @@ class ManagerAddresses:
 
     def update(self, message: Assignment | SessionEnded) -> bool:
         """Adopt the managers listed in a message, unless a newer list is known. Return whether they changed."""
-        at = (message.term, message.index)
-        if not message.managers or at < self._announced_at:
+        position = (message.term, message.index)
+        if not message.managers or position < self._announced_at:
             return False
-        before, self._announced, self._announced_at = self._announced, dict(message.managers), at
-        return before != self._announced
+        previous, self._announced, self._announced_at = self._announced, dict(message.managers), position
+        return previous != self._announced
 
     def redirect_message(self, session: str, reason: str) -> SessionEnded:
         """Return a message that redirects an agent to the current managers, because this node is not a manager."""

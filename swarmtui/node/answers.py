@@ -179,12 +179,12 @@ class Answers:
 
     def _peer_report(self, member: Member, peer: PeerStatus | None) -> node_calls.PeerReport:
         """Build the report on another member. `peer` is None unless this node is the leader."""
-        connected = self.peers.connection(member.id) is not None
+        is_connected = self.peers.connection(member.id) is not None
         if peer is None:
-            return node_calls.PeerReport(member.id, member.name, "", 0, None, connected)
+            return node_calls.PeerReport(member.id, member.name, "", 0, None, is_connected)
         catch_up = "" if peer.catch_up is None else catch_up_line(peer.catch_up)
         return node_calls.PeerReport(
-            member.id, member.name, peer.state, peer.match, peer.heard_s, connected, peer.lag, catch_up
+            member.id, member.name, peer.state, peer.match, peer.heard_s, is_connected, peer.lag, catch_up
         )
 
     def _manager_report(self, base_report: node_calls.NodeReport, manager: ManagerParts) -> node_calls.NodeReport:
@@ -246,26 +246,28 @@ class Answers:
 
     async def _list_records(self, call: node_calls.ListRecords) -> node_calls.Records:
         manager = self._require_manager()
-        why = await self._confirm_read(manager, call.consistency, call.timeout_s)
+        refusal = await self._confirm_read(manager, call.consistency, call.timeout_s)
         store = manager.consensus.store
-        if why and call.consistency is node_calls.Consistency.LINEARIZABLE:
-            return node_calls.Records(store.index, store.term, True, (), why, self.node.id)
+        if refusal and call.consistency is node_calls.Consistency.LINEARIZABLE:
+            return node_calls.Records(store.index, store.term, True, (), refusal, self.node.id)
         records = cast(
             tuple[AnyRecord, ...],
             tuple(record for table in call.tables for record in _select_records(store, table, call)),
         )
-        frozen = manager.consensus.proposals.refusal_reason if Task.TABLE in call.tables else ""
-        return node_calls.Records(store.index, store.term, bool(why or frozen), records, "", self.node.id, frozen)
+        write_refusal = manager.consensus.proposals.refusal_reason if Task.TABLE in call.tables else ""
+        return node_calls.Records(
+            store.index, store.term, bool(refusal or write_refusal), records, "", self.node.id, write_refusal
+        )
 
     async def _get_key(self, call: node_calls.GetKey) -> node_calls.Records:
         manager = self._require_manager()
-        why = await self._confirm_read(manager, call.consistency, call.timeout_s)
+        refusal = await self._confirm_read(manager, call.consistency, call.timeout_s)
         store = manager.consensus.store
-        if why and call.consistency is node_calls.Consistency.LINEARIZABLE:
-            return node_calls.Records(store.index, store.term, True, (), why, self.node.id)
-        found = store.get(KeyValue, call.key)
-        records = () if found is None else (found,)
-        return node_calls.Records(store.index, store.term, bool(why), records, node=self.node.id)
+        if refusal and call.consistency is node_calls.Consistency.LINEARIZABLE:
+            return node_calls.Records(store.index, store.term, True, (), refusal, self.node.id)
+        record = store.get(KeyValue, call.key)
+        records = () if record is None else (record,)
+        return node_calls.Records(store.index, store.term, bool(refusal), records, node=self.node.id)
 
     async def _get_keys(self, call: GetKeys) -> KeyRows:
         """Return the keys' rows. For a quorum read, attach an attestation; otherwise confirm the read here."""
@@ -324,9 +326,9 @@ async def stream_state(
     The store is frozen, which is cheap, and encoded chunk by chunk in a thread, so the node keeps working. The frozen
     state keeps overwritten records alive, so it is released in the background at the end.
     """
-    why = "" if stale else await consensus.reads.confirm(timeout_s)
-    if why:
-        raise CallRejected(NO_QUORUM, f"cannot save the state without confirmation from a quorum: {why}")
+    refusal = "" if stale else await consensus.reads.confirm(timeout_s)
+    if refusal:
+        raise CallRejected(NO_QUORUM, f"cannot save the state without confirmation from a quorum: {refusal}")
     frozen = consensus.store.freeze()
     chunks = frozen.chunks()
     try:

@@ -54,18 +54,18 @@ class NodeJournal:
         observers, manager = self._answers.observers, self._answers.manager
         while events := observers.events_after(self._seq, report_gap=True):
             for event in events:
-                if (then := observers.mark_saved_for(event)) is not None:
-                    yield then.time, then
+                if (saved_mark := observers.mark_saved_for(event)) is not None:
+                    yield saved_mark.time, saved_mark
                 yield event.time, event
             self._seq = events[-1].seq
-        before = self._mark
-        mark = self._mark = observers.mark(before)
+        previous = self._mark
+        mark = self._mark = observers.mark(previous)
         yield mark.time, mark
         if manager is None:
             return
         core, store = manager.consensus.core, manager.consensus.store
-        if before is None or (before.term, before.last, before.commit) != (mark.term, mark.last, mark.commit):
-            first = max(before.commit if before else 0, mark.last - LOG_LINES_MAX) + 1
+        if previous is None or (previous.term, previous.last, previous.commit) != (mark.term, mark.last, mark.commit):
+            first = max(previous.commit if previous else 0, mark.last - LOG_LINES_MAX) + 1
             yield mark.time, log_lines(core, store, first, mark.last, mark.commit)
         if core.members.current != self._members:  # the membership changed, so the last report is outdated
             self._members = core.members.current

@@ -125,21 +125,21 @@ class ConsensusMembers:
 
     def why_not_removable(self, node_id: str) -> str:
         """Return the reason why the node cannot be removed from Raft now, or "" if it can or is not a member."""
-        core, leaving = self._consensus.core, self._consensus.member_ids(node_id)
-        if not leaving:
+        core, leaving_ids = self._consensus.core, self._consensus.member_ids(node_id)
+        if not leaving_ids:
             return ""
         assert isinstance(core.role, Leader), "only the leader is asked"
         current = core.members.current
-        if set(current.voter_ids) <= set(leaving):
-            return f"{core.name(leaving[0])} is the last manager of the swarm"
+        if set(current.voter_ids) <= set(leaving_ids):
+            return f"{core.name(leaving_ids[0])} is the last manager of the swarm"
         if current.is_joint:
             return ""  # not an obstacle: the removal waits until the current change is done
         try:
-            wanted = next_configuration(current, [Remove(id) for id in leaving])
+            without_node = next_configuration(current, [Remove(id) for id in leaving_ids])
         except InvalidChange as error:
             return str(error)
-        why = core.role.membership.why_no_quorum(wanted)
-        return "" if why is None else str(why)
+        reason = core.role.membership.why_no_quorum(without_node)
+        return "" if reason is None else str(reason)
 
 
 class LeadershipKeeper:
@@ -181,12 +181,12 @@ class LeadershipKeeper:
             self.open_term = elected.term
             try:
                 await lead(leadership)
-            except* (ProposalRefused, OutcomeUnknown) as lost:
-                failure = f"leadership of term {elected.term} ended: {lost.exceptions[0]}"
-            except* Exception as broken:
+            except* (ProposalRefused, OutcomeUnknown) as proposal_errors:
+                failure = f"leadership of term {elected.term} ended: {proposal_errors.exceptions[0]}"
+            except* Exception as errors:
                 # This is a bug. Crashing could take down every manager in turn, so log it and restart the loops.
                 log.exception("leading term %d", elected.term)
-                failure = f"leadership of term {elected.term} failed and is restarting: {broken.exceptions[0]!r}"
+                failure = f"leadership of term {elected.term} failed and is restarting: {errors.exceptions[0]!r}"
             finally:
                 self.open_term = 0
         self._scope = None

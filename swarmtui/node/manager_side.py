@@ -98,10 +98,12 @@ def open_disk(directory: Path, member_id: str, introduction: Configuration | Non
 def _record_start(directory: Path, member_id: str, restored: Restored) -> Seen:
     """Record this start. Raises OlderDirectory if the directory was rolled back since the last one."""
     mark, entries = restored.snapshot, restored.entries
-    snapshot = mark.index if mark is not None else 0
-    last = entries[-1].index if entries else snapshot
-    now = Seen(member=member_id, term=restored.hard_state.term, commit=max(restored.hard_state.commit, snapshot))
-    return record_start(directory.parent, directory, now, last)
+    snapshot_index = mark.index if mark is not None else 0
+    last_index = entries[-1].index if entries else snapshot_index
+    current = Seen(
+        member=member_id, term=restored.hard_state.term, commit=max(restored.hard_state.commit, snapshot_index)
+    )
+    return record_start(directory.parent, directory, current, last_index)
 
 
 def _read_snapshot_file(snapshots: SnapshotFiles, mark: SnapshotMark, current_state: Frozen) -> Frozen:
@@ -237,11 +239,14 @@ class ManagerSide:
         commit_notice_s = core.options.commit_notice_s
 
         def adjust_options() -> None:
-            heartbeat_s, early = raft.heartbeat_s * NODE_CLOCK.beat_share, raft.hurry and NODE_CLOCK.factor == 1
+            heartbeat_s, early_pre_vote = (
+                raft.heartbeat_s * NODE_CLOCK.beat_share,
+                raft.hurry and NODE_CLOCK.factor == 1,
+            )
             # While timers are stopped, a delayed commit notice would never be sent.
             notice_s = 0.0 if NODE_CLOCK.is_stopped else commit_notice_s
             core.options = attrs.evolve(
-                core.options, heartbeat_s=heartbeat_s, early_pre_vote=early, commit_notice_s=notice_s
+                core.options, heartbeat_s=heartbeat_s, early_pre_vote=early_pre_vote, commit_notice_s=notice_s
             )
             self.consensus.feed(Tick())  # make the driver reset its timer for the new slow-motion factor
             self._on_status_change()
@@ -251,8 +256,8 @@ class ManagerSide:
 
     def should_transfer_leadership(self) -> bool:
         """Whether to transfer leadership before stopping: this node leads, and the cluster is not shutting down."""
-        down = any(cluster.shutting_down for cluster in self.store.all(Cluster))
-        return self.consensus.status().role is Role.LEADER and not down
+        is_shutting_down = any(cluster.shutting_down for cluster in self.store.all(Cluster))
+        return self.consensus.status().role is Role.LEADER and not is_shutting_down
 
     def _should_campaign_first(self, restored: Restored) -> bool:
         new = restored.snapshot is None and len(restored.entries) == GENESIS_LAST_INDEX and not restored.hard_state.vote
@@ -324,10 +329,12 @@ class ManagerSide:
         self.compaction.on_applied(index)
 
     async def _load_installed_snapshot(self, effect: InstallSnapshot) -> None:
-        before = self.store.freeze()
-        state = await self.disk.run_with_retries(_read_snapshot_file, self.recovered.snapshots, effect.mark, before)
+        replaced_state = self.store.freeze()
+        state = await self.disk.run_with_retries(
+            _read_snapshot_file, self.recovered.snapshots, effect.mark, replaced_state
+        )
         self.consensus.on_snapshot_installed(effect, state)
-        self.compaction.release(before)
+        self.compaction.release(replaced_state)
         self.compaction.on_snapshot_installed(effect.mark)
         self.events.emit(
             "raft",
@@ -350,8 +357,8 @@ class ManagerSide:
             index=self.store.index,
             data={"milestone": "leading"},
         )
-        gaps_in, gaps = trio.open_memory_channel[float](8)
-        self._gaps = gaps_in
+        gap_sender, gaps = trio.open_memory_channel[float](8)
+        self._gaps = gap_sender
         port = self._sessions.open_leader_port()
         try:
             with trio.move_on_after(CLIENTS_FIRST_S):
@@ -388,14 +395,14 @@ class ManagerSide:
 
     def _check_disk(self) -> tuple[str, Refuses]:
         """Return the disk's problem, if any, and which writes to refuse to keep room for votes."""
-        name, storage, reserve = self.node.name, self.recovered.storage, self.manifest.raft.disk_reserve_bytes
+        name, storage, reserve_bytes = self.node.name, self.recovered.storage, self.manifest.raft.disk_reserve_bytes
         try:
-            free = storage.free_bytes()
+            free_bytes = storage.free_bytes()
         except OSError as error:
             return f"{name} cannot access {storage.path}: {error.strerror or error}", Refuses.NOTHING
-        if free < reserve:
-            refuses = Refuses.EVERYTHING if free < reserve * VOTES_RESERVE_SHARE else Refuses.NEW_DATA
-            return f"{name}'s disk has {free} bytes free, {reserve} are reserved; free some space", refuses
+        if free_bytes < reserve_bytes:
+            refuses = Refuses.EVERYTHING if free_bytes < reserve_bytes * VOTES_RESERVE_SHARE else Refuses.NEW_DATA
+            return f"{name}'s disk has {free_bytes} bytes free, {reserve_bytes} are reserved; free some space", refuses
         if not storage.is_writable():
             how = "restore write permission, for example with chmod -R u+w"
             refuses = Refuses.EVERYTHING if storage.tail_free_fraction() < READ_ONLY_RESERVE_SHARE else Refuses.NOTHING
@@ -404,11 +411,11 @@ class ManagerSide:
 
     async def _record_progress(self) -> None:
         """Record the durable term and commit index outside the Raft directory, to detect a restored older copy."""
-        core, known = self.consensus.core, self.recovered.seen
+        core, recorded = self.consensus.core, self.recovered.seen
         if not core.hard_state_is_durable:
             return
-        seen = attrs.evolve(known, term=core.term, commit=min(core.log.commit, core.log.durable))
-        if seen != known:
+        seen = attrs.evolve(recorded, term=core.term, commit=min(core.log.commit, core.log.durable))
+        if seen != recorded:
             self.recovered.seen = seen
             with suppress(OSError):  # a failing disk is reported by the log's own writes
                 await self._log_worker.run(record_progress, self.recovered.storage.path.parent, seen)

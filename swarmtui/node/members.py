@@ -36,12 +36,14 @@ def _configuration_with_node_ids(configuration: Configuration) -> Configuration:
         return tuple({node_of(member.id): attrs.evolve(member, id=node_of(member.id)) for member in members}.values())
 
     voters, outgoing = members_with_node_ids(configuration.voters), members_with_node_ids(configuration.outgoing)
-    vote = {member.id for member in (*voters, *outgoing)}
+    voter_ids = {member.id for member in (*voters, *outgoing)}
     return attrs.evolve(
         configuration,
         voters=voters,
         outgoing=outgoing,
-        learners=tuple(member for member in members_with_node_ids(configuration.learners) if member.id not in vote),
+        learners=tuple(
+            member for member in members_with_node_ids(configuration.learners) if member.id not in voter_ids
+        ),
         removed=(),  # a member is removed permanently, but its node may have rejoined
         promotions=(),
     )
@@ -57,10 +59,12 @@ def initial_configuration(manifest: Manifest, joiner: NodeEntry) -> Configuratio
 
 def current_memberships(core: RaftCore) -> Memberships:
     members = core.members
-    current, votes = members.current, members.current.voter_ids
-    memberships = tuple(Membership(one.id, one.name, one.address, one.id in votes) for one in current.members)
-    settled = members.index <= core.log.commit and not current.is_joint
-    return Memberships(current=memberships, removed=frozenset(current.removed), settled=settled)
+    current, voter_ids = members.current, members.current.voter_ids
+    memberships = tuple(
+        Membership(member.id, member.name, member.address, member.id in voter_ids) for member in current.members
+    )
+    is_settled = members.index <= core.log.commit and not current.is_joint
+    return Memberships(current=memberships, removed=frozenset(current.removed), settled=is_settled)
 
 
 def to_raft_change(request: MembershipRequest) -> Change:

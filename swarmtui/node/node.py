@@ -128,9 +128,9 @@ class RunningNode:
     def _manager_side(self) -> ManagerSide | None:
         return self._role_switch.side
 
-    def _provide_value(self, node_id: str, wanted: ValueWanted) -> ValueGiven | None:
+    def _provide_value(self, node_id: str, request: ValueWanted) -> ValueGiven | None:
         side = self._manager_side
-        return provide_value(side.store, self._directory.path, node_id, wanted) if side is not None else None
+        return provide_value(side.store, self._directory.path, node_id, request) if side is not None else None
 
     def _read_credentials(self) -> Credentials:
         return load_credentials(self._directory.path / "node.pem", self._directory.path / "ca.pem")
@@ -227,8 +227,10 @@ class RunningNode:
 
     def _update_wanted_peers(self) -> None:
         """Update the peers to stay connected to: the known managers and, on the leader, the nodes that are down."""
-        lost = {} if self._manager_side is None else self._manager_side.lost.addresses
-        self.peers.set_peers_to_dial({**lost, **self._manager_addresses.addresses_to_dial(self._manager_side)})
+        lost_addresses = {} if self._manager_side is None else self._manager_side.lost.addresses
+        self.peers.set_peers_to_dial(
+            {**lost_addresses, **self._manager_addresses.addresses_to_dial(self._manager_side)}
+        )
 
     # ---- connections ----
 

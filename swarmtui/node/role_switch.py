@@ -90,8 +90,8 @@ class RoleSwitch:
     ) -> None:
         """Recover the log and run the manager until its membership ends."""
         entry, manifest, events = self._directory.node, self._directory.birth.manifest, self._events
-        known = initial_configuration(manifest, entry)
-        recovered = await log_worker.run(open_disk, self._directory.raft, entry.member_id, known)
+        configuration = initial_configuration(manifest, entry)
+        recovered = await log_worker.run(open_disk, self._directory.raft, entry.member_id, configuration)
         for note in recovered.storage.notes:
             events.emit("raft", note)
         self.side = ManagerSide(entry, manifest, recovered, log_worker, snapshot_worker, events)

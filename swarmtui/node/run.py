@@ -64,8 +64,8 @@ def run(directory: Path, launcher: LauncherLink) -> None:
     """Run the node until it has shut down. Raises CannotStart if the directory or the address is unusable."""
     try:
         handover = read_handover(POWER_FD)
-        with open_node_directory(directory) as opened:
-            trio.run(_run, opened, launcher, handover, restrict_keyboard_interrupt_to_checkpoints=True)
+        with open_node_directory(directory) as node_directory:
+            trio.run(_run, node_directory, launcher, handover, restrict_keyboard_interrupt_to_checkpoints=True)
     except BaseException as error:
         cause = primary_error(error)
         if isinstance(cause, UNUSABLE):
@@ -84,8 +84,8 @@ async def _stop_on_signals(node: RunningNode) -> None:
             node.stop()
 
 
-async def _run(opened: NodeDirectory, launcher: LauncherLink, handover: Handover) -> None:
-    node, journal = build_node(opened, handover, launcher, os.environ, open_disk_worker)
+async def _run(node_directory: NodeDirectory, launcher: LauncherLink, handover: Handover) -> None:
+    node, journal = build_node(node_directory, handover, launcher, os.environ, open_disk_worker)
     async with trio.open_nursery() as nursery:
         nursery.start_soon(die_when_pipe_closes, POWER_FD)
         nursery.start_soon(_stop_on_signals, node)
@@ -94,29 +94,29 @@ async def _run(opened: NodeDirectory, launcher: LauncherLink, handover: Handover
 
 
 def build_node(
-    opened: NodeDirectory,
+    node_directory: NodeDirectory,
     handover: Handover,
     launcher: LauncherLink,
     variables: Mapping[str, str],
     open_worker: OpenDiskWorker,
 ) -> tuple[RunningNode, NodeJournal]:
     """Build a node and its journal. `variables` is the environment of its process."""
-    manifest, entry = opened.birth.manifest, opened.node
+    manifest, entry = node_directory.birth.manifest, node_directory.node
     events = Events(entry.name)
-    env = TaskEnvironment(manifest, entry, opened.path, variables)
+    env = TaskEnvironment(manifest, entry, node_directory.path, variables)
 
     def make_agent(connector: AgentConnector) -> Agent:
         return Agent(
             node=entry,
             cluster_id=manifest.id,
-            directory=opened.path,
+            directory=node_directory.path,
             executor=TaskExecutor(env, launcher),
             connect=connector,
             narrate=events.emit,
             launcher=launcher,
         )
 
-    node = RunningNode(opened, handover, events, make_agent, open_worker)
+    node = RunningNode(node_directory, handover, events, make_agent, open_worker)
     journal = Journal(journal_directory(env.state_directory, entry.name), manifest.raft.disk_reserve_bytes)
     return node, NodeJournal(journal, events, node.answers)
 

@@ -15,22 +15,22 @@ class _Unavailable(Exception):
     """The value cannot be delivered. The message becomes the task's error."""
 
 
-def provide_value(store: Store, directory: Path, node_id: str, wanted: ValueWanted) -> ValueGiven | None:
+def provide_value(store: Store, directory: Path, node_id: str, request: ValueWanted) -> ValueGiven | None:
     """Return the requested secret or config, decrypted with the key in this manager's `directory`.
 
     If the node is not entitled to it, return None. A refusal would make the task fail, and this manager may be a
     deposed leader that does not know the task yet.
     """
-    task = store.get(Task, wanted.task_id)
+    task = store.get(Task, request.task_id)
     if task is None or task.node_id != node_id or task.status.state.is_terminal:
         return None
     for kind, reference in references_of(task.spec.container_spec):
-        if reference.id == wanted.id:
-            record = store.get(Secret, wanted.id) if kind == SECRET else store.get(Config, wanted.id)
+        if reference.id == request.id:
+            record = store.get(Secret, request.id) if kind == SECRET else store.get(Config, request.id)
             try:
-                return ValueGiven(wanted.session, wanted.id, _plaintext(record, directory))
+                return ValueGiven(request.session, request.id, _plaintext(record, directory))
             except _Unavailable as error:
-                return ValueGiven(wanted.session, wanted.id, refused=f"{kind} {reference.name} {error}")
+                return ValueGiven(request.session, request.id, refused=f"{kind} {reference.name} {error}")
     return None
 
 

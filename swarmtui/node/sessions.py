@@ -95,7 +95,7 @@ class SessionRouter:
         send_to_peer: Callable[[str, AgentMessage], bool],
         to_local_agent: Callable[[DispatchMessage], None],
         probe: Callable[[str, str], Awaitable[bool]],
-        provide_value: ValueProvider = lambda node_id, wanted: None,
+        provide_value: ValueProvider = lambda node_id, request: None,
     ) -> None:
         self._node_id = node_id
         self._send_to_peer = send_to_peer

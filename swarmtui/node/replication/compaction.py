@@ -82,11 +82,11 @@ class Compaction:
         if index < self._recovered_index:
             return math.inf  # one snapshot at the end of the replay covers all of it
         log = self._consensus.core.log
-        after = max(self._last_index, log.base)
+        snapshot_index = max(self._last_index, log.base)
         growth = LogGrowth(
-            entries=index - after,
+            entries=index - snapshot_index,
             transactions=self._consensus.transactions_applied - self._last_transactions,
-            size_bytes=log.bytes_between(after, index),
+            size_bytes=log.bytes_between(snapshot_index, index),
         )
         interval_s = snapshot_interval_s(self._settings, growth, self._last_bytes, self._margin)
         if interval_s == math.inf:

@@ -120,8 +120,8 @@ class Consensus:
         """Feed inputs to the core and run `step` at once, which may raise."""
         now = NODE_CLOCK.now()
         try:
-            for each in inputs:
-                self.core.feed(each, now)
+            for core_input in inputs:
+                self.core.feed(core_input, now)
         except Exception as error:
             self._error = error
             raise
@@ -253,8 +253,10 @@ class Consensus:
                 self._carry_out(self._drain(), wiring)
             if self._to_apply:
                 self._wakeup.set()  # apply the rest after other tasks have run
-        deadline, timer = NODE_CLOCK.real(self._deadline()), self._sleep.deadline
-        if deadline < timer or (deadline > timer and timer < NODE_CLOCK.real(self.core.now) + TIMER_IMMINENT_S):
+        deadline, timer_at = NODE_CLOCK.real(self._deadline()), self._sleep.deadline
+        if deadline < timer_at or (
+            deadline > timer_at and timer_at < NODE_CLOCK.real(self.core.now) + TIMER_IMMINENT_S
+        ):
             self._sleep.deadline = deadline
         if effects:
             wiring.status_changed()
@@ -301,7 +303,7 @@ class Consensus:
 
     def _apply_next_entries(self, wiring: Wiring) -> None:
         store, index, size_bytes = self.store, 0, 0
-        until = trio.current_time() + APPLY_SLICE_S
+        slice_ends_at = trio.current_time() + APPLY_SLICE_S
         for _ in range(min(APPLY_SLICE_ENTRIES, len(self._to_apply))):
             entry = self._to_apply.popleft()
             index = entry.index
@@ -313,7 +315,7 @@ class Consensus:
             else:
                 store.skip(index, entry.term)
             self.proposals.on_applied(index, entry.term, results)  # any kind of entry can overwrite a proposal
-            if size_bytes >= APPLY_SLICE_BYTES or trio.current_time() >= until:
+            if size_bytes >= APPLY_SLICE_BYTES or trio.current_time() >= slice_ends_at:
                 break
         self.core.feed(Applied(index), NODE_CLOCK.now())
         wiring.applied(index)

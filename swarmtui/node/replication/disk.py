@@ -89,12 +89,12 @@ class Disk:
         writes = self._take_writes()
         if not writes:
             return None
-        done = partial(self._on_write_done, writes)
+        on_done = partial(self._on_write_done, writes)
         now = trio.current_time()
         if now < self._no_block_until or not may_block():
-            self._worker.begin(done, self._storage.write_many, writes)
+            self._worker.begin(on_done, self._storage.write_many, writes)
             return None
-        result = self._worker.attempt(done, BLOCK_MAX_S, self._storage.write_many, writes)
+        result = self._worker.attempt(on_done, BLOCK_MAX_S, self._storage.write_many, writes)
         if result is None:
             self._no_block_until = now + BLOCK_MAX_S + NO_BLOCK_AFTER_SLOW_S
             return None

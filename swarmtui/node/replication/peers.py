@@ -133,9 +133,9 @@ class Peers:
         peer = self._peers.setdefault(node_id, _Peer(node_id, ""))
         now = trio.current_time()
         if peer.connection is not None:
-            race = now - peer.since < RACE_WINDOW_S
+            is_race = now - peer.since < RACE_WINDOW_S
             if (
-                race
+                is_race
                 and self._wins_dial_race(node_id, peer.dialled_here)
                 and not self._wins_dial_race(node_id, dialled_here)
             ):
@@ -164,9 +164,9 @@ class Peers:
 
     def set_peers_to_dial(self, members: Mapping[str, str]) -> None:
         """Set the peers to keep dialling. `members` maps their node IDs to their addresses."""
-        wanted = {node_id: address for node_id, address in members.items() if node_id != self._node_id}
-        if wanted != self._wanted:
-            self._wanted = wanted
+        addresses = {node_id: address for node_id, address in members.items() if node_id != self._node_id}
+        if addresses != self._wanted:
+            self._wanted = addresses
             self._wants_changed.set()
 
     def close_all(self) -> None:

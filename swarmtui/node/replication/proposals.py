@@ -193,7 +193,7 @@ class Proposals:
             return
         call_slice: _CallSlice | None = None
         for position, transaction in enumerate(transactions):
-            fault, written = validate_encoded(transaction, self._find_service)
+            fault, written_keys = validate_encoded(transaction, self._find_service)
             if fault is not None:
                 self._fail_slice(_CallSlice(call, position, 1), Outcome(Fate.REFUSED, rule="invalid", reason=fault))
                 call_slice = None
@@ -203,9 +203,9 @@ class Proposals:
                 self._fail_slice(_CallSlice(call, position, 1), refusal)
                 call_slice = None
                 continue
-            if not entry.batcher.add(len(transaction), written):
+            if not entry.batcher.add(len(transaction), written_keys):
                 entry = self._new_entry()
-                entry.batcher.add(len(transaction), written)
+                entry.batcher.add(len(transaction), written_keys)
                 entries.append(entry)
                 call_slice = None
             if call_slice is None:
@@ -232,9 +232,9 @@ class Proposals:
     def on_accepted(self, effect: Accepted) -> None:
         """Record the log indexes at which the core has appended a proposal's entries."""
         for index, entry in enumerate(self._flushed.pop(effect.ticket, []), effect.first_index):
-            before = self._appended.get(index)
-            if before is not None:
-                self._displaced.setdefault(index, []).append(before)
+            displaced = self._appended.get(index)
+            if displaced is not None:
+                self._displaced.setdefault(index, []).append(displaced)
             self._appended[index] = (effect.term, entry.slices)
 
     def on_refused(self, effect: Refused) -> None:
@@ -245,10 +245,10 @@ class Proposals:
 
     def on_applied(self, index: int, term: int, results: Sequence[Result]) -> None:
         """Resolve the calls that wait for `index`, given the term and results of the entry applied there."""
-        found = self._appended.pop(index, None)
-        if found is None:
+        appended = self._appended.pop(index, None)
+        if appended is None:
             return
-        self._resolve_entry_calls(found, index, term, results)
+        self._resolve_entry_calls(appended, index, term, results)
         if self._displaced:
             for earlier in self._displaced.pop(index, ()):
                 self._resolve_entry_calls(earlier, index, term, results)
@@ -258,8 +258,8 @@ class Proposals:
         proposed_term, slices = appended
         if proposed_term != term or len(results) != sum([call_slice.count for call_slice in slices]):
             reason = f"entry {index} of term {proposed_term} was overwritten by an entry of term {term}"
-            lost = Outcome(Fate.REFUSED, rule=OVERWRITTEN, reason=f"{reason}: the leader had lost its quorum")
-            self._fail_slices(slices, lost)
+            overwritten = Outcome(Fate.REFUSED, rule=OVERWRITTEN, reason=f"{reason}: the leader had lost its quorum")
+            self._fail_slices(slices, overwritten)
             return
         outcomes = _to_outcomes(results)
         begin = 0
@@ -315,7 +315,7 @@ class Proposals:
     def _fail_undecided(self, call: PendingCall, outcome: Outcome) -> None:
         """Give one outcome to all undecided transactions of a call."""
         if call.undecided:
-            call.outcomes = [outcome if known is None else known for known in call.outcomes]
+            call.outcomes = [outcome if decided is None else decided for decided in call.outcomes]
             self._on_transactions_decided(call, call.undecided)
 
     def _fail_slices(self, slices: Sequence[_CallSlice], outcome: Outcome) -> None:

@@ -69,9 +69,9 @@ class WriteRouter:
         leader_deadline = min(deadline, NODE_CLOCK.now() + self._leader_timeout_s)
         reason = ""
         while True:
-            left_s = deadline - NODE_CLOCK.now()
+            remaining_s = deadline - NODE_CLOCK.now()
             await self._wait_if_leader_reported_dead(call)
-            attempt = await self._propose_once(call, left_s)
+            attempt = await self._propose_once(call, remaining_s)
             if not isinstance(attempt, _Retry):
                 return Proposed(attempt)
             reason = attempt.reason or reason
@@ -118,8 +118,8 @@ class WriteRouter:
         if outcomes[0].rule != NO_QUORUM:  # NO_QUORUM refuses all of a call's transactions or none
             return outcomes
         status = self._consensus.status()
-        found = self._no_quorum_outcome(len(set(self._reachable()) & set(status.configuration.voter_ids)))
-        return tuple([found if outcome.rule == NO_QUORUM else outcome for outcome in outcomes])
+        with_counts = self._no_quorum_outcome(len(set(self._reachable()) & set(status.configuration.voter_ids)))
+        return tuple([with_counts if outcome.rule == NO_QUORUM else outcome for outcome in outcomes])
 
     def _no_quorum_outcome(self, reachable: int) -> Outcome:
         voters = len(self._consensus.status().configuration.voters)

@@ -12,32 +12,34 @@ from swarmtui.wire.node_calls import LOG_RANGE_MAX, LogLine, LogLines
 
 def log_lines(core: RaftCore, store: Store, first: int, last: int, commit: int) -> LogLines:
     """Format the entries from `first` to `last` that are still in memory, at most the newest LOG_RANGE_MAX."""
-    held_first, held_last = core.log.base + 1, core.log.last
-    start, stop = max(first, held_first, last - LOG_RANGE_MAX + 1), min(last, held_last)
+    first_in_memory, last_in_memory = core.log.base + 1, core.log.last
+    start, stop = max(first, first_in_memory, last - LOG_RANGE_MAX + 1), min(last, last_in_memory)
     entries = core.entries(start, stop) if start <= stop else []
     skipped = store.indexes_without_effect(start, stop)
-    idle = {entry.index for entry in entries if entry.index in skipped and entry.kind is EntryKind.TRANSACTIONS}
+    without_effect = {
+        entry.index for entry in entries if entry.index in skipped and entry.kind is EntryKind.TRANSACTIONS
+    }
     lines = tuple(
         LogLine(
             entry.index,
             entry.term,
             entry.kind.name.lower(),
-            f"no change: {entry_text(entry, store)}" if entry.index in idle else entry_text(entry, store),
+            f"no change: {entry_text(entry, store)}" if entry.index in without_effect else entry_text(entry, store),
             len(entry.data),
             entry.index <= commit,
             *_commit_holders_index_and_term(core, entry.index),
-            without_effect=entry.index in idle,
+            without_effect=entry.index in without_effect,
         )
         for entry in entries
     )
-    return LogLines(lines, held_first, held_last, commit)
+    return LogLines(lines, first_in_memory, last_in_memory, commit)
 
 
 def _commit_holders_index_and_term(core: RaftCore, index: int) -> tuple[tuple[str, ...], int, int]:
-    counted, holders = core.commits.find_commit(index)
-    if not counted:
+    commit_index, holders = core.commits.find_commit(index)
+    if not commit_index:
         return (), 0, 0
-    return tuple(map(core.name, holders)), counted, core.log.term_at(counted) or 0
+    return tuple(map(core.name, holders)), commit_index, core.log.term_at(commit_index) or 0
 
 
 def entry_text(entry: Entry, store: Store) -> str:

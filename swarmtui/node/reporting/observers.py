@@ -34,8 +34,8 @@ PROGRESS_S = 1.0  # with `WatchRecords.each`, how often an idle stream reports t
 
 def _batch_interval_s(changes: list[Change]) -> float:
     """Return how long to batch the next changes. When many tasks start, a longer wait skips intermediate states."""
-    tasks = sum(change.table == Task.TABLE for change in changes)
-    return min(max(RECORDS_INTERVAL_S, tasks * TASK_INTERVAL_S), RECORDS_INTERVAL_MAX_S)
+    task_count = sum(change.table == Task.TABLE for change in changes)
+    return min(max(RECORDS_INTERVAL_S, task_count * TASK_INTERVAL_S), RECORDS_INTERVAL_MAX_S)
 
 
 def _differs(before: Mark | None, after: Mark) -> bool:
@@ -91,7 +91,7 @@ class Observers:
         status = self._status()
         if status is None:  # a worker has no Raft state
             return Mark(self._node_id, time.time(), "", 0, "", 0, 0, 0, 0, (), False, None, None)
-        overwritten = status.last + 1 if previous is not None and status.last < previous.last else 0
+        truncated_from = status.last + 1 if previous is not None and status.last < previous.last else 0
         return Mark(
             node_id=self._node_id,
             time=time.time(),
@@ -106,7 +106,7 @@ class Observers:
             holds_quorum=status.holds_quorum,
             timer_left_s=status.timer_left_s,
             timer_total_s=status.timer_total_s,
-            truncated_from=overwritten,
+            truncated_from=truncated_from,
             vote=status.vote,
             refuses_writes=self._refuses_writes(),
         )
@@ -190,15 +190,15 @@ class Observers:
                     for answer in all_records(store, tables, call.prefix):
                         yield answer
                 elif changes:
-                    wanted = wanted_changes(changes, call)
-                    if wanted:
-                        for answer in each_change(wanted, index) if call.each else latest_changes(wanted, index):
+                    matching = wanted_changes(changes, call)
+                    if matching:
+                        for answer in each_change(matching, index) if call.each else latest_changes(matching, index):
                             yield answer
                         sent_at = trio.current_time()
                     elif call.each and trio.current_time() >= sent_at + PROGRESS_S:
                         yield RecordsChanged(index, False, ())
                         sent_at = trio.current_time()
-                    await trio.sleep(RECORDS_INTERVAL_S if call.each else _batch_interval_s(wanted))
+                    await trio.sleep(RECORDS_INTERVAL_S if call.each else _batch_interval_s(matching))
                 else:
                     await wakeup.wait()
         finally:

@@ -22,15 +22,15 @@ class RaftEvents:
         self._events = events
         self._refusals = ConsensusRefusals(events)
 
-    def refused(self, what: str, why: Why) -> None:
-        self._refusals.report(what, why, self._core.term)
+    def refused(self, subject: str, why: Why) -> None:
+        self._refusals.report(subject, why, self._core.term)
 
     def narrate(self, effect: Narrate) -> None:
         if effect.what == "dropped" and effect.why is not None:
-            what = f"{effect.operands['kind']} from {self._node_name(effect.operands['source'])}"
-            self._refusals.report(what, effect.why, effect.term)
+            subject = f"{effect.operands['kind']} from {self._node_name(effect.operands['source'])}"
+            self._refusals.report(subject, effect.why, effect.term)
         elif effect.entries:  # format now, so that the event buffer does not keep the entries' data alive
-            entries = [[one.index, one.term, entry_text(one, self._store)] for one in effect.entries]
+            entries = [[entry.index, entry.term, entry_text(entry, self._store)] for entry in effect.entries]
             data = {**event_data(effect), "entries": entries}
             self._events.emit(effect.topic, str(effect), term=effect.term, index=effect.index, data=data)
         else:

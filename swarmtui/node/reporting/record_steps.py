@@ -35,7 +35,7 @@ def all_records(store: Store, tables: frozenset[str], prefix: str) -> list[Recor
 
 def wanted_changes(changes: Sequence[Change], call: WatchRecords) -> list[Change]:
     """Return the changes that the call asks for. A node that is behind also applies some from before `after`."""
-    return [one for one in changes if one.index > call.after and one.id.startswith(call.prefix)]
+    return [change for change in changes if change.index > call.after and change.id.startswith(call.prefix)]
 
 
 def latest_changes(changes: Sequence[Change], index: int) -> Iterator[RecordsChanged]:
@@ -55,18 +55,18 @@ def each_change(changes: Sequence[Change], index: int) -> Iterator[RecordsChange
     written: list[AnyRecord] = []
     removed: list[tuple[str, str]] = []
     removed_at: list[int] = []
-    size = 0
+    values_bytes = 0
     for position, change in enumerate(changes):
         if change.after is None:
             removed.append((change.table, change.id))
             removed_at.append(change.index)
         else:
             written.append(cast(AnyRecord, change.after))
-            size += len(change.after.value) if isinstance(change.after, KeyValue) else 0
+            values_bytes += len(change.after.value) if isinstance(change.after, KeyValue) else 0
         following = changes[position + 1] if position + 1 < len(changes) else None
-        is_full = len(written) + len(removed) >= RECORDS_PER_ANSWER_MAX or size >= VALUES_BYTES_MAX
+        is_full = len(written) + len(removed) >= RECORDS_PER_ANSWER_MAX or values_bytes >= VALUES_BYTES_MAX
         if following is None or is_full or (removed and following.after is not None):
             more = following is not None and following.index == change.index
-            so_far = change.index if following is not None else index
-            yield RecordsChanged(so_far, False, tuple(written), tuple(removed), more, tuple(removed_at))
-            written, removed, removed_at, size = [], [], [], 0
+            reached_index = change.index if following is not None else index
+            yield RecordsChanged(reached_index, False, tuple(written), tuple(removed), more, tuple(removed_at))
+            written, removed, removed_at, values_bytes = [], [], [], 0

@@ -80,15 +80,15 @@ class ConsensusRefusals:
         self._reported_at: dict[str, float] = {}
         self._suppressed: dict[str, int] = {}
 
-    def report(self, what: str, why: Why, term: int) -> None:
-        name, now = f"{what} {why.name}", trio.current_time()
-        if now < self._reported_at.get(name, float("-inf")) + SAME_REASON_S:
-            self._suppressed[name] = self._suppressed.get(name, 0) + 1
+    def report(self, subject: str, why: Why, term: int) -> None:
+        key, now = f"{subject} {why.name}", trio.current_time()
+        if now < self._reported_at.get(key, float("-inf")) + SAME_REASON_S:
+            self._suppressed[key] = self._suppressed.get(key, 0) + 1
             return
-        self._reported_at[name] = now
-        suppressed = self._suppressed.pop(name, 0)
-        data = {"what": what, "untold": suppressed, **reason_data(why)}
-        self._events.emit("refused", _RefusalText(what, in_real_time(why), suppressed), term=term, data=data)
+        self._reported_at[key] = now
+        suppressed = self._suppressed.pop(key, 0)
+        data = {"what": subject, "untold": suppressed, **reason_data(why)}
+        self._events.emit("refused", _RefusalText(subject, in_real_time(why), suppressed), term=term, data=data)
 
 
 def event_data(effect: Narrate | RoleChanged) -> Mapping[str, Any]:

@@ -120,8 +120,8 @@ def task_name(store: Store, task: Task) -> str:
 def _describe_task(store: Store, before: Record | None, after: Record | None) -> str:
     if not isinstance(after, Task):
         return ""
-    was = before.status.state if isinstance(before, Task) else None
-    if was is after.status.state:
+    previous_state = before.status.state if isinstance(before, Task) else None
+    if previous_state is after.status.state:
         if isinstance(before, Task) and after.status.error and before.status.error != after.status.error:
             return f"task {task_name(store, after)} {after.status.state.word.lower()}: {after.status.error}"
         return ""
