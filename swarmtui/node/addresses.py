@@ -43,7 +43,9 @@ class ManagerAddresses:
         position = (message.term, message.index)
         if not message.managers or position < self._announced_at:
             return False
-        previous, self._announced, self._announced_at = self._announced, dict(message.managers), position
+        previous = self._announced
+        self._announced = dict(message.managers)
+        self._announced_at = position
         return previous != self._announced
 
     def redirect_message(self, session: str, reason: str) -> SessionEnded:
@@ -60,7 +62,8 @@ class ManagerAddresses:
             if self._from_log.get(node_id, address) != address:
                 self._from_host.pop(node_id, None)
         self._from_log = logged
-        members = {**logged, **{id: address for id, address in self._from_host.items() if id in logged}}
+        host_addresses = {id: address for id, address in self._from_host.items() if id in logged}
+        members = {**logged, **host_addresses}
         return members if membership.includes_this_node else {**self._announced, **members}
 
 

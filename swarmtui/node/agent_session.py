@@ -80,7 +80,7 @@ class ManagerSearch:
     def __init__(self, send: Callable[[str, DispatchMessage], bool]) -> None:
         self._send = send
         self._probed_all_at = -math.inf
-        self._found = ""
+        self._found = ""  # the first manager that returned the leader's answer
         self._silent: set[str] = set()  # the managers that have not answered their last probe
         self._refusal = "no manager is reachable"
         self._answered = trio.lowlevel.ParkingLot()
@@ -111,6 +111,7 @@ class ManagerSearch:
         return [random.choice(responsive or managers)]
 
     def on_answer(self, manager: str, answer: SessionEnded) -> None:
+        """Record a manager's answer to a probe. Only the leader answers that the probe's session is unknown."""
         self._silent.discard(manager)
         if answer.is_unknown_to_leader or older_wording.is_unknown_to_leader(answer.reason):
             self._found = self._found or manager
@@ -129,7 +130,7 @@ class AgentConnector:
         self._send = send
         self._managers = managers
         self._search: ManagerSearch | None = None
-        self._via = ""
+        self._via = ""  # the ID of the manager that carries the current session
         self._session_id = ""  # chosen by the agent
         self._session: NodeAgentSession | None = None
 
@@ -139,7 +140,8 @@ class AgentConnector:
         via = await self._choose_manager(is_urgent)
         self._search = None
         session = NodeAgentSession(lambda message: self._send_via(via, message))
-        self._via, self._session = via, session
+        self._via = via
+        self._session = session
         return session
 
     def _send_via(self, via: str, message: DispatchMessage) -> bool:

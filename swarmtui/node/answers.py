@@ -190,7 +190,10 @@ class Answers:
     def _manager_report(self, base_report: node_calls.NodeReport, manager: ManagerParts) -> node_calls.NodeReport:
         status = manager.consensus.status()
         members = status.configuration.members
-        since = None if status.leader_since is None else manager.role_since()
+        leader_since = None
+        if status.leader_since is not None:
+            leading_s = trio.current_time() - manager.role_since()
+            leader_since = time.time() - leading_s
         return attrs.evolve(
             base_report,
             raft_role=str(status.role),
@@ -208,7 +211,7 @@ class Answers:
             holds_quorum=status.holds_quorum,
             timer_left_s=status.timer_left_s,
             timer_total_s=status.timer_total_s,
-            leader_since=time.time() - (trio.current_time() - since) if since is not None else None,
+            leader_since=leader_since,
             peers=tuple(
                 self._peer_report(member, status.peers.get(member.id))
                 for member in members
@@ -237,9 +240,8 @@ class Answers:
         if consistency is node_calls.Consistency.STALE:
             return "a stale read was requested"
         limit_s = min(timeout_s, 2 * self.election_timeout_s)
-        if (
-            consistency is node_calls.Consistency.VIEW
-        ):  # in slow motion, wait only a normal-speed election timeout plus two round trips
+        if consistency is node_calls.Consistency.VIEW:
+            # In slow motion, wait only a normal-speed election timeout plus two round trips.
             limit_s = self.election_timeout_s / NODE_CLOCK.factor + 4 * NODE_CLOCK.transit_s
             return await manager.consensus.reads.confirm(limit_s, NODE_CLOCK.links)  # that clock never stops
         return await manager.consensus.reads.confirm(limit_s)
@@ -255,9 +257,8 @@ class Answers:
             tuple(record for table in call.tables for record in _select_records(store, table, call)),
         )
         write_refusal = manager.consensus.proposals.refusal_reason if Task.TABLE in call.tables else ""
-        return node_calls.Records(
-            store.index, store.term, bool(refusal or write_refusal), records, "", self.node.id, write_refusal
-        )
+        is_stale = bool(refusal or write_refusal)
+        return node_calls.Records(store.index, store.term, is_stale, records, "", self.node.id, write_refusal)
 
     async def _get_key(self, call: node_calls.GetKey) -> node_calls.Records:
         manager = self._require_manager()
@@ -280,9 +281,8 @@ class Answers:
             if attestation.leader != attestation.member or (attestation.quorum and rows.index >= attestation.commit):
                 rows.attestation = attestation
                 return rows
-        return self._build_key_rows_answer(
-            call, await self._confirm_read(self._require_manager(), node_calls.Consistency.LINEARIZABLE, call.timeout_s)
-        )
+        refusal = await self._confirm_read(self._require_manager(), node_calls.Consistency.LINEARIZABLE, call.timeout_s)
+        return self._build_key_rows_answer(call, refusal)
 
     def _attest(self, call: Attest | GetKeys) -> Attestation:
         """Return this manager's attestation for a client's quorum read."""
@@ -298,7 +298,8 @@ class Answers:
         rows = [] if refusal else store.key_rows(call.keys)
         sizes = [0 if row is None else len(row.value) for row in rows]
         if sum(sizes) > KEYS_BYTES_MAX:
-            rows = rows[: max(1, bisect_right(list(accumulate(sizes)), KEYS_BYTES_MAX))]
+            fitting_count = bisect_right(list(accumulate(sizes)), KEYS_BYTES_MAX)
+            rows = rows[: max(1, fitting_count)]
         return KeyRows(store.index, store.term, tuple(rows), refusal)
 
     # ---- changes ----
@@ -326,9 +327,10 @@ async def stream_state(
     The store is frozen, which is cheap, and encoded chunk by chunk in a thread, so the node keeps working. The frozen
     state keeps overwritten records alive, so it is released in the background at the end.
     """
-    refusal = "" if stale else await consensus.reads.confirm(timeout_s)
-    if refusal:
-        raise CallRejected(NO_QUORUM, f"cannot save the state without confirmation from a quorum: {refusal}")
+    if not stale:
+        refusal = await consensus.reads.confirm(timeout_s)
+        if refusal:
+            raise CallRejected(NO_QUORUM, f"cannot save the state without confirmation from a quorum: {refusal}")
     frozen = consensus.store.freeze()
     chunks = frozen.chunks()
     try:
@@ -354,6 +356,6 @@ def _select_records(store: Store, table: str, call: node_calls.ListRecords) -> l
         return [_without_value(key) for key in keys] if call.omit_values else list(keys)
     if table == Task.TABLE and (call.service_id or call.node_id):
         return list(store.tasks(service_id=call.service_id or None, node_id=call.node_id or None))
-    return (
-        [record for record in store.all(TABLES[table]) if record.id.startswith(call.prefix)] if table in TABLES else []
-    )
+    if table not in TABLES:
+        return []
+    return [record for record in store.all(TABLES[table]) if record.id.startswith(call.prefix)]

@@ -16,7 +16,9 @@ from swarmtui.storage.journal import Journal, Timed
 from swarmtui.wire.node_calls import Mark
 
 WRITE_DELAY_S = 0.05  # the delay after an event, so that journal writes do not slow down an election
-MANAGER_INTERVAL_S, WORKER_INTERVAL_S = 0.5, 2.0  # between summaries; a longer gap would look like an outage
+# The time between marks. A longer gap would look like an outage.
+MANAGER_INTERVAL_S = 0.5
+WORKER_INTERVAL_S = 2.0
 LOG_LINES_MAX = 12  # only the newest entries are journalled, which bounds the cost under load
 
 
@@ -37,7 +39,8 @@ class NodeJournal:
         self._events.listen(wakeup.set)
         with contextlib.closing(self._journal):
             while True:
-                with trio.move_on_after(WORKER_INTERVAL_S if self._answers.manager is None else MANAGER_INTERVAL_S):
+                interval_s = WORKER_INTERVAL_S if self._answers.manager is None else MANAGER_INTERVAL_S
+                with trio.move_on_after(interval_s):
                     await wakeup.wait()
                     await trio.sleep(WRITE_DELAY_S)
                 wakeup.clear()
@@ -51,7 +54,8 @@ class NodeJournal:
         yield time.time(), self._answers.report()
 
     def _new_items(self) -> Iterator[Timed]:
-        observers, manager = self._answers.observers, self._answers.manager
+        observers = self._answers.observers
+        manager = self._answers.manager
         while events := observers.events_after(self._seq, report_gap=True):
             for event in events:
                 if (saved_mark := observers.mark_saved_for(event)) is not None:
@@ -63,9 +67,11 @@ class NodeJournal:
         yield mark.time, mark
         if manager is None:
             return
-        core, store = manager.consensus.core, manager.consensus.store
+        core = manager.consensus.core
+        store = manager.consensus.store
         if previous is None or (previous.term, previous.last, previous.commit) != (mark.term, mark.last, mark.commit):
-            first = max(previous.commit if previous else 0, mark.last - LOG_LINES_MAX) + 1
+            journalled_commit = previous.commit if previous else 0
+            first = max(journalled_commit, mark.last - LOG_LINES_MAX) + 1
             yield mark.time, log_lines(core, store, first, mark.last, mark.commit)
         if core.members.current != self._members:  # the membership changed, so the last report is outdated
             self._members = core.members.current

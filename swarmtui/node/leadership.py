@@ -59,7 +59,9 @@ class NodeLeadership:
             return outcome.result
         if outcome.fate is Fate.UNKNOWN:
             raise OutcomeUnknown(outcome.reason)
-        raise (LeadershipLost if outcome.rule in LOST_RULES else ProposalRefused)(outcome.reason)
+        if outcome.rule in LOST_RULES:
+            raise LeadershipLost(outcome.reason)
+        raise ProposalRefused(outcome.reason)
 
     async def confirm_leadership(self) -> None:
         """Wait until a quorum confirms that this node is still the leader. Raises LeadershipLost."""
@@ -68,6 +70,7 @@ class NodeLeadership:
             raise LeadershipLost(reason)
 
     def no_quorum_s(self) -> float:
+        """Return the total time in which this leader has heard from no majority."""
         role = self._consensus.core.role
         if not isinstance(role, Leader):
             return 0.0  # the term is over, so nothing more can be proposed
@@ -125,7 +128,8 @@ class ConsensusMembers:
 
     def why_not_removable(self, node_id: str) -> str:
         """Return the reason why the node cannot be removed from Raft now, or "" if it can or is not a member."""
-        core, leaving_ids = self._consensus.core, self._consensus.member_ids(node_id)
+        core = self._consensus.core
+        leaving_ids = self._consensus.member_ids(node_id)
         if not leaving_ids:
             return ""
         assert isinstance(core.role, Leader), "only the leader is asked"

@@ -97,7 +97,8 @@ def open_disk(directory: Path, member_id: str, introduction: Configuration | Non
 
 def _record_start(directory: Path, member_id: str, restored: Restored) -> Seen:
     """Record this start. Raises OlderDirectory if the directory was rolled back since the last one."""
-    mark, entries = restored.snapshot, restored.entries
+    mark = restored.snapshot
+    entries = restored.entries
     snapshot_index = mark.index if mark is not None else 0
     last_index = entries[-1].index if entries else snapshot_index
     current = Seen(
@@ -235,14 +236,13 @@ class ManagerSide:
 
     async def _follow_slow_motion(self) -> None:
         """Adjust Raft's options to slow motion. Early pre-votes are turned off, so that elections can be watched."""
-        core, raft = self.consensus.core, self.manifest.raft
+        core = self.consensus.core
+        raft = self.manifest.raft
         commit_notice_s = core.options.commit_notice_s
 
         def adjust_options() -> None:
-            heartbeat_s, early_pre_vote = (
-                raft.heartbeat_s * NODE_CLOCK.beat_share,
-                raft.hurry and NODE_CLOCK.factor == 1,
-            )
+            heartbeat_s = raft.heartbeat_s * NODE_CLOCK.beat_share
+            early_pre_vote = raft.hurry and NODE_CLOCK.factor == 1
             # While timers are stopped, a delayed commit notice would never be sent.
             notice_s = 0.0 if NODE_CLOCK.is_stopped else commit_notice_s
             core.options = attrs.evolve(
@@ -260,8 +260,10 @@ class ManagerSide:
         return self.consensus.status().role is Role.LEADER and not is_shutting_down
 
     def _should_campaign_first(self, restored: Restored) -> bool:
-        new = restored.snapshot is None and len(restored.entries) == GENESIS_LAST_INDEX and not restored.hard_state.vote
-        return new and self.manifest.managers[0].id == self.node.id
+        """Whether this is the first manager of a new cluster, which starts an election without waiting."""
+        has_only_genesis = restored.snapshot is None and len(restored.entries) == GENESIS_LAST_INDEX
+        is_new_cluster = has_only_genesis and not restored.hard_state.vote
+        return is_new_cluster and self.manifest.managers[0].id == self.node.id
 
     # ---- events from the node ----
 
@@ -312,13 +314,11 @@ class ManagerSide:
         if effect.leader and effect.leader != self.node.id:
             text += f", leader {leader}"
         core = self.consensus.core
-        elected = {"votes": list(effect.votes), "voters": [core.name(id) for id in core.members.voters]}
-        self.events.emit(
-            "election",
-            f"{text}: {in_real_time(effect.why)}",
-            term=effect.term,
-            data={**event_data(effect), **(elected if effect.votes else {})},
-        )
+        data = dict(event_data(effect))
+        if effect.votes:
+            data["votes"] = list(effect.votes)
+            data["voters"] = [core.name(id) for id in core.members.voters]
+        self.events.emit("election", f"{text}: {in_real_time(effect.why)}", term=effect.term, data=data)
         self._role_since = trio.current_time()
         self._has_followed = self._has_followed or effect.leader not in ("", self.node.id)
         self._sessions.on_leader_changed(effect.leader)
@@ -386,7 +386,8 @@ class ManagerSide:
             problem, refuses = await self._log_worker.run(self._check_disk)
             if bool(problem) != bool(self._disk_problem):
                 self._emit_disk_event(problem or f"{self.node.name}'s disk has recovered")
-            self._disk_problem, proposals = problem, self.consensus.proposals
+            self._disk_problem = problem
+            proposals = self.consensus.proposals
             proposals.refusal_reason = problem if refuses is Refuses.EVERYTHING else ""
             proposals.new_data_refusal = "" if refuses is Refuses.NOTHING else problem
             self.disk.clear_temporary_error()
@@ -395,7 +396,9 @@ class ManagerSide:
 
     def _check_disk(self) -> tuple[str, Refuses]:
         """Return the disk's problem, if any, and which writes to refuse to keep room for votes."""
-        name, storage, reserve_bytes = self.node.name, self.recovered.storage, self.manifest.raft.disk_reserve_bytes
+        name = self.node.name
+        storage = self.recovered.storage
+        reserve_bytes = self.manifest.raft.disk_reserve_bytes
         try:
             free_bytes = storage.free_bytes()
         except OSError as error:
@@ -404,14 +407,15 @@ class ManagerSide:
             refuses = Refuses.EVERYTHING if free_bytes < reserve_bytes * VOTES_RESERVE_SHARE else Refuses.NEW_DATA
             return f"{name}'s disk has {free_bytes} bytes free, {reserve_bytes} are reserved; free some space", refuses
         if not storage.is_writable():
-            how = "restore write permission, for example with chmod -R u+w"
+            advice = "restore write permission, for example with chmod -R u+w"
             refuses = Refuses.EVERYTHING if storage.tail_free_fraction() < READ_ONLY_RESERVE_SHARE else Refuses.NOTHING
-            return f"{name} cannot write to {storage.path}: {how}", refuses
+            return f"{name} cannot write to {storage.path}: {advice}", refuses
         return "", Refuses.NOTHING
 
     async def _record_progress(self) -> None:
         """Record the durable term and commit index outside the Raft directory, to detect a restored older copy."""
-        core, recorded = self.consensus.core, self.recovered.seen
+        core = self.consensus.core
+        recorded = self.recovered.seen
         if not core.hard_state_is_durable:
             return
         seen = attrs.evolve(recorded, term=core.term, commit=min(core.log.commit, core.log.durable))

@@ -33,9 +33,11 @@ def with_node_ids(status: Status) -> Status:
 
 def _configuration_with_node_ids(configuration: Configuration) -> Configuration:
     def members_with_node_ids(members: tuple[Member, ...]) -> tuple[Member, ...]:
-        return tuple({node_of(member.id): attrs.evolve(member, id=node_of(member.id)) for member in members}.values())
+        by_node_id = {node_of(member.id): attrs.evolve(member, id=node_of(member.id)) for member in members}
+        return tuple(by_node_id.values())
 
-    voters, outgoing = members_with_node_ids(configuration.voters), members_with_node_ids(configuration.outgoing)
+    voters = members_with_node_ids(configuration.voters)
+    outgoing = members_with_node_ids(configuration.outgoing)
     voter_ids = {member.id for member in (*voters, *outgoing)}
     return attrs.evolve(
         configuration,
@@ -59,7 +61,8 @@ def initial_configuration(manifest: Manifest, joiner: NodeEntry) -> Configuratio
 
 def current_memberships(core: RaftCore) -> Memberships:
     members = core.members
-    current, voter_ids = members.current, members.current.voter_ids
+    current = members.current
+    voter_ids = members.current.voter_ids
     memberships = tuple(
         Membership(member.id, member.name, member.address, member.id in voter_ids) for member in current.members
     )

@@ -67,7 +67,9 @@ class CannotListen(ErrorWithAdvice):
 
     def __init__(self, entry: NodeEntry, error: OSError) -> None:
         is_in_use = error.errno == errno.EADDRINUSE
-        reason = "another program is using the port" if is_in_use else error.strerror or str(error)
+        reason = error.strerror or str(error)
+        if is_in_use:
+            reason = "another program is using the port"
         super().__init__(
             f"{entry.name} cannot listen on {entry.address}: {reason}",
             advice="free the port or run "
@@ -269,7 +271,8 @@ class RunningNode:
     def _receive(self, peer_id: str, caller: rpc.Caller, responder: Responder, messages: Received) -> None:
         """Dispatch a batch of messages from a peer. Raft messages go first and together, to share one disk write."""
         raft_messages = [message for channel, message in messages if channel is Channel.RAFT]
-        if raft_messages and (side := self._manager_side) is not None:
+        side = self._manager_side
+        if raft_messages and side is not None:
             side.receive(raft_messages)  # type: ignore[arg-type]
         for channel, message in messages:
             if channel is Channel.AGENT:

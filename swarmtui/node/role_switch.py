@@ -79,7 +79,8 @@ class RoleSwitch:
     def _wanted_member_id(self) -> str:
         """Return the ID of the member that this node should run, or "" if it should be a worker."""
         entry = self._directory.node
-        return entry.member_id if entry.role is NodeRole.MANAGER and entry.member_id != self._expelled else ""
+        is_manager = entry.role is NodeRole.MANAGER and entry.member_id != self._expelled
+        return entry.member_id if is_manager else ""
 
     def _report_role_applied(self, task_status: trio.TaskStatus[None]) -> None:
         self._role_applied.set()
@@ -89,7 +90,9 @@ class RoleSwitch:
         self, log_worker: DiskWorker, snapshot_worker: DiskWorker, task_status: trio.TaskStatus[None]
     ) -> None:
         """Recover the log and run the manager until its membership ends."""
-        entry, manifest, events = self._directory.node, self._directory.birth.manifest, self._events
+        entry = self._directory.node
+        manifest = self._directory.birth.manifest
+        events = self._events
         configuration = initial_configuration(manifest, entry)
         recovered = await log_worker.run(open_disk, self._directory.raft, entry.member_id, configuration)
         for note in recovered.storage.notes:

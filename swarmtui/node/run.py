@@ -101,7 +101,8 @@ def build_node(
     open_worker: OpenDiskWorker,
 ) -> tuple[RunningNode, NodeJournal]:
     """Build a node and its journal. `variables` is the environment of its process."""
-    manifest, entry = node_directory.birth.manifest, node_directory.node
+    manifest = node_directory.birth.manifest
+    entry = node_directory.node
     events = Events(entry.name)
     env = TaskEnvironment(manifest, entry, node_directory.path, variables)
 

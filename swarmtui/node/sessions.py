@@ -64,8 +64,10 @@ class LeaderPort:
             self.on_session_broken(key, message.reason, is_stopping)
             return
         if isinstance(message, ValueWanted):
-            if key in self.sessions and (given := self._provide_value(key.node_id, message)) is not None:
-                self.send(key, given)
+            if key in self.sessions:
+                answer = self._provide_value(key.node_id, message)
+                if answer is not None:
+                    self.send(key, answer)
             return
         if isinstance(message, Register):
             self.sessions.add(key)
@@ -116,11 +118,10 @@ class SessionRouter:
             refusal = SessionEnded(message.session, f"a node can only register itself, not {message.node_id}")
             self._send_to_agent(node_id, refusal)
             return
+        has_remote_leader = self._leader not in ("", self._node_id)
         if self._port is not None:
             self._port.receive(SessionKey(node_id, message.session, self._node_id), message)
-        elif (
-            self._leader and self._leader != self._node_id and self._send_to_peer(self._leader, Relay(node_id, message))
-        ):
+        elif has_remote_leader and self._send_to_peer(self._leader, Relay(node_id, message)):
             if isinstance(message, SessionEnded):
                 self._relayed.pop(node_id, None)
             else:
@@ -168,7 +169,8 @@ class SessionRouter:
 
     def close_leader_port(self) -> None:
         """Drop the dispatcher's end of the sessions, and end them all."""
-        port, self._port = self._port, None
+        port = self._port
+        self._port = None
         if port is not None:
             for key in port.sessions:
                 self._send_to_session(key, SessionEnded(key.session, "the leader stepped down", self._leader))
@@ -181,7 +183,8 @@ class SessionRouter:
     def on_disconnected(self, peer_id: str) -> None:
         """End the sessions that depended on the connection to this peer."""
         if self._port is not None:
-            for key in [key for key in self._port.sessions if peer_id in (key.via, key.node_id)]:
+            affected_keys = [key for key in self._port.sessions if peer_id in (key.via, key.node_id)]
+            for key in affected_keys:
                 if key.via == peer_id or key.via == self._node_id:
                     self._port.on_session_broken(key, "connection closed")
         elif peer_id == self._leader:
@@ -191,6 +194,7 @@ class SessionRouter:
             self._send_to_peer(self._leader, Relay(peer_id, ended))
 
     def _end_relays(self, reason: str) -> None:
-        relayed, self._relayed = self._relayed, {}
+        relayed = self._relayed
+        self._relayed = {}
         for node_id, session in relayed.items():
             self._send_to_agent(node_id, SessionEnded(session, reason, self._leader))

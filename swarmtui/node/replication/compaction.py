@@ -63,7 +63,8 @@ class Compaction:
 
     def on_snapshot_installed(self, mark: SnapshotMark) -> None:
         """Restart the count towards the next snapshot, after installing one from the leader."""
-        self._last_index, self._last_bytes = mark.index, mark.size_bytes
+        self._last_index = mark.index
+        self._last_bytes = mark.size_bytes
         self._last_transactions = self._consensus.transactions_applied
 
     def on_members_changed(self) -> None:
@@ -122,8 +123,10 @@ class Compaction:
                 await self._take_snapshot()
 
     async def _take_snapshot(self) -> None:
-        store, core = self._consensus.store, self._consensus.core
-        index, term = store.index, store.term
+        store = self._consensus.store
+        core = self._consensus.core
+        index = store.index
+        term = store.term
         self._last_transactions = self._consensus.transactions_applied
         self._last_time = trio.current_time()
         configuration = core.configuration_at(index)
@@ -136,7 +139,8 @@ class Compaction:
             return
         finally:
             self.release(frozen)
-        self._last_index, self._last_bytes = mark.index, mark.size_bytes
+        self._last_index = mark.index
+        self._last_bytes = mark.size_bytes
         self._consensus.feed(SnapshotTaken(mark, is_disk_full=bool(self._consensus.proposals.new_data_refusal)))
         self._events.emit(
             "raft",

@@ -152,7 +152,9 @@ class Consensus:
     def status(self) -> Status:
         """Return the core's status, with members identified by node ID and the timer in real seconds."""
         status = with_node_ids(self.core.status(NODE_CLOCK.now()))
-        left_s, total_s, pace = status.timer_left_s, status.timer_total_s, NODE_CLOCK.factor
+        left_s = status.timer_left_s
+        total_s = status.timer_total_s
+        pace = NODE_CLOCK.factor
         if pace == 1 or left_s is None or total_s is None:
             return status
         return attrs.evolve(status, timer_left_s=left_s * pace, timer_total_s=total_s * pace)
@@ -185,7 +187,8 @@ class Consensus:
             self._raft_events.refused("transfer", why)
             callback(str(why))
 
-        self._requests.transfer(next(iter(self.member_ids(target)), target), on_result)
+        member_ids = self.member_ids(target)
+        self._requests.transfer(member_ids[0] if member_ids else target, on_result)
 
     async def run(self, wiring: Wiring) -> None:
         """Step whenever an input was fed or a timer is due, until cancelled.
@@ -217,7 +220,8 @@ class Consensus:
         return self.proposals.deadline if due is None else min(due, self.proposals.deadline)
 
     def _tick(self) -> None:
-        now, due = NODE_CLOCK.now(), self.core.deadline
+        now = NODE_CLOCK.now()
+        due = self.core.deadline
         if due is None or now < due:
             return  # the deadline has moved since the timer was set
         if now - due > self._suspend_threshold_s:
@@ -253,7 +257,8 @@ class Consensus:
                 self._carry_out(self._drain(), wiring)
             if self._to_apply:
                 self._wakeup.set()  # apply the rest after other tasks have run
-        deadline, timer_at = NODE_CLOCK.real(self._deadline()), self._sleep.deadline
+        deadline = NODE_CLOCK.real(self._deadline())
+        timer_at = self._sleep.deadline
         if deadline < timer_at or (
             deadline > timer_at and timer_at < NODE_CLOCK.real(self.core.now) + TIMER_IMMINENT_S
         ):
@@ -302,7 +307,9 @@ class Consensus:
                     wiring.enqueue_disk(effect)
 
     def _apply_next_entries(self, wiring: Wiring) -> None:
-        store, index, size_bytes = self.store, 0, 0
+        store = self.store
+        index = 0
+        size_bytes = 0
         slice_ends_at = trio.current_time() + APPLY_SLICE_S
         for _ in range(min(APPLY_SLICE_ENTRIES, len(self._to_apply))):
             entry = self._to_apply.popleft()

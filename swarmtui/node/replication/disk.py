@@ -30,7 +30,8 @@ from swarmtui.storage.worker import DiskWorker
 T = TypeVar("T")
 Arguments = TypeVarTuple("Arguments")
 
-RETRY_FIRST_S, RETRY_MAX_S = 0.01, 1.0  # the retry delay doubles between these limits
+RETRY_FIRST_S = 0.01  # the retry delay doubles from this up to RETRY_MAX_S
+RETRY_MAX_S = 1.0
 BLOCK_MAX_S = 0.002  # the longest that the event loop blocks on a write; about ten times a fast disk's latency
 NO_BLOCK_AFTER_SLOW_S = 10 * BLOCK_MAX_S  # the period without blocking after a slow write; caps stalls at 10 %
 
@@ -153,7 +154,8 @@ class Disk:
             if self._failure is not None:
                 raise self._failure
             if self._refused:
-                writes, self._refused = self._refused, []
+                writes = self._refused
+                self._refused = []
                 await self.run_with_retries(self._storage.write_many, writes)
                 self._feed(Written(writes[-1].sequence))
             else:
@@ -210,7 +212,8 @@ class Disk:
                     )
                 except DiskRefuses as refusal:  # the leader resends the chunk; retrying here would delay votes
                     self._set_temporary_error(str(refusal))
-                    chunk_outcome, next_offset = ChunkOutcome.STORED, effect.offset
+                    chunk_outcome = ChunkOutcome.STORED
+                    next_offset = effect.offset
                 else:
                     self._set_temporary_error("")
                 self._feed(ChunkWritten(effect.mark, next_offset, chunk_outcome))

@@ -30,7 +30,7 @@ REDIAL_HUNG_UP_S = 0.001  # the delay before redialling a peer that hung up and 
 RACE_WINDOW_S = 0.5  # a second connection within this time means that both sides dialled at once
 
 Dial = Callable[[str, str], Awaitable[Connection]]
-"""Dials a node, given its ID and address. Raises Refused or DialFailed."""
+"""Dials a node, given its ID and address. Raises DialRefused or DialFailed."""
 
 
 @attrs.define
@@ -144,7 +144,10 @@ class Peers:
             peer.scope.cancel()
             self._disconnect(peer)
         scope = trio.CancelScope()
-        peer.connection, peer.dialled_here, peer.since, peer.scope = connection, dialled_here, now, scope
+        peer.connection = connection
+        peer.dialled_here = dialled_here
+        peer.since = now
+        peer.scope = scope
         self._events.connected(node_id)
         try:
             with scope:
@@ -217,6 +220,7 @@ class Peers:
                 if peer.since > trio.current_time() - REDIAL_FIRST_S:
                     await trio.sleep(REDIAL_FIRST_S)  # the connection ended at once; avoid a tight loop
                 continue
-            with trio.move_on_after(REDIAL_MAX_S if self._can_spare_a_peer() else pause_s):
+            wait_s = REDIAL_MAX_S if self._can_spare_a_peer() else pause_s
+            with trio.move_on_after(wait_s):
                 await peer.redial.wait()
             pause_s = min(2 * pause_s, REDIAL_MAX_S)

@@ -216,7 +216,8 @@ class Proposals:
 
     def flush(self) -> None:
         """Feed all open entries to the core. The driver calls this before it drains the core's effects."""
-        pending, self._open = self._open, {}
+        pending = self._open
+        self._open = {}
         time = self._wall()
         for term, open_entries in pending.items():
             entries = [entry for entry in open_entries if entry.slices]
@@ -272,7 +273,8 @@ class Proposals:
         """Mark the writes up to `index` as unknown, because a snapshot has replaced their entries."""
         reason = f"its entry was replaced by a snapshot; {CHECK_BEFORE_RETRY}"
         outcome = Outcome(Fate.UNKNOWN, rule="snapshot", reason=reason)
-        for waiting_index in [waiting for waiting in self._appended if waiting <= index]:
+        replaced_indexes = [waiting_index for waiting_index in self._appended if waiting_index <= index]
+        for waiting_index in replaced_indexes:
             for _, slices in (self._appended.pop(waiting_index), *self._displaced.pop(waiting_index, ())):
                 self._fail_slices(slices, outcome)
 

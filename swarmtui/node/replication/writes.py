@@ -42,7 +42,7 @@ class _Retry:
 
 
 Forward = Callable[[str, Propose, float], Awaitable[Proposed]]
-"""Sends a call to the node with the given ID, with a timeout. Raises NotSent or Lost."""
+"""Sends a call to the node with the given ID, with a timeout. Raises WriteNotSent or Lost."""
 
 
 class WriteRouter:
@@ -90,7 +90,8 @@ class WriteRouter:
 
     async def _propose_once(self, call: Propose, timeout_s: float) -> tuple[Outcome, ...] | _Retry:
         """Propose or forward the call once. Return its outcomes, or the reason why it should be retried."""
-        leader, term = self._consensus.leader_id, self._consensus.core.term
+        leader = self._consensus.leader_id
+        term = self._consensus.core.term
         if leader == self._node_id:
             outcomes = await self._consensus.proposals.submit_encoded(call.bundle, term, timeout_s)
             return self._outcomes_or_retry(self._with_quorum_counts(outcomes))

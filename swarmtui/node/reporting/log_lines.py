@@ -12,8 +12,10 @@ from swarmtui.wire.node_calls import LOG_RANGE_MAX, LogLine, LogLines
 
 def log_lines(core: RaftCore, store: Store, first: int, last: int, commit: int) -> LogLines:
     """Format the entries from `first` to `last` that are still in memory, at most the newest LOG_RANGE_MAX."""
-    first_in_memory, last_in_memory = core.log.base + 1, core.log.last
-    start, stop = max(first, first_in_memory, last - LOG_RANGE_MAX + 1), min(last, last_in_memory)
+    first_in_memory = core.log.base + 1
+    last_in_memory = core.log.last
+    start = max(first, first_in_memory, last - LOG_RANGE_MAX + 1)
+    stop = min(last, last_in_memory)
     entries = core.entries(start, stop) if start <= stop else []
     skipped = store.indexes_without_effect(start, stop)
     without_effect = {
@@ -36,6 +38,7 @@ def log_lines(core: RaftCore, store: Store, first: int, last: int, commit: int) 
 
 
 def _commit_holders_index_and_term(core: RaftCore, index: int) -> tuple[tuple[str, ...], int, int]:
+    """Return the managers that this leader counted to commit an entry, and the index and term that it counted for."""
     commit_index, holders = core.commits.find_commit(index)
     if not commit_index:
         return (), 0, 0

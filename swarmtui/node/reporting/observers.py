@@ -67,7 +67,9 @@ class Observers:
         self, status: Callable[[], Status | None], store: Store | None, refuses_writes: Callable[[], bool] = bool
     ) -> None:
         """Switch to a manager's status and store, or to None when the node becomes a worker."""
-        self._status, self._store, self._refuses_writes = status, store, refuses_writes
+        self._status = status
+        self._store = store
+        self._refuses_writes = refuses_writes
         self.status_changed()
         for wakeup in self._watchers:
             wakeup.set()
@@ -84,10 +86,12 @@ class Observers:
             notify()
 
     def mark_saved_for(self, event: Event) -> Mark | None:
+        """Return the mark that was saved when this event happened, if there is one."""
         mark = self._event_marks.get(event.seq)
         return None if mark is None else attrs.evolve(mark, time=event.time)
 
     def mark(self, previous: Mark | None = None) -> Mark:
+        """Return a mark of the current state. `previous` is needed to notice that the log was truncated."""
         status = self._status()
         if status is None:  # a worker has no Raft state
             return Mark(self._node_id, time.time(), "", 0, "", 0, 0, 0, 0, (), False, None, None)
@@ -113,7 +117,8 @@ class Observers:
 
     async def observe(self, call: Observe) -> AsyncIterator[Mark | Event]:
         """Yield events and Raft state summaries until closed. Without `follow`, stop after the buffered events."""
-        wakeup, status_changed = Wakeup(), Wakeup()
+        wakeup = Wakeup()
+        status_changed = Wakeup()
         notify_changed = self._combine_wakeups(wakeup, status_changed)
         self._events.listen(wakeup.set)
         if call.marks:
@@ -126,9 +131,11 @@ class Observers:
             while True:
                 batch = self.events_after(seq, report_gap=call.after_seq >= 0)
                 for event in batch:
-                    if mark is not None and event.time > mark.time and (then := self.mark_saved_for(event)) is not None:
-                        yield then
-                        repeat_due = trio.current_time()  # the next mark must replace this older state
+                    if mark is not None and event.time > mark.time:
+                        saved_mark = self.mark_saved_for(event)
+                        if saved_mark is not None:
+                            yield saved_mark
+                            repeat_due = trio.current_time()  # the next mark must replace this older state
                     yield event
                     seq = event.seq
                 if not call.follow and not batch:
@@ -163,7 +170,10 @@ class Observers:
     def events_after(self, seq: int, *, report_gap: bool) -> list[Event]:
         """Return the next buffered events after `seq`. With `report_gap`, a `gap` event reports missed ones."""
         events = self._events.after(seq)
-        if events and report_gap and (missed := events[0].seq - seq - 1) > 0:
+        if not events or not report_gap:
+            return events
+        missed = events[0].seq - seq - 1
+        if missed > 0:
             text = f"events arrived too fast: {missed} missed"
             gap = Event(time.time(), events[0].node, events[0].seq - 1, "gap", text, data={"missed": missed})
             events.insert(0, gap)
@@ -185,20 +195,23 @@ class Observers:
                 for answer in all_records(store, tables, call.prefix):
                     yield answer
             while self._store is store:
-                changes, index = watch.take(), store.index
+                changes = watch.take()
+                index = store.index
                 if isinstance(changes, Resync):
                     for answer in all_records(store, tables, call.prefix):
                         yield answer
                 elif changes:
                     matching = wanted_changes(changes, call)
                     if matching:
-                        for answer in each_change(matching, index) if call.each else latest_changes(matching, index):
+                        build_answers = each_change if call.each else latest_changes
+                        for answer in build_answers(matching, index):
                             yield answer
                         sent_at = trio.current_time()
                     elif call.each and trio.current_time() >= sent_at + PROGRESS_S:
                         yield RecordsChanged(index, False, ())
                         sent_at = trio.current_time()
-                    await trio.sleep(RECORDS_INTERVAL_S if call.each else _batch_interval_s(matching))
+                    interval_s = RECORDS_INTERVAL_S if call.each else _batch_interval_s(matching)
+                    await trio.sleep(interval_s)
                 else:
                     await wakeup.wait()
         finally:

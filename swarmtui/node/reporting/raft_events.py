@@ -16,6 +16,8 @@ from swarmtui.store import Store
 
 
 class RaftEvents:
+    """Emits an event for each report or refusal of the Raft core."""
+
     def __init__(self, core: RaftCore, store: Store, events: Events) -> None:
         self._core = core
         self._store = store
@@ -23,6 +25,7 @@ class RaftEvents:
         self._refusals = ConsensusRefusals(events)
 
     def refused(self, subject: str, why: Why) -> None:
+        """Report that the core refused a request. `subject` is its kind, such as "write"."""
         self._refusals.report(subject, why, self._core.term)
 
     def narrate(self, effect: Narrate) -> None:
@@ -38,6 +41,7 @@ class RaftEvents:
             self._events.emit(effect.topic, line, term=effect.term, index=effect.index, data=event_data(effect))
 
     def with_target_node_name(self, why: Why) -> Why:
+        """Return the reason for a refused transfer, with the ID of its target replaced by the node's name."""
         heir = why.operands.get("heir")
         return why if heir is None else Why(why.name, **{**why.operands, "heir": self._node_name(heir)})
 

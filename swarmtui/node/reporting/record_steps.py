@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import cast
 
-from swarmtui.objects.records import TABLES, AnyRecord, KeyValue
+from swarmtui.objects.records import TABLES, AnyRecord, KeyValue, Record
 from swarmtui.store import Store
 from swarmtui.store.watch import Change
 from swarmtui.wire.node_calls import RecordsChanged, WatchRecords
@@ -16,21 +16,17 @@ VALUES_BYTES_MAX = 1024 * 1024  # bytes of `kv` values in one answer of `each_ch
 
 def all_records(store: Store, tables: frozenset[str], prefix: str) -> list[RecordsChanged]:
     """Return the answers that reset a watcher to all records of these tables whose ID has the prefix."""
-    records = cast(
-        tuple[AnyRecord, ...],
-        tuple(
-            record
-            for table in sorted(tables)
-            if table in TABLES
-            for record in (store.keys(prefix) if table == KeyValue.TABLE else store.all(TABLES[table]))
-            if record.id.startswith(prefix)
-        ),
-    )
-    most = RECORDS_PER_ANSWER_MAX
-    return [
-        RecordsChanged(store.index, start == 0, records[start : start + most], more=start + most < len(records))
-        for start in range(0, max(1, len(records)), most)
-    ]
+    matching: list[Record] = []
+    for table in sorted(tables):
+        if table in TABLES:
+            candidates = store.keys(prefix) if table == KeyValue.TABLE else store.all(TABLES[table])
+            matching += [record for record in candidates if record.id.startswith(prefix)]
+    records = cast(tuple[AnyRecord, ...], tuple(matching))
+    answers = []
+    for start in range(0, max(1, len(records)), RECORDS_PER_ANSWER_MAX):
+        end = start + RECORDS_PER_ANSWER_MAX
+        answers.append(RecordsChanged(store.index, start == 0, records[start:end], more=end < len(records)))
+    return answers
 
 
 def wanted_changes(changes: Sequence[Change], call: WatchRecords) -> list[Change]:
@@ -62,11 +58,15 @@ def each_change(changes: Sequence[Change], index: int) -> Iterator[RecordsChange
             removed_at.append(change.index)
         else:
             written.append(cast(AnyRecord, change.after))
-            values_bytes += len(change.after.value) if isinstance(change.after, KeyValue) else 0
+            if isinstance(change.after, KeyValue):
+                values_bytes += len(change.after.value)
         following = changes[position + 1] if position + 1 < len(changes) else None
         is_full = len(written) + len(removed) >= RECORDS_PER_ANSWER_MAX or values_bytes >= VALUES_BYTES_MAX
         if following is None or is_full or (removed and following.after is not None):
             more = following is not None and following.index == change.index
             reached_index = change.index if following is not None else index
             yield RecordsChanged(reached_index, False, tuple(written), tuple(removed), more, tuple(removed_at))
-            written, removed, removed_at, values_bytes = [], [], [], 0
+            written = []
+            removed = []
+            removed_at = []
+            values_bytes = 0

@@ -19,6 +19,8 @@ SAME_REASON_S = 10.0  # between events for the same reason, since a refused peer
 
 
 class Refusals:
+    """Reports refused connections and calls, with at most `EVENTS_PER_SECOND_MAX` events a second."""
+
     def __init__(self, events: Events) -> None:
         self._events = events
         self._second = 0
@@ -30,7 +32,9 @@ class Refusals:
         if second != self._second:
             if self._suppressed:
                 self._events.emit("refused", f"{self._suppressed} more refused", data={"rule": "flood"})
-            self._second, self._reported, self._suppressed = second, 0, 0
+            self._second = second
+            self._reported = 0
+            self._suppressed = 0
         if self._reported >= EVENTS_PER_SECOND_MAX:
             self._suppressed += 1
             return
@@ -43,7 +47,10 @@ def reason_data(why: Why | None) -> dict[str, Any]:
     if why is None:
         return {}
     pace = _slow_motion_factor(why)
-    return {"rule": why.rule, "operands": dict(why.operands), **({} if pace == 1 else {"pace": pace})}
+    data: dict[str, Any] = {"rule": why.rule, "operands": dict(why.operands)}
+    if pace != 1:
+        data["pace"] = pace
+    return data
 
 
 def in_real_time(why: Why) -> Why:
@@ -56,20 +63,21 @@ def in_real_time(why: Why) -> Why:
 
 
 def _slow_motion_factor(why: Why) -> float:
+    """Return the factor by which time was slowed during the period that the reason reports as elapsed."""
     passed_ms = next((ms for key, ms in why.operands.items() if key.endswith("_ms") and key != "left_ms"), 0)
     return round(NODE_CLOCK.factor_of_last(passed_ms / 1000), 3)
 
 
 @attrs.frozen
 class _RefusalText:
-    what: str
+    subject: str
     why: Why
     suppressed: int
 
     def __str__(self) -> str:
-        return f"{self.what} refused: {self.why}" + (
-            f" ({self.suppressed} more since the last report)" * bool(self.suppressed)
-        )
+        if self.suppressed:
+            return f"{self.subject} refused: {self.why} ({self.suppressed} more since the last report)"
+        return f"{self.subject} refused: {self.why}"
 
 
 class ConsensusRefusals:
@@ -81,7 +89,8 @@ class ConsensusRefusals:
         self._suppressed: dict[str, int] = {}
 
     def report(self, subject: str, why: Why, term: int) -> None:
-        key, now = f"{subject} {why.name}", trio.current_time()
+        key = f"{subject} {why.name}"
+        now = trio.current_time()
         if now < self._reported_at.get(key, float("-inf")) + SAME_REASON_S:
             self._suppressed[key] = self._suppressed.get(key, 0) + 1
             return

@@ -46,9 +46,11 @@ async def report_store_changes(store: Store, events: Events, term: int) -> None:
 
 def _report_change(store: Store, events: Events, term: int, change: Change) -> None:
     record = change.after or change.before
-    describe = _DESCRIBERS.get(type(record)) if record is not None else None
+    if record is None:
+        return
+    describe = _DESCRIBERS.get(type(record))
     text = describe(store, change.before, change.after) if describe else ""
-    if text and record is not None:
+    if text:
         name = getattr(record, "name", record.id)
         data = {"name": name, **_availability_change(change.before, change.after)}
         if isinstance(record, Task):
@@ -95,11 +97,11 @@ def _describe_service(_store: Store, before: Record | None, after: Record | None
     if not isinstance(before, Service):
         return f"service {after.name} created, replicas {_describe_replicas(after)}"
     if before.stopped is not after.stopped:
-        return f"service {after.name} {'stopped' if after.stopped else 'started'}"
+        return f"service {after.name} stopped" if after.stopped else f"service {after.name} started"
     if _describe_replicas(before) != _describe_replicas(after):
         return f"service {after.name} scaled {_describe_replicas(before)} → {_describe_replicas(after)}"
     if before.spec != after.spec:
-        return f"service {after.name} {'restarted' if _is_restart(before, after) else 'updated'}"
+        return f"service {after.name} restarted" if _is_restart(before, after) else f"service {after.name} updated"
     if before.update_status != after.update_status and after.update_status is not None:
         return f"service {after.name} {after.update_status.state}: {after.update_status.message}".rstrip(": ")
     return ""
@@ -135,11 +137,14 @@ def _describe_task(store: Store, before: Record | None, after: Record | None) ->
 
 def _describe_value(store: Store, before: Record | None, after: Record | None) -> str:
     if isinstance(after, Secret | Config):
-        return f"{after.TABLE} {after.name} {'created' if after.generation == 1 else 'updated'}"
+        verb = "created" if after.generation == 1 else "updated"
+        return f"{after.TABLE} {after.name} {verb}"
     assert isinstance(before, Secret | Config)
     if store.by_name(type(before), before.name) is not None:
         return ""  # only an older generation of the secret or config was removed
-    return f"{before.TABLE} {before.name} removed" + (f" (value {before.generation})" if before.generation > 1 else "")
+    if before.generation > 1:
+        return f"{before.TABLE} {before.name} removed (value {before.generation})"
+    return f"{before.TABLE} {before.name} removed"
 
 
 _DESCRIBERS: dict[type[Record], Callable[[Store, Record | None, Record | None], str]] = {
