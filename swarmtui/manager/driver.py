@@ -56,11 +56,11 @@ class Driver:
     def on_outcome(self, batch: Batch, verdict: Verdict | None, moment: Moment) -> list[Narration]:
         """Pass a batch's outcome to `ControlLoop.on_outcome`, and return the events to log."""
         self._in_flight -= 1
-        done = verdict is Verdict.DONE
+        is_done = verdict is Verdict.DONE
         narrations: list[Narration] = []
         for decision in batch.decisions:
             self._unbatched_keys.difference_update(decision.keys)
-            if done:
+            if is_done:
                 narrations.extend(decision.narrations)
             elif len(batch.decisions) > 1:
                 self._unbatched_keys.update(decision.keys)
@@ -70,19 +70,22 @@ class Driver:
     def _group_decisions(self, decisions: list[Decision]) -> list[list[Decision]]:
         groups: list[list[Decision]] = []
         open_group: list[Decision] = []
-        operations = size = 0
+        group_operations = group_bytes = 0
         for decision in decisions:
             if decision.alone or not self._unbatched_keys.isdisjoint(decision.keys):
                 groups.append([decision])
                 continue
-            own_size = sum(map(estimate_bytes, decision.operations))
-            count = len(decision.operations)
-            if open_group and (operations + count > OPERATIONS_MAX or size + own_size > ESTIMATED_BYTES_MAX):
+            decision_bytes = sum(map(estimate_bytes, decision.operations))
+            decision_operations = len(decision.operations)
+            if open_group and (
+                group_operations + decision_operations > OPERATIONS_MAX
+                or group_bytes + decision_bytes > ESTIMATED_BYTES_MAX
+            ):
                 groups.append(open_group)
-                open_group, operations, size = [], 0, 0
+                open_group, group_operations, group_bytes = [], 0, 0
             open_group.append(decision)
-            operations += count
-            size += own_size
+            group_operations += decision_operations
+            group_bytes += decision_bytes
         if open_group:
             groups.append(open_group)
         return groups

@@ -38,7 +38,7 @@ class Memberships:
     settled: bool = True
 
     def for_node(self, node_id: str) -> list[Membership]:
-        return [one for one in self.current if one.node_id == node_id]
+        return [membership for membership in self.current if membership.node_id == node_id]
 
 
 @attrs.frozen

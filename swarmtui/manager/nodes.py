@@ -57,17 +57,19 @@ class Orphaner(Reconciler):
             if moment.now < since + ORPHANED_AFTER_S:
                 self.requeue_at(key, since + ORPHANED_AFTER_S)
                 return None
-        on_node = self.store.tasks(node_id=key)
-        lost = [task for task in on_node if TaskState.ASSIGNED <= task.status.state <= TaskState.RUNNING]
-        if not lost:
+        node_tasks = self.store.tasks(node_id=key)
+        lost_tasks = [task for task in node_tasks if TaskState.ASSIGNED <= task.status.state <= TaskState.RUNNING]
+        if not lost_tasks:
             return None
         error = "its node was removed" if node is None else "its node has been down for a day"
         status = TaskStatus(TaskState.ORPHANED, timestamp=moment.wall, message="orphaned", error=error)
         return Decision(
             keys=(key,),
-            operations=tuple(operation for task in lost[:ENDS_MAX] for operation in end_task(task, status)),
+            operations=tuple(operation for task in lost_tasks[:ENDS_MAX] for operation in end_task(task, status)),
             narrations=(
-                Narration("node", f"{len(lost)} task{'' if len(lost) == 1 else 's'} orphaned: {error}", object=key),
+                Narration(
+                    "node", f"{len(lost_tasks)} task{'' if len(lost_tasks) == 1 else 's'} orphaned: {error}", object=key
+                ),
             ),
-            more=len(lost) > ENDS_MAX,
+            more=len(lost_tasks) > ENDS_MAX,
         )

@@ -145,11 +145,11 @@ class ControlLoop(abc.ABC):
         After a failure the keys are reconciled again with backoff, except that the store's first rejection is retried
         at once.
         """
-        done = verdict is Verdict.DONE
+        is_done = verdict is Verdict.DONE
         self._pending_keys.difference_update(decision.keys)
         self._pending_operations -= len(decision.operations)
         for key in decision.keys:
-            if done:
+            if is_done:
                 self._failures.pop(key, None)
                 if decision.more:
                     self._dirty[key] = None

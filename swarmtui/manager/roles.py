@@ -81,7 +81,7 @@ class RoleManager(Reconciler):
 
     def rescan(self, moment: Moment) -> None:
         self.mark_dirty(node.id for node in self.store.all(Node))
-        self.mark_dirty(one.node_id for one in self._members.memberships().current)
+        self.mark_dirty(member.node_id for member in self._members.memberships().current)
 
     def take_membership_requests(self) -> list[MembershipRequest]:
         """Return and clear the membership changes to request from Raft. Pass each result to `on_membership_result`."""
@@ -104,20 +104,22 @@ class RoleManager(Reconciler):
         self.requeue_at(key, moment.now + POLL_INTERVAL_S)
 
     def _on_refusal(self, key: str, request: MembershipRequest, refusal: MembershipRefusal, moment: Moment) -> None:
-        refused = self._refused.setdefault(key, _RefusalHistory(""))
+        history = self._refused.setdefault(key, _RefusalHistory(""))
         if refusal.rule == "leader-leaves":
-            refused.handovers += 1
-            if refused.handovers > 1:
+            history.handovers += 1
+            if history.handovers > 1:
                 self._postpone_transfer(key, request, refusal, moment)
                 return
-        is_logged = refusal.reason == refused.reason or (refused.handovers and refusal.rule == "transfer")
+        is_logged = refusal.reason == history.reason or (history.handovers and refusal.rule == "transfer")
         if not is_logged and refusal.rule not in ("in-flight", "own-term"):
-            waits = "; retrying" if refusal.rule in TRANSIENT_RULES else "; retrying until it succeeds or is cancelled"
-            postponed = f"postponed: {request}: {refusal.reason}{waits}"
+            retry_note = (
+                "; retrying" if refusal.rule in TRANSIENT_RULES else "; retrying until it succeeds or is cancelled"
+            )
+            postponed = f"postponed: {request}: {refusal.reason}{retry_note}"
             self._narrate(postponed, request.membership, rule=refusal.rule, reason=refusal.reason)
-            refused.reason = refusal.reason
-        refused.times = 0 if refusal.rule in TRANSIENT_RULES else refused.times + 1
-        self._retry_after(key, min(RETRY_FIRST_S * 2 ** min(refused.times, 10), RETRY_MAX_S), moment)
+            history.reason = refusal.reason
+        history.times = 0 if refusal.rule in TRANSIENT_RULES else history.times + 1
+        self._retry_after(key, min(RETRY_FIRST_S * 2 ** min(history.times, 10), RETRY_MAX_S), moment)
 
     def _postpone_transfer(
         self, key: str, request: MembershipRequest, refusal: MembershipRefusal, moment: Moment
@@ -147,18 +149,18 @@ class RoleManager(Reconciler):
 
     def _promote(self, node: Node, moment: Moment) -> Decision | None:
         memberships = self._members.memberships()
-        own = next((one for one in memberships.for_node(node.id) if one.id == node.member_id), None)
+        current_member = next((member for member in memberships.for_node(node.id) if member.id == node.member_id), None)
         if node.role is NodeRole.WORKER:
             promoted = attrs.evolve(node, role=NodeRole.MANAGER, promotions=node.promotions + 1)
             text = f"{node.name} is promoted: it joins as member {promoted.member_id} once it connects as a manager"
             return self._write_role(node, promoted, text)
-        if own is not None:
+        if current_member is not None:
             self._waiting_for.pop(node.id, None)
-            self._sync_name_and_address(node, own, moment)
+            self._sync_name_and_address(node, current_member, moment)
             return None
         if node.member_id in memberships.removed:
-            again = f"swarmtui node demote {node.name} && swarmtui node promote {node.name}"
-            text = f"{node.name} was removed from the Raft cluster; to rejoin: {again}"
+            commands = f"swarmtui node demote {node.name} && swarmtui node promote {node.name}"
+            text = f"{node.name} was removed from the Raft cluster; to rejoin: {commands}"
             self._log_wait(node, text, moment)
             return None
         if not self._members.is_ready(node.id):
@@ -171,18 +173,18 @@ class RoleManager(Reconciler):
         return None
 
     def _sync_name_and_address(self, node: Node, membership: Membership, moment: Moment) -> None:
-        wanted = attrs.evolve(membership, name=node.name, address=node.status.address or membership.address)
-        if wanted != membership:
-            self._request(node.id, MoveMember(wanted), moment)
+        updated = attrs.evolve(membership, name=node.name, address=node.status.address or membership.address)
+        if updated != membership:
+            self._request(node.id, MoveMember(updated), moment)
         else:
             self._refused.pop(node.id, None)  # any refused request is obsolete now
             self._not_before.pop(node.id, None)
 
     def _demote(self, node: Node, moment: Moment) -> Decision | None:
         memberships = self._members.memberships()
-        own = memberships.for_node(node.id)
-        if own:
-            self._remove_member(node.id, own, moment)
+        node_members = memberships.for_node(node.id)
+        if node_members:
+            self._remove_member(node.id, node_members, moment)
             return None
         if node.role is NodeRole.WORKER:
             self._refused.pop(node.id, None)
@@ -193,9 +195,11 @@ class RoleManager(Reconciler):
         text = f"{node.name} is demoted: member {node.member_id} was removed, and the node is now a worker"
         return self._write_role(node, attrs.evolve(node, role=NodeRole.WORKER), text)
 
-    def _write_role(self, node: Node, wanted: Node, text: str) -> Decision:
-        narration = Narration("node", text, object=node.id, data={"member": wanted.member_id, "role": str(wanted.role)})
-        return Decision((node.id,), (Update(wanted, version=node.version),), narrations=(narration,))
+    def _write_role(self, node: Node, updated: Node, text: str) -> Decision:
+        narration = Narration(
+            "node", text, object=node.id, data={"member": updated.member_id, "role": str(updated.role)}
+        )
+        return Decision((node.id,), (Update(updated, version=node.version),), narrations=(narration,))
 
     def _remove_member(self, key: str, memberships: list[Membership], moment: Moment) -> None:
         if memberships:

@@ -207,9 +207,9 @@ class _ManagerRunner:
         """Feed the agents' messages to the manager, in batches so that heartbeats do not queue up behind reports."""
         incoming = self._sessions.incoming
         async for first in incoming:
-            waiting = min(incoming.statistics().current_buffer_used, MESSAGE_BATCH_MAX)
+            queued_count = min(incoming.statistics().current_buffer_used, MESSAGE_BATCH_MAX)
             moment, has_replies = self._moment(), False
-            for key, message in [first, *(incoming.receive_nowait() for _ in range(waiting))]:
+            for key, message in [first, *(incoming.receive_nowait() for _ in range(queued_count))]:
                 if self._manager.feed(key, message, moment):
                     self._wake()
                 else:

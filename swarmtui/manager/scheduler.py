@@ -62,9 +62,9 @@ class Scheduler(ControlLoop):
                 if change.after is None:
                     self._usage.drop_node(node.id)
                 else:
-                    known = node.id in self._usage.nodes
+                    is_known = node.id in self._usage.nodes
                     self._usage.put_node(node)
-                    if not known:
+                    if not is_known:
                         for task in self.store.tasks(node_id=node.id):
                             self._usage.put(task)
                 self._retry_unplaced()
@@ -191,10 +191,10 @@ class Scheduler(ControlLoop):
         choose_nodes(len(group), sample, nodes, moment.now, put)
         starts = range(0, len(placed), TASKS_PER_DECISION)
         decisions = [self._assign(placed[first : first + TASKS_PER_DECISION], moment, task_counts) for first in starts]
-        left = group[len(placed) :]
-        if left:
+        unplaced = group[len(placed) :]
+        if unplaced:
             reasons = [reason for usage in nodes if (reason := first_failed_filter(usage, sample)) is not None]
-            decisions += self._mark_unplaced(left, reasons, moment)
+            decisions += self._mark_unplaced(unplaced, reasons, moment)
         return decisions
 
     def _assign(
@@ -263,10 +263,8 @@ def _narrate_assignment(placed: Sequence[tuple[Task, NodeUsage]], task_counts: T
     ids = [task.id for task, _ in placed]
     data = {"name": task.service_name, "tasks": ids, "had": [count for id in ids for count in task_counts[id]]}
     if len(placed) == 1:
-        own, total = task_counts[task.id]
-        text = (
-            f"{task.name} assigned to {usage.node.name} (tasks there: {own} of {task.service_name}, {total} in total)"
-        )
+        of_service, in_total = task_counts[task.id]
+        text = f"{task.name} assigned to {usage.node.name} (tasks there: {of_service} of {task.service_name}, {in_total} in total)"
     else:
         counts = Counter(usage.node.name for _, usage in placed)
         spread = ", ".join(f"{count} on {name}" for name, count in sorted(counts.items()))

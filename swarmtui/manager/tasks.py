@@ -58,7 +58,9 @@ def preferred_node(store: Store, task: Task) -> str:
     """Return the ID of the task's preferred node, or "": a rebalance target, or a node with a reusable container."""
     if task.node_hint or not may_reuse_container(task):
         return task.node_hint
-    last = max((one for one in slot_tasks(store, slot_key(task)) if one.node_id), key=creation_order, default=None)
+    last = max(
+        (other for other in slot_tasks(store, slot_key(task)) if other.node_id), key=creation_order, default=None
+    )
     if last is None or without_values(last.spec.container_spec) != without_values(task.spec.container_spec):
         return ""
     return last.node_id
@@ -105,10 +107,10 @@ def new_task(
 
 def _inherited_first_failure(last: Task, service: Service, wall: float) -> str:
     """Return what began the slot's failures, unless the service has a new version, which fails for its own reasons."""
-    first = first_failure_after(last, wall)
-    if not first or version_label(last.spec) != version_label(service.spec.task_template):
+    first_id = first_failure_after(last, wall)
+    if not first_id or version_label(last.spec) != version_label(service.spec.task_template):
         return ""
-    return first
+    return first_id
 
 
 def set_desired(task: Task, desired: TaskState) -> tuple[Advance, ...]:

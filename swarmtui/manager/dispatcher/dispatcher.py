@@ -132,8 +132,8 @@ class Dispatcher:
             return
         if isinstance(change.after, Node):
             if _session_address(change.before) != _session_address(change.after):
-                for node_id, other in self._sessions.items():
-                    other.managers_due = True
+                for node_id, other_session in self._sessions.items():
+                    other_session.managers_due = True
                     self._dirty_nodes[node_id] = None
             return
         before = change.before if isinstance(change.before, Task) else None

@@ -199,10 +199,10 @@ class NodeHealthMonitor(Reconciler):
             if node.status.state is NodeState.DOWN:
                 continue
             self.silence.start(node.id, moment.now, timeout_s)
-            was_there = node.status.state is not NodeState.UNKNOWN
+            was_connected = node.status.state is not NodeState.UNKNOWN
             trusted_from = self._trust_refusals_from
-            self._missing[node.id] = _MissingNode(moment.now, "", trusted_from, moment.now if was_there else None)
-            if was_there:
+            self._missing[node.id] = _MissingNode(moment.now, "", trusted_from, moment.now if was_connected else None)
+            if was_connected:
                 self.requeue_at(node.id, moment.now + UNKNOWN_AFTER_S)
 
     def decide(self, key: str, moment: Moment) -> Decision | None:

@@ -70,19 +70,19 @@ class ReportWriter(ControlLoop):
     def enqueue(self, key: SessionKey, report: StatusReport) -> None:
         """Queue a report's new statuses for the next batch."""
         pending = _PendingReport(key, report.serial, 1)
-        shutting_down = is_shutting_down(self.store)
+        cluster_is_shutting_down = is_shutting_down(self.store)
         for task_id, reported in report.statuses:
-            status = with_exit_as_shutdown(reported) if shutting_down else reported
+            status = with_exit_as_shutdown(reported) if cluster_is_shutting_down else reported
             if not self._should_store(task_id, status, key.node_id):
                 continue
             pending.unstored += 1
-            known = self._waiting.get(task_id)
-            if known is None:
+            waiting = self._waiting.get(task_id)
+            if waiting is None:
                 self._waiting[task_id] = _PendingStatus(_truncate_texts(status), [pending])
             else:
-                known.reports.append(pending)
-                if _is_newer_status(status, known.status):
-                    known.status = _truncate_texts(status)
+                waiting.reports.append(pending)
+                if _is_newer_status(status, waiting.status):
+                    waiting.status = _truncate_texts(status)
         self._on_status_stored(pending)
 
     def is_end_unstored(self, task_id: str) -> bool:

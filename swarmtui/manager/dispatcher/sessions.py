@@ -93,8 +93,8 @@ def manager_addresses(store: Store) -> Mapping[str, str]:
 
 def manager_address(node: Node) -> str:
     """Return the node's address if it is a manager that is not being demoted, or else ""."""
-    stays = node.role is NodeRole.MANAGER and node.spec.role is NodeRole.MANAGER
-    return node.status.address if stays else ""
+    stays_manager = node.role is NodeRole.MANAGER and node.spec.role is NodeRole.MANAGER
+    return node.status.address if stays_manager else ""
 
 
 @attrs.define(eq=False)

@@ -64,15 +64,15 @@ class SilenceClock:
         if now > self._check_at + OVERSLEPT_S:
             self.on_gap(now)
             return []
-        found: list[tuple[str, float]] = []
+        expired: list[tuple[str, float]] = []
         for node_id, timeout in list(self._nodes.items()):
             if timeout.suspected_at is not None and now >= timeout.suspected_at + RECHECK_DELAY_S:
-                found.append((node_id, now - timeout.since))
+                expired.append((node_id, now - timeout.since))
                 del self._nodes[node_id]
             elif timeout.suspected_at is None and now >= timeout.since + timeout.timeout_s:
                 timeout.suspected_at = now
         self._schedule_check()
-        return found
+        return expired
 
     def _schedule_check(self) -> None:
         self._check_at = min(

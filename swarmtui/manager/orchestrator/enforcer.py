@@ -48,12 +48,12 @@ class Enforcer(Reconciler):
         node = self.store.get(Node, key)
         if node is None or node.spec.availability is not Availability.ACTIVE or get_cluster(self.store).shutting_down:
             return None
-        victims = self._tasks_to_evict(node)
-        if not victims:
+        evictions = self._tasks_to_evict(node)
+        if not evictions:
             return None
         operations: list[Advance | Require] = [Require(Node.TABLE, node.id, version=node.version)]
         narrations: list[Narration] = []
-        for task, error in victims[:ENDS_MAX]:
+        for task, error in evictions[:ENDS_MAX]:
             status = TaskStatus(
                 TaskState.REJECTED,
                 timestamp=moment.wall,
@@ -64,12 +64,12 @@ class Enforcer(Reconciler):
             operations += end_task(task, status)
             text = f"{task_name(task, node)} evicted from {node.name}: {error}"
             narrations.append(Narration("task", text, object=task.id, data={"name": task.name, "node": node.id}))
-        return Decision((key,), tuple(operations), tuple(narrations), more=len(victims) > ENDS_MAX)
+        return Decision((key,), tuple(operations), tuple(narrations), more=len(evictions) > ENDS_MAX)
 
     def _tasks_to_evict(self, node: Node) -> list[tuple[Task, str]]:
-        total = node.description.resources
+        capacity = node.description.resources
         nano_cpus = memory_bytes = 0
-        victims: list[tuple[Task, str]] = []
+        evictions: list[tuple[Task, str]] = []
         services: dict[str, Service | None] = {}
         for task in sorted(self.store.tasks(node_id=node.id), key=creation_order):
             if not _is_placed_and_live(task):
@@ -78,15 +78,15 @@ class Enforcer(Reconciler):
                 services[task.service_id] = self.store.get(Service, task.service_id)
             reserved = task.spec.resources.reservations
             if not _may_stay(task, services[task.service_id], node):
-                victims.append((task, DOES_NOT_FIT))
-            elif (reserved.nano_cpus and nano_cpus + reserved.nano_cpus > total.nano_cpus) or (
-                reserved.memory_bytes and memory_bytes + reserved.memory_bytes > total.memory_bytes
+                evictions.append((task, DOES_NOT_FIT))
+            elif (reserved.nano_cpus and nano_cpus + reserved.nano_cpus > capacity.nano_cpus) or (
+                reserved.memory_bytes and memory_bytes + reserved.memory_bytes > capacity.memory_bytes
             ):
-                victims.append((task, NO_ROOM))
+                evictions.append((task, NO_ROOM))
             else:
                 nano_cpus += reserved.nano_cpus
                 memory_bytes += reserved.memory_bytes
-        return victims
+        return evictions
 
 
 def _may_stay(task: Task, service: Service | None, node: Node) -> bool:

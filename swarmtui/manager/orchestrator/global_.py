@@ -47,7 +47,7 @@ class GlobalOrchestrator(Orchestrator):
         slots = self.slots(service, moment)
         grouped = yield from slots.group(self.store.tasks(service_id=key))
         steps: list[SlotStep] = []
-        present: list[Slot] = []
+        idle: list[Slot] = []
         restarting: list[Slot] = []
         nodes = {node.id: node for node in self.store.all(Node)}
         for node in sorted(nodes.values(), key=lambda node: (node.name, node.id)):
@@ -56,15 +56,15 @@ class GlobalOrchestrator(Orchestrator):
             if step is None:
                 step = slots.restart(slot)
                 is_idle = not step.operations and step.deadline is None
-                (present if is_idle else restarting).append(slot)
+                (idle if is_idle else restarting).append(slot)
             elif any(isinstance(operation, Create) for operation in step.operations):
                 restarting.append(slot)
             steps.append(step)
         steps += [slots.remove(slot) for slot in grouped.values() if slot.node_id not in nodes]
         placement = service.spec.task_template.placement
-        if not present and not restarting and any(meets_placement(node, placement) for node in nodes.values()):
+        if not idle and not restarting and any(meets_placement(node, placement) for node in nodes.values()):
             return self.to_decision(service, steps, UpdatePlan())  # postpone any update until a suitable node exists
-        return self.to_decision(service, steps, self._updater.plan(slots, present, restarting))
+        return self.to_decision(service, steps, self._updater.plan(slots, idle, restarting))
 
 
 def step_for_node(slots: Slots, slot: Slot, node: Node) -> SlotStep | None:

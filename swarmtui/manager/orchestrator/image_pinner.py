@@ -34,8 +34,8 @@ class ImagePinner(Reconciler):
         if service is None or newest is None or not _runs_other_image(newest, service):
             return None
         pinned = attrs.evolve(with_pending_status(service), image_id=newest.status.image_id)
-        name = service.spec.task_template.container_spec.image
-        text = f"service {service.name}: its image {service.image_id} is gone, so it runs the current {name}"
+        image_name = service.spec.task_template.container_spec.image
+        text = f"service {service.name}: its image {service.image_id} is gone, so it runs the current {image_name}"
         narrations = (Narration("service", text, service.id, {"name": service.name}),) if service.image_id else ()
         return Decision((key,), (Update(pinned, version=service.version),), narrations)
 

@@ -63,9 +63,9 @@ class JobOrchestrator(Orchestrator):
             return self._begin_run(service, mode, moment, ordered_by=service.spec_version)
         steps, is_busy = yield from self._plan_steps(service, moment)
         if status.is_running and not is_busy:
-            run = run_progress(service, self.store.tasks(service_id=key))
+            progress = run_progress(service, self.store.tasks(service_id=key))
             final = self._final_status(service, moment)
-            return self._write_status(service, final, f"run {status.iteration} finished: {run}")
+            return self._write_status(service, final, f"run {status.iteration} finished: {progress}")
         if is_busy and not status.is_running:
             return self._write_status(service, attrs.evolve(status, ended_at=0.0), f"run {status.iteration} resumed")
         return self._start_run_if_due(service, mode, moment) or self.to_decision(service, steps, UpdatePlan())
@@ -93,14 +93,14 @@ class JobOrchestrator(Orchestrator):
         return self._write_status(service, status, f"run {status.iteration} started{how}", is_update=is_update)
 
     def _final_status(self, service: Service, moment: Moment) -> JobStatus:
-        run = run_progress(service, self.store.tasks(service_id=service.id))
+        progress = run_progress(service, self.store.tasks(service_id=service.id))
         return attrs.evolve(
             job_status_of(service),
             ended_at=moment.wall,
-            total=run.total,
-            completed=run.completed,
-            failed=run.failed,
-            error=run.error,
+            total=progress.total,
+            completed=progress.completed,
+            failed=progress.failed,
+            error=progress.error,
         )
 
     def _write_status(
@@ -120,14 +120,14 @@ class JobOrchestrator(Orchestrator):
         mode, status, slots = service.mode, job_status_of(service), self.slots(service, moment)
         tasks = list(self.store.tasks(service_id=service.id))
         takes_new_nodes = isinstance(mode, GlobalJobMode) and not mode.schedule
-        current = status.iteration if status.is_running or takes_new_nodes else None
+        current_iteration = status.iteration if status.is_running or takes_new_nodes else None
         steps = [SlotStep(set_desired(task, TaskState.REMOVE)) for task in tasks if _is_surplus_task(task, slots)]
         if not steps:
-            past = (task for task in tasks if task.job_iteration != current)
-            steps = [SlotStep(set_desired(task, TaskState.SHUTDOWN)) for task in past if _may_run(task, slots)]
-        if steps or current is None:
+            past_tasks = (task for task in tasks if task.job_iteration != current_iteration)
+            steps = [SlotStep(set_desired(task, TaskState.SHUTDOWN)) for task in past_tasks if _may_run(task, slots)]
+        if steps or current_iteration is None:
             return steps, status.is_running
-        grouped = yield from slots.group(task for task in tasks if task.job_iteration == current)
+        grouped = yield from slots.group(task for task in tasks if task.job_iteration == current_iteration)
         if isinstance(mode, ReplicatedJobMode):
             steps = _replicated_steps(slots, grouped, mode)
         else:
@@ -145,9 +145,9 @@ class JobOrchestrator(Orchestrator):
 def _replicated_steps(slots: Slots, grouped: Grouped, mode: ReplicatedJobMode) -> list[SlotStep]:
     """Restart the active slots and fill the lowest unused ones, up to the concurrency limit."""
     steps = [slots.restart(slot) for slot in grouped.values() if slot.runnable]
-    begun = {slot.number for slot in grouped.values() if slot.tasks}
-    waiting = (number for number in range(1, mode.replicas + 1) if number not in begun)
-    for number in islice(waiting, max(0, min(mode.at_once - len(steps), OPERATIONS_MAX))):
+    used_numbers = {slot.number for slot in grouped.values() if slot.tasks}
+    unused_numbers = (number for number in range(1, mode.replicas + 1) if number not in used_numbers)
+    for number in islice(unused_numbers, max(0, min(mode.at_once - len(steps), OPERATIONS_MAX))):
         slot = grouped.get((number, "")) or Slot(number, "", (), (), (), None)
         steps.append(SlotStep((Create(slots.next_task(slot)),)))
     return steps

@@ -87,8 +87,8 @@ def _begin_move(
         "; the new task starts first" if start_first else ""
     )
     data = {"name": old.name, "service": old.service_id, "node": old.node_id, "cause": cause}
-    stop = () if start_first else set_desired(old, TaskState.SHUTDOWN)
-    return SlotStep((*stop, Create(new)), (Narration("task", text, object=old.id, data=data),))
+    shutdowns = () if start_first else set_desired(old, TaskState.SHUTDOWN)
+    return SlotStep((*shutdowns, Create(new)), (Narration("task", text, object=old.id, data=data),))
 
 
 @attrs.frozen
@@ -129,10 +129,10 @@ def rebalance(slots: Slots, occupied: Iterable[Slot]) -> Rebalance:
             steps[slot.number] = _stop_old_once_new_is_healthy(slots, old, new)
         elif (step := _wait_until_healthy(slots, new, config.delay_ns / SECOND_NS)) is not None:
             steps[slot.number] = step
-    free = max(0, config.parallelism - len(steps)) if config.parallelism else len(waiting)
+    start_count = max(0, config.parallelism - len(steps)) if config.parallelism else len(waiting)
     steps |= {
         slot.number: _begin_move(slots, slot, config.order, slots.service.name, REBALANCED, move.node_id)
-        for slot, move in waiting[:free]
+        for slot, move in waiting[:start_count]
     }
     return Rebalance(steps, "" if steps else "finished")
 

@@ -76,11 +76,11 @@ class Reaper(Reconciler):
 
     def decide(self, key: str, moment: Moment) -> Decision | None:
         kind, _, rest = key.partition("|")
-        victims = self._task_if_deletable(rest) if kind == TASK else self._prunable_tasks(rest)
-        if not victims:
+        deletable = self._task_if_deletable(rest) if kind == TASK else self._prunable_tasks(rest)
+        if not deletable:
             return None
-        operations = tuple(Remove(Task.TABLE, task.id, version=task.version) for task in victims[:OPERATIONS_MAX])
-        return Decision((key,), operations, more=len(victims) > OPERATIONS_MAX)
+        operations = tuple(Remove(Task.TABLE, task.id, version=task.version) for task in deletable[:OPERATIONS_MAX])
+        return Decision((key,), operations, more=len(deletable) > OPERATIONS_MAX)
 
     def _task_if_deletable(self, task_id: str) -> list[Task]:
         task = self.store.get(Task, task_id)
@@ -98,21 +98,25 @@ class Reaper(Reconciler):
         if limit < 0 or len(tasks) <= limit:
             return []
         by_age = sorted(tasks, key=creation_order)
-        occupied = any(map(is_runnable, tasks))
-        history = [task for task in (by_age if occupied else by_age[:-1]) if _is_history_task(task)]
+        is_occupied = any(map(is_runnable, tasks))
+        history = [task for task in (by_age if is_occupied else by_age[:-1]) if _is_history_task(task)]
         if service is not None and is_under_way(service):
-            decides = self._task_that_decides_update(service, by_age)
-            history = [task for task in history if task is not decides and not task.by_update]
-        staying = next(filter(is_runnable, by_age), None)
-        if service is not None and staying is not None and is_drained(self.store.get(Node, staying.node_id)):
+            deciding_task = self._task_that_decides_update(service, by_age)
+            history = [task for task in history if task is not deciding_task and not task.by_update]
+        oldest_runnable = next(filter(is_runnable, by_age), None)
+        if (
+            service is not None
+            and oldest_runnable is not None
+            and is_drained(self.store.get(Node, oldest_runnable.node_id))
+        ):
             # Keep the failed replacement tasks: a start-first drain counts them to know when to give up.
-            tried = [task for task in history if task.spec_version > staying.spec_version][
+            tried = [task for task in history if task.spec_version > oldest_runnable.spec_version][
                 -_max_attempts(service) - 1 :
             ]
             history = [task for task in history if task not in tried]
-        first = _first_failure(by_age) if limit >= LIMIT_FOR_FIRST_FAILURE else None
-        if first is not None and first in history:
-            history.remove(first)
+        first_failure = _first_failure(by_age) if limit >= LIMIT_FOR_FIRST_FAILURE else None
+        if first_failure is not None and first_failure in history:
+            history.remove(first_failure)
             if service is not None and service.spec.task_template.restart_policy.window_ns:
                 limit = max(limit, _max_attempts(service) + 2)  # it must not displace an attempt in the window
         holder = _container_holder(tasks)
@@ -120,9 +124,9 @@ class Reaper(Reconciler):
 
     def _task_that_decides_update(self, service: Service, oldest_first: list[Task]) -> Task | None:
         since = service.update_status.since if service.update_status is not None else 0
-        staying = [task for task in oldest_first if task.desired_state < TaskState.REMOVE]
+        not_removed = [task for task in oldest_first if task.desired_state < TaskState.REMOVE]
         monitored = monitored_tasks(
-            staying, since, lambda task: matches_spec(task, service, self.store.get(Node, task.node_id))
+            not_removed, since, lambda task: matches_spec(task, service, self.store.get(Node, task.node_id))
         )
         return first_task_with_outcome(monitored)
 

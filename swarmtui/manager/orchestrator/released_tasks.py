@@ -127,13 +127,13 @@ class Releaser(Reconciler):
     def _is_blocked(self, task: Task, moment: Moment) -> bool:
         """Whether an unmet dependency blocks the task. If so, arrange to recheck it when a dependency changes."""
         service = self.store.get(Service, task.service_id)
-        blocked_s, known = 0.0, self._dependency_lookup(moment)
-        missing = unmet_dependencies(service.awaited, known) if service is not None else ()
+        blocked_s, lookup = 0.0, self._dependency_lookup(moment)
+        missing = unmet_dependencies(service.awaited, lookup) if service is not None else ()
         if service is not None and missing:
-            blocked_s = max(seconds_until_met(dependency, known) for dependency in missing)
+            blocked_s = max(seconds_until_met(dependency, lookup) for dependency in missing)
             for dependency in (*service.awaited, *missing):
                 self._blocked_by.setdefault(dependency.service, {})[task.id] = None
-        elif service is not None and unmet_dependencies(service.awaited, replace(known, tasks=self._verified_tasks)):
+        elif service is not None and unmet_dependencies(service.awaited, replace(lookup, tasks=self._verified_tasks)):
             blocked_s = RECHECK_S
         if 0 < blocked_s < math.inf:
             self.requeue_at(task.id, moment.now + blocked_s)
@@ -162,7 +162,7 @@ class Releaser(Reconciler):
         known = self._timings.get(task.id)
         if known is not None:
             return known
-        delay = 0.0
+        remaining_s = 0.0
         service = self.store.get(Service, task.service_id)
         older = [other for other in others if creation_order(other) < creation_order(task)]
         # Replacing an outdated task needs no delay.
@@ -170,11 +170,11 @@ class Releaser(Reconciler):
             node = self.store.get(Node, older[-1].node_id) if older[-1].node_id else None
             cause = restart_cause(older[-1], node)
             if cause is not None:
-                delay = delay_s(cause, older[-1], node, service, get_cluster(self.store))
+                remaining_s = delay_s(cause, older[-1], node, service, get_cluster(self.store))
                 waited_s = moment.wall - older[-1].status.timestamp
                 if cause is ReplacementCause.ENDED and waited_s > 0:
-                    delay = max(0.0, delay - waited_s)
-        timing = self._timings[task.id] = (moment.now, moment.now + delay)
+                    remaining_s = max(0.0, remaining_s - waited_s)
+        timing = self._timings[task.id] = (moment.now, moment.now + remaining_s)
         return timing
 
     def _lost_its_node(self, task: Task) -> bool:

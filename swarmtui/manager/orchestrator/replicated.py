@@ -90,9 +90,9 @@ class Orchestrator(Reconciler):
         return bool(task.node_hint) or sum(map(is_runnable, slot_tasks(self.store, slot_key(task)))) > 1
 
     def on_node_change(self, before: object, after: object, node_id: str) -> None:
-        was = before if isinstance(before, Node) else None
-        now = after if isinstance(after, Node) else None
-        if (is_down_or_drained(now) or is_drained(was)) and _down_and_drain_state(was) != _down_and_drain_state(now):
+        old = before if isinstance(before, Node) else None
+        new = after if isinstance(after, Node) else None
+        if (is_down_or_drained(new) or is_drained(old)) and _down_and_drain_state(old) != _down_and_drain_state(new):
             self.mark_dirty(task.service_id for task in self.store.tasks(node_id=node_id))
 
     def rescan(self, moment: Moment) -> None:
@@ -117,14 +117,14 @@ class Orchestrator(Reconciler):
         creates_max = tasks_per_transaction(service.spec.task_template, 1 if only_adds else OPERATIONS_PER_TASK)
         operations: list[Operation] = []
         narrations: list[Narration] = []
-        created = 0
+        create_count = 0
         more = False
         for step in steps:
             if step.deadline is not None:
                 self.requeue_at(service.id, step.deadline)
-            created += sum(isinstance(operation, Create) for operation in step.operations)
+            create_count += sum(isinstance(operation, Create) for operation in step.operations)
             room = OPERATIONS_MAX - 2 - len(operations)  # leave room for the service's Update or Require below
-            if operations and (len(step.operations) > room or created > creates_max):
+            if operations and (len(step.operations) > room or create_count > creates_max):
                 more = True
                 break
             more = more or len(step.operations) > room  # happens only when removing a slot with many old tasks
@@ -154,7 +154,10 @@ class Orchestrator(Reconciler):
             Update(apply_restart(other), version=other.version)
             for other in self.store.all(Service)
             if (
-                other.name in heirs or any(one.restart and one.service == service.name for one in other.spec.depends_on)
+                other.name in heirs
+                or any(
+                    dependency.restart and dependency.service == service.name for dependency in other.spec.depends_on
+                )
             )
             and not is_paused_halfway(other, self.store.tasks(service_id=other.id), partial(self.store.get, Node))
             and any(
@@ -192,29 +195,29 @@ class ReplicatedOrchestrator(Orchestrator):
         slots = self.slots(service, moment)
         grouped = yield from slots.group(self.store.tasks(service_id=key))
         occupied = [slot for slot in grouped.values() if slot.occupied]
-        kept, surplus = yield from _split_surplus(occupied, service.mode.replicas, slots)
+        remaining, surplus = yield from _split_surplus(occupied, service.mode.replicas, slots)
         steps = [slots.remove(slot) for slot in surplus[:OPERATIONS_MAX]]
-        to_fill = _slots_to_fill(grouped, service.mode.replicas - len(kept))
+        to_fill = _slots_to_fill(grouped, service.mode.replicas - len(remaining))
         steps += [SlotStep((Create(slots.next_task(slot)),)) for slot in to_fill.values()]
         vacant = (slot for slot in grouped.values() if slot.tasks and not slot.occupied)
         steps += [slots.remove(slot) for slot in vacant if slot.number not in to_fill]
-        moves = rebalance(slots, kept)
-        present: list[Slot] = []  # slots that need no step so far; the rolling update may change only these
+        moves = rebalance(slots, remaining)
+        idle: list[Slot] = []  # slots that need no step so far; the rolling update may change only these
         restarting = list(to_fill.values())  # slots that are being filled, restarted or moved
         operation_count = sum(len(step.operations) for step in steps)
-        for number, slot in enumerate(kept, start=1):
+        for number, slot in enumerate(remaining, start=1):
             if operation_count >= OPERATIONS_MAX:
                 # The transaction is full. The remaining slots are handled once it is applied.
                 return self.to_decision(service, steps, UpdatePlan())
             move = drain_step(slots, slot) or moves.steps.get(slot.number)
             step = move or slots.restart(slot)
             operation_count += len(step.operations)
-            (restarting if move or step.operations else present).append(slot)
+            (restarting if move or step.operations else idle).append(slot)
             if step.operations or step.deadline is not None:
                 steps.append(step)
             if number % BATCH_SIZE == 0:
                 yield
-        return self.to_decision(service, steps, moves.merge_into(self._updater.plan(slots, present, restarting), slots))
+        return self.to_decision(service, steps, moves.merge_into(self._updater.plan(slots, idle, restarting), slots))
 
     def _remove_all(self, service_id: str) -> Decision | None:
         tasks = [task for task in self.store.tasks(service_id=service_id) if task.desired_state < TaskState.REMOVE]
@@ -238,7 +241,7 @@ def _slots_to_fill(grouped: dict[tuple[int, str], Slot], missing_count: int) -> 
 
 
 def _split_surplus(
-    occupied: list[Slot], wanted: int, slots: Slots
+    occupied: list[Slot], replicas: int, slots: Slots
 ) -> Generator[None, None, tuple[list[Slot], list[Slot]]]:
     """Split the occupied slots into those to keep and those to remove.
 
@@ -246,7 +249,7 @@ def _split_surplus(
     so the fullest nodes lose slots first. A slot with several live tasks or no node ranks last.
     """
     by_number = sorted(occupied, key=lambda slot: slot.number)
-    if len(occupied) <= wanted:
+    if len(occupied) <= replicas:
         return by_number, []
     living: list[tuple[bool, list[Task], Slot]] = []
     for number, slot in enumerate(by_number, start=1):
@@ -254,16 +257,16 @@ def _split_surplus(
         living.append((any(task.status.state is TaskState.RUNNING for task in tasks), tasks, slot))
         if number % BATCH_SIZE == 0:
             yield
-    copies: Counter[str] = Counter()
+    slots_per_node: Counter[str] = Counter()
     ranked: list[tuple[float, int, Slot]] = []
-    for position, (_, tasks, slot) in enumerate(sorted(living, key=lambda one: not one[0])):
-        nth = float("inf")
+    for position, (_, tasks, slot) in enumerate(sorted(living, key=lambda row: not row[0])):
+        rank = float("inf")
         if len(tasks) == 1 and tasks[0].node_id:
-            copies[tasks[0].node_id] += 1
-            nth = copies[tasks[0].node_id]
-        ranked.append((nth, position, slot))
-    chosen = [slot for _, _, slot in sorted(ranked, key=lambda one: one[:2])]
-    return sorted(chosen[:wanted], key=lambda slot: slot.number), chosen[wanted:]
+            slots_per_node[tasks[0].node_id] += 1
+            rank = slots_per_node[tasks[0].node_id]
+        ranked.append((rank, position, slot))
+    best_first = [slot for _, _, slot in sorted(ranked, key=lambda row: row[:2])]
+    return sorted(best_first[:replicas], key=lambda slot: slot.number), best_first[replicas:]
 
 
 def _affects_slots(before: object, after: object) -> bool:

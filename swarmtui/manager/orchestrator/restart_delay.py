@@ -31,15 +31,15 @@ def delay_s(cause: ReplacementCause, task: Task, node: Node | None, service: Ser
         case ReplacementCause.ENDED if not is_drained(node):
             return _delay_after_failure_s(consecutive_failures(task), service, cluster)
         case ReplacementCause.LOST if cluster.restart_delay_after_death_s > 0:
-            own_s = _service_delay_s(service)
-            return cluster.restart_delay_after_death_s if own_s is None else own_s
+            service_delay_s = _service_delay_s(service)
+            return cluster.restart_delay_after_death_s if service_delay_s is None else service_delay_s
     return 0.0
 
 
 def _delay_after_failure_s(failures: int, service: Service, cluster: Cluster) -> float:
-    own_s = _service_delay_s(service)
-    if own_s is not None:
-        return max(FAILURE_DELAY_MIN_S, own_s)
+    service_delay_s = _service_delay_s(service)
+    if service_delay_s is not None:
+        return max(FAILURE_DELAY_MIN_S, service_delay_s)
     first_s = max(FAILURE_DELAY_MIN_S, cluster.restart_delay_s)
     return max(first_s, min(first_s * 2 ** min(failures - 1, DOUBLINGS_MAX), cluster.restart_delay_max_s))
 
@@ -51,5 +51,5 @@ def backoff_s(failures: int, service: Service, cluster: Cluster) -> float:
 
 
 def _service_delay_s(service: Service) -> float | None:
-    own_ns = service.spec.task_template.restart_policy.delay_ns
-    return None if own_ns is None else own_ns / SECOND_NS
+    delay_ns = service.spec.task_template.restart_policy.delay_ns
+    return None if delay_ns is None else delay_ns / SECOND_NS

@@ -107,8 +107,8 @@ class Slots:
         for task in tasks:
             by_slot.setdefault((task.slot, "" if task.slot else task.node_id), []).append(task)
         slots: dict[tuple[int, str], Slot] = {}
-        for key, found in by_slot.items():
-            slots[key] = self._build_slot(key, found)
+        for key, slot_tasks in by_slot.items():
+            slots[key] = self._build_slot(key, slot_tasks)
             if len(slots) % BATCH_SIZE == 0:
                 yield
         self._grouped = slots.values()
@@ -118,8 +118,8 @@ class Slots:
         if len(tasks) > 1:
             tasks.sort(key=creation_order)
         elif is_runnable(tasks[0]):  # fast path for the usual case
-            only = (tasks[0],)
-            return Slot(key[0], key[1], only, (), only, None)
+            only_task = (tasks[0],)
+            return Slot(key[0], key[1], only_task, (), only_task, None)
         staying = tuple(task for task in tasks if task.desired_state < TaskState.REMOVE)
         runnable = tuple(task for task in staying if is_runnable(task))
         finished = None
@@ -136,22 +136,24 @@ class Slots:
 
     def restart(self, slot: Slot) -> SlotStep:
         """Shut down the slot's tasks that ended or lost their node, and replace them if the policy allows."""
-        needing = [(task, cause) for task in slot.runnable if (cause := restart_cause(task, self.node(task.node_id)))]
-        if not needing:
+        to_replace = [
+            (task, cause) for task in slot.runnable if (cause := restart_cause(task, self.node(task.node_id)))
+        ]
+        if not to_replace:
             return NO_STEP
-        alive = any(not self.is_lost(task) for task in slot.runnable)
-        keeps_one = sum(map(is_runnable, slot.tasks)) > len(needing)  # another task keeps running
+        has_live_task = any(not self.is_lost(task) for task in slot.runnable)
+        other_keeps_running = sum(map(is_runnable, slot.tasks)) > len(to_replace)  # another task keeps running
         operations: list[Operation] = []
         narrations: list[Narration] = []
         deadline: float | None = None
-        replaced = False
-        for task, cause in needing:
+        is_replaced = False
+        for task, cause in to_replace:
             wait_until = self._throttled_until(task, cause)
             if wait_until > self.moment.now:
                 deadline = wait_until if deadline is None else min(deadline, wait_until)
                 continue
             operations += set_desired(task, TaskState.SHUTDOWN)
-            if replaced or (alive and not self._is_only_up_to_date_task(task, slot)):
+            if is_replaced or (has_live_task and not self._is_only_up_to_date_task(task, slot)):
                 continue  # another task already fills the slot
             if not may_restart(task, cause, slot.tasks, self.service):
                 if not (self.service.is_job and task.status.state is TaskState.COMPLETE):
@@ -159,9 +161,9 @@ class Slots:
                 continue
             task_node = self.node(task.node_id)
             delay = 0.0 if self._was_throttled(task) else delay_s(cause, task, task_node, self.service, self.cluster)
-            operations.append(Create(self.next_task(slot, delay_s=delay, overlaps=keeps_one)))
+            operations.append(Create(self.next_task(slot, delay_s=delay, overlaps=other_keeps_running)))
             narrations.append(self._narrate_restart(task, cause, slot, delay))
-            replaced = True
+            is_replaced = True
         return SlotStep(tuple(operations), tuple(narrations), deadline)
 
     def _is_only_up_to_date_task(self, task: Task, slot: Slot) -> bool:
@@ -290,8 +292,8 @@ class Slots:
     @cached_property
     def _monitor_s(self) -> float:
         check = enabled_health_check(self.service.spec.task_template.container_spec)
-        least_s = MONITOR_MIN_S if check else HEALTHY_AFTER_S
-        return max(least_s, active_update_config(self.service).monitor_ns / SECOND_NS)
+        minimum_s = MONITOR_MIN_S if check else HEALTHY_AFTER_S
+        return max(minimum_s, active_update_config(self.service).monitor_ns / SECOND_NS)
 
     def vacate(self, slot: Slot) -> SlotStep:
         """Shut down the slot's tasks without replacement, because its node is Down, drained or no longer suitable."""
@@ -308,31 +310,31 @@ class Slots:
 
     def _narrate_restart(self, task: Task, cause: ReplacementCause, slot: Slot, delay: float) -> Narration:
         node = self.node(task.node_id)
-        where = self._node_name(task)
+        node_name = self._node_name(task)
         name = task_name(task, node)
         match cause:
             case ReplacementCause.ENDED:
                 limit = self.service.spec.task_template.restart_policy.max_attempts
                 count = self._attempts_before(task, slot) + 1
                 attempt = f"restart {count} of {limit}" if limit else "restart"
-                text = f"{name}: {attempt} after {why_ended(task)} on {where}, in {delay:g} s"
+                text = f"{name}: {attempt} after {why_ended(task)} on {node_name}, in {delay:g} s"
             case ReplacementCause.STOPPED:
                 text = f"{name}: restart, {why_ended(task)}"
             case ReplacementCause.LOST:
-                text = f"{name} is being replaced: {where} {'is down' if is_down(node) else 'was restarted'}"
+                text = f"{name} is being replaced: {node_name} {'is down' if is_down(node) else 'was restarted'}"
             case ReplacementCause.DRAINED:
-                text = f"{name} is being replaced: {where} is drained"
+                text = f"{name} is being replaced: {node_name} is drained"
             case ReplacementCause.EVICTED:
-                text = f"{name} is being replaced: it does not fit {where} any more"
+                text = f"{name} is being replaced: it does not fit {node_name} any more"
         return self._build_narration(text, task, cause)
 
     def _narrate_vacating(self, task: Task, cause: ReplacementCause) -> Narration:
         node = self.node(task.node_id)
-        where = self._node_name(task)
+        node_name = self._node_name(task)
         if cause is ReplacementCause.DRAINED:
-            how = f"is stopping: {where} is drained"
+            how = f"is stopping: {node_name} is drained"
         else:
-            how = f"is lost: {where} {'is down' if is_down(node) else 'was restarted'}"
+            how = f"is lost: {node_name} {'is down' if is_down(node) else 'was restarted'}"
         return self._build_narration(f"{task_name(task, node)} {how}", task, cause)
 
     def _narrate_finished(self, task: Task, cause: ReplacementCause, slot: Slot) -> Narration:

@@ -74,8 +74,8 @@ class UpdatePlan:
 
 def idle_plan(service: Service) -> UpdatePlan:
     """Return the plan for a service that is stopped or scaled to 0."""
-    kept = with_pending_status(service)
-    return UpdatePlan(service=None if kept is service else kept)
+    updated = with_pending_status(service)
+    return UpdatePlan(service=None if updated is service else updated)
 
 
 class Updater:
@@ -117,17 +117,17 @@ class _Rollout:
     """Plans the next steps of one service's update. `finished_at` holds when each new task started or ended."""
 
     def __init__(
-        self, slots: Slots, present: Sequence[Slot], restarting: Sequence[Slot], finished_at: dict[str, float]
+        self, slots: Slots, idle: Sequence[Slot], restarting: Sequence[Slot], finished_at: dict[str, float]
     ) -> None:
         self.status, self.config = current_update(slots.service), active_update_config(slots.service)
-        self._slots, self._present, self._restarting, self._finished_at = slots, present, restarting, finished_at
-        self._wanted = (*present, *restarting)
-        stages = [(slot, slot_stage(slots, slot)) for slot in present]
+        self._slots, self._present, self._restarting, self._finished_at = slots, idle, restarting, finished_at
+        self._wanted = (*idle, *restarting)
+        stages = [(slot, slot_stage(slots, slot)) for slot in idle]
         # Slots without a node come first. Otherwise their outdated tasks would take the room that other slots free up.
         self._next = sorted((slot for slot, stage in stages if stage is Stage.NEXT), key=has_node)
         self._replaced = [slot for slot in restarting if is_outdated(slots, slot)]
-        taken = [(slot, stage) for slot, stage in stages if stage in (Stage.STARTING, Stage.HANDING_OVER)]
-        self._is_mixed = bool(self._replaced) or any(has_old_task(slots, slot) for slot, _ in taken)
+        begun = [(slot, stage) for slot, stage in stages if stage in (Stage.STARTING, Stage.HANDING_OVER)]
+        self._is_mixed = bool(self._replaced) or any(has_old_task(slots, slot) for slot, _ in begun)
         self.is_all_new = not self._next and not self._is_mixed
         self._finished = [
             (task, self._finish_time(task)) for task in self._tasks_created_by_update() if _has_started_or_ended(task)
@@ -135,7 +135,7 @@ class _Rollout:
         self._is_proven = any(self._is_healthy_new_task(task) for task, _ in self._finished)
         self._steps: list[SlotStep] = []
         self._busy: list[Slot] = []
-        for slot, stage in taken:
+        for slot, stage in begun:
             is_on_trial = self._keeps_old_task_for_trial(slot)
             step = NO_STEP if is_on_trial else self._shut_down_old_tasks(slot)
             if step is not NO_STEP:
@@ -165,19 +165,19 @@ class _Rollout:
 
     def plan_update(self, outcomes: Outcomes) -> UpdatePlan:
         slots = self._slots
-        placed = _count_placed_slots(slots.service, self._wanted)
-        spare = max(0, len(self._wanted) - placed)
-        busy = len(self._busy) - min(sum(map(fits_no_node, self._busy)), spare)
-        busy += sum(_is_interrupted(slots, slot) for slot in self._restarting)
-        outdated = len(self._next) + len(self._replaced)
+        placed_count = _count_placed_slots(slots.service, self._wanted)
+        unplaced_max = max(0, len(self._wanted) - placed_count)
+        busy_count = len(self._busy) - min(sum(map(fits_no_node, self._busy)), unplaced_max)
+        busy_count += sum(_is_interrupted(slots, slot) for slot in self._restarting)
+        outdated_count = len(self._next) + len(self._replaced)
         # An update that supersedes another may have no tasks to replace, but may still have tasks to monitor.
-        concerned = outdated or len(outcomes.pending) + len(outcomes.failed)
-        beginning = begin_update(slots, self.status, concerned, placed) if concerned else None
-        is_in_progress = bool(not self.is_all_new or busy or self._steps or beginning)
-        if not is_in_progress and not _must_wait_for_slots(outcomes.pending, spare, len(self._wanted)):
+        affected_count = outdated_count or len(outcomes.pending) + len(outcomes.failed)
+        begun_service = begin_update(slots, self.status, affected_count, placed_count) if affected_count else None
+        is_in_progress = bool(not self.is_all_new or busy_count or self._steps or begun_service)
+        if not is_in_progress and not _must_wait_for_slots(outcomes.pending, unplaced_max, len(self._wanted)):
             return UpdatePlan(service=complete_update(slots))
-        steps, deadline = self._start_replacements(busy)
-        return UpdatePlan(steps, beginning, deadline, begins=beginning is not None and outdated > 0)
+        steps, deadline = self._start_replacements(busy_count)
+        return UpdatePlan(steps, begun_service, deadline, begins=begun_service is not None and outdated_count > 0)
 
     def outcomes(self) -> Outcomes:
         service = self._slots.service
@@ -203,18 +203,24 @@ class _Rollout:
         surplus = tasks_to_shut_down(slots, slot, new, self.config)
         return SlotStep(set_all_desired(surplus, TaskState.SHUTDOWN)) if surplus else NO_STEP
 
-    def _start_replacements(self, busy: int) -> tuple[tuple[SlotStep, ...], float | None]:
+    def _start_replacements(self, busy_count: int) -> tuple[tuple[SlotStep, ...], float | None]:
         """Start as many replacements as `parallelism` allows. Return all steps and the time to start more, if any."""
-        delayed = self._update_delay_end_times()
-        busy += self._count_overdue_trials()
-        free = max(0, self.config.parallelism - busy - len(delayed)) if self.config.parallelism else len(self._next)
+        delay_end_times = self._update_delay_end_times()
+        busy_count += self._count_overdue_trials()
+        start_count = (
+            max(0, self.config.parallelism - busy_count - len(delay_end_times))
+            if self.config.parallelism
+            else len(self._next)
+        )
         # Tasks that wait for a dependency are replaced at once, regardless of `parallelism`. They are not running yet,
         # and would otherwise start with the old version.
         taken = (
-            slot for place, slot in enumerate(self._next) if place < free or waits_for_dependency(self._slots, slot)
+            slot
+            for place, slot in enumerate(self._next)
+            if place < start_count or waits_for_dependency(self._slots, slot)
         )
         steps = (*self._steps, *(replace_outdated(self._slots, slot, self.config) for slot in taken))
-        return steps, min(delayed, default=None) if len(self._next) > free else None
+        return steps, min(delay_end_times, default=None) if len(self._next) > start_count else None
 
     # ---- pace
 
@@ -282,15 +288,15 @@ def _task_that_fails_update(status: UpdateStatus, config: UpdateConfig, failed: 
     return max(failed, key=lambda task: task.status.timestamp)
 
 
-def _must_wait_for_slots(pending: Sequence[Slot], unplaced_max: int, wanted: int) -> bool:
+def _must_wait_for_slots(pending: Sequence[Slot], unplaced_max: int, slot_count: int) -> bool:
     """Whether the update must wait for the pending slots. `unplaced_max` slots may lack a node, but never all."""
-    return bool(pending) and (len(pending) > min(unplaced_max, wanted - 1) or not all(map(fits_no_node, pending)))
+    return bool(pending) and (len(pending) > min(unplaced_max, slot_count - 1) or not all(map(fits_no_node, pending)))
 
 
 def _has_recovered(slots: Slots, slot: Slot) -> bool:
     """Whether the slot runs a healthy, up-to-date task that has passed any monitor period."""
-    up = [task for task in slot.runnable if is_serving(task) and slots.matches_spec(task)]
-    return any(task.status.passed_monitor or not task.monitor_s for task in up)
+    serving = [task for task in slot.runnable if is_serving(task) and slots.matches_spec(task)]
+    return any(task.status.passed_monitor or not task.monitor_s for task in serving)
 
 
 def _is_interrupted(slots: Slots, slot: Slot) -> bool:

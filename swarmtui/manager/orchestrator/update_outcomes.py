@@ -47,14 +47,14 @@ def first_task_with_outcome(monitored: Sequence[Task]) -> Task | None:
     return next((task for task in monitored if task_outcome(task) is not AttemptOutcome.PENDING), None)
 
 
-def collect_outcomes(slots: Slots, wanted: Sequence[Slot], since: int) -> Outcomes:
+def collect_outcomes(slots: Slots, service_slots: Sequence[Slot], since: int) -> Outcomes:
     pending: list[Slot] = []
     failed: list[Task] = []
-    for slot in wanted:
+    for slot in service_slots:
         monitored = monitored_tasks(slot.tasks, since, slots.matches_spec)
-        if (decides := first_task_with_outcome(monitored)) is not None:
-            if task_outcome(decides) is AttemptOutcome.FAILED:
-                failed.append(decides)
+        if (deciding_task := first_task_with_outcome(monitored)) is not None:
+            if task_outcome(deciding_task) is AttemptOutcome.FAILED:
+                failed.append(deciding_task)
         elif monitored and _is_lost_without_replacement(slots, slot, monitored[-1]):
             failed.append(monitored[-1])
         elif monitored or not slot.occupied or any(map(has_ended, slot.runnable)):

@@ -80,10 +80,10 @@ def tasks_to_shut_down(slots: Slots, slot: Slot, new: Task, config: UpdateConfig
 
 def is_failing(slots: Slots, slot: Slot) -> bool:
     """Whether an up-to-date task has failed in this slot and none is running."""
-    tried = _up_to_date_attempts(slots, slot)
-    if not tried or any(map(is_serving, tried)) or task_outcome(tried[-1]) is AttemptOutcome.PASSED:
+    attempts = _up_to_date_attempts(slots, slot)
+    if not attempts or any(map(is_serving, attempts)) or task_outcome(attempts[-1]) is AttemptOutcome.PASSED:
         return False
-    return any(task_outcome(task) is AttemptOutcome.FAILED for task in tried)
+    return any(task_outcome(task) is AttemptOutcome.FAILED for task in attempts)
 
 
 def has_or_had_node(slots: Slots, slot: Slot) -> bool:
@@ -118,16 +118,16 @@ def is_first_attempt(slots: Slots, slot: Slot) -> bool:
 def replace_outdated(slots: Slots, slot: Slot, config: UpdateConfig) -> SlotStep:
     start_first = config.order is UpdateOrder.START_FIRST and not waits_for_dependency(slots, slot)
     task = slots.next_task(slot, start_first=start_first)
-    old = _current_tasks(slot)
+    old_tasks = _current_tasks(slot)
     # The slot may also hold a task from an earlier failed update. Keep only the task that is serving.
-    serving = _most_advanced_task(old) if start_first else None
-    shutdowns = set_all_desired([one for one in old if one is not serving], TaskState.SHUTDOWN)
+    serving = _most_advanced_task(old_tasks) if start_first else None
+    shutdowns = set_all_desired([old_task for old_task in old_tasks if old_task is not serving], TaskState.SHUTDOWN)
     operations: tuple[Operation, ...] = (*shutdowns, Create(task))
-    node = slots.node(old[0].node_id)
-    how = "the new task starts first" if start_first else "the old task stops first"
-    what = "restarting" if slots.service.restarted else "updating to the new spec"
-    text = f"{task_name(old[0], node)}: {what}, {how}"
-    data = {"name": task.name, "service": slots.service.id, "replaces": old[0].id}
+    node = slots.node(old_tasks[0].node_id)
+    order = "the new task starts first" if start_first else "the old task stops first"
+    action = "restarting" if slots.service.restarted else "updating to the new spec"
+    text = f"{task_name(old_tasks[0], node)}: {action}, {order}"
+    data = {"name": task.name, "service": slots.service.id, "replaces": old_tasks[0].id}
     return SlotStep(operations, (Narration("task", text, object=task.id, data=data),))
 
 
@@ -149,23 +149,23 @@ def _most_advanced_task(tasks: Sequence[Task]) -> Task:
 
 def _up_to_date_attempts(slots: Slots, slot: Slot) -> list[Task]:
     """Return the slot's up-to-date tasks that were created after its last outdated task."""
-    tried: list[Task] = []
+    attempts: list[Task] = []
     for task in reversed(slot.tasks):
         if not slots.matches_spec(task):
             break
-        tried.append(task)
-    return tried[::-1]
+        attempts.append(task)
+    return attempts[::-1]
 
 
 def _is_out_of_restarts(slots: Slots, slot: Slot) -> bool:
     """Whether an up-to-date task has ended in this slot and may not be restarted."""
-    tried = _up_to_date_attempts(slots, slot)
-    if not tried:
+    attempts = _up_to_date_attempts(slots, slot)
+    if not attempts:
         return False
-    cause = restart_cause(tried[-1], slots.node(tried[-1].node_id))
+    cause = restart_cause(attempts[-1], slots.node(attempts[-1].node_id))
     if cause is None or cause is ReplacementCause.STOPPED:  # the leader stopped it, as in a rollback
         return False
-    return not may_restart(tried[-1], cause, slot.tasks, slots.service)
+    return not may_restart(attempts[-1], cause, slot.tasks, slots.service)
 
 
 def _needs_retry(slots: Slots, slot: Slot) -> bool:

@@ -62,15 +62,15 @@ def complete_update(slots: Slots) -> Service | None:
     status = service.update_status
     if status is None or not has_open_update(service):
         return None
-    rolling_back = status.state.is_rollback and current_update(service) is not None
-    state, message = COMPLETED[UpdateState.ROLLBACK_STARTED if rolling_back else UpdateState.UPDATING]
+    is_rollback = status.state.is_rollback and current_update(service) is not None
+    state, message = COMPLETED[UpdateState.ROLLBACK_STARTED if is_rollback else UpdateState.UPDATING]
     if status.state is UpdateState.ROLLBACK_STARTED and is_automatic_rollback(status):
         message += f": {status.message}"
     digest = tasks_digest(service.spec)
-    over = attrs.evolve(status, state=state, completed_at=slots.moment.wall, message=message, tasks=digest)
+    completed = attrs.evolve(status, state=state, completed_at=slots.moment.wall, message=message, tasks=digest)
     if status.state is not UpdateState.ROLLBACK_STARTED:
-        over = attrs.evolve(over, failure="" if status.failure else status.failure)  # a pause is over
-    return attrs.evolve(service, update_status=over)
+        completed = attrs.evolve(completed, failure="" if status.failure else status.failure)  # a pause is over
+    return attrs.evolve(service, update_status=completed)
 
 
 def pause_or_roll_back(failed: Task, slots: Slots, status: UpdateStatus, config: UpdateConfig) -> Service:
