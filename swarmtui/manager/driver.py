@@ -29,6 +29,8 @@ class Batch:
 
 
 class Driver:
+    """Turns the decisions of one control loop into batches, and limits how many are in flight."""
+
     def __init__(self, reconciler: ControlLoop) -> None:
         self.reconciler = reconciler
         self.tables = reconciler.tables
@@ -68,6 +70,7 @@ class Driver:
         return narrations
 
     def _group_decisions(self, decisions: list[Decision]) -> list[list[Decision]]:
+        """Split the decisions into groups that each fit into one transaction."""
         groups: list[list[Decision]] = []
         open_group: list[Decision] = []
         group_operations = group_bytes = 0
@@ -77,12 +80,13 @@ class Driver:
                 continue
             decision_bytes = sum(map(estimate_bytes, decision.operations))
             decision_operations = len(decision.operations)
-            if open_group and (
-                group_operations + decision_operations > OPERATIONS_MAX
-                or group_bytes + decision_bytes > ESTIMATED_BYTES_MAX
-            ):
+            has_too_many = group_operations + decision_operations > OPERATIONS_MAX
+            is_too_large = group_bytes + decision_bytes > ESTIMATED_BYTES_MAX
+            if open_group and (has_too_many or is_too_large):
                 groups.append(open_group)
-                open_group, group_operations, group_bytes = [], 0, 0
+                open_group = []
+                group_operations = 0
+                group_bytes = 0
             open_group.append(decision)
             group_operations += decision_operations
             group_bytes += decision_bytes

@@ -60,7 +60,7 @@ class Manager:
         self._leases = LeaseKeeper(store, new_id)
         self.dispatcher = Dispatcher(store, term, self.health, self._reports)
         self.roles = RoleManager(store, new_id, members) if members is not None else None
-        self.control_loops: tuple[ControlLoop, ...] = (
+        loops: list[ControlLoop] = [
             self._reports,
             self.health,
             ReplicatedOrchestrator(store, new_id),
@@ -74,8 +74,10 @@ class Manager:
             ImagePinner(store, new_id),
             Orphaner(store, new_id),
             self._leases,
-            *((self.roles,) if self.roles is not None else ()),
-        )
+        ]
+        if self.roles is not None:
+            loops.append(self.roles)
+        self.control_loops = tuple(loops)
         self._drivers = tuple(Driver(loop) for loop in self.control_loops)
         self._narrations: list[Narration] = []
         tables = frozenset().union(*(loop.tables for loop in self.control_loops))

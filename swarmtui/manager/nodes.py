@@ -63,13 +63,7 @@ class Orphaner(Reconciler):
             return None
         error = "its node was removed" if node is None else "its node has been down for a day"
         status = TaskStatus(TaskState.ORPHANED, timestamp=moment.wall, message="orphaned", error=error)
-        return Decision(
-            keys=(key,),
-            operations=tuple(operation for task in lost_tasks[:ENDS_MAX] for operation in end_task(task, status)),
-            narrations=(
-                Narration(
-                    "node", f"{len(lost_tasks)} task{'' if len(lost_tasks) == 1 else 's'} orphaned: {error}", object=key
-                ),
-            ),
-            more=len(lost_tasks) > ENDS_MAX,
-        )
+        operations = tuple(operation for task in lost_tasks[:ENDS_MAX] for operation in end_task(task, status))
+        noun = "task" if len(lost_tasks) == 1 else "tasks"
+        narration = Narration("node", f"{len(lost_tasks)} {noun} orphaned: {error}", object=key)
+        return Decision((key,), operations, (narration,), more=len(lost_tasks) > ENDS_MAX)

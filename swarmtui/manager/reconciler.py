@@ -175,7 +175,7 @@ class Reconciler(ControlLoop):
 
     def decide_incrementally(self, key: str, moment: Moment) -> IncrementalDecision:
         """Like `decide`, but yield wherever the caller may pause."""
-        yield from ()
+        yield from ()  # makes this a generator
         return self.decide(key, moment)
 
     def step(self, moment: Moment) -> Iterator[Decision | None]:

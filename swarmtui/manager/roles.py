@@ -85,14 +85,16 @@ class RoleManager(Reconciler):
 
     def take_membership_requests(self) -> list[MembershipRequest]:
         """Return and clear the membership changes to request from Raft. Pass each result to `on_membership_result`."""
-        unsent, self._unsent = self._unsent, []
+        unsent = self._unsent
+        self._unsent = []
         return unsent
 
     def on_membership_result(self, refusal: MembershipRefusal | None, moment: Moment) -> None:
         """Handle the result of the last request; `refusal` is None if Raft accepted it."""
         if self._in_flight is None:
             return
-        (key, request), self._in_flight = self._in_flight, None
+        key, request = self._in_flight
+        self._in_flight = None
         membership = request.membership
         if refusal is None:
             self._refused.pop(key, None)
@@ -112,10 +114,9 @@ class RoleManager(Reconciler):
                 return
         is_logged = refusal.reason == history.reason or (history.handovers and refusal.rule == "transfer")
         if not is_logged and refusal.rule not in ("in-flight", "own-term"):
-            retry_note = (
-                "; retrying" if refusal.rule in TRANSIENT_RULES else "; retrying until it succeeds or is cancelled"
-            )
-            postponed = f"postponed: {request}: {refusal.reason}{retry_note}"
+            is_transient = refusal.rule in TRANSIENT_RULES
+            retry_note = "retrying" if is_transient else "retrying until it succeeds or is cancelled"
+            postponed = f"postponed: {request}: {refusal.reason}; {retry_note}"
             self._narrate(postponed, request.membership, rule=refusal.rule, reason=refusal.reason)
             history.reason = refusal.reason
         history.times = 0 if refusal.rule in TRANSIENT_RULES else history.times + 1

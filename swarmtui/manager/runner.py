@@ -208,8 +208,10 @@ class _ManagerRunner:
         incoming = self._sessions.incoming
         async for first in incoming:
             queued_count = min(incoming.statistics().current_buffer_used, MESSAGE_BATCH_MAX)
-            moment, has_replies = self._moment(), False
-            for key, message in [first, *(incoming.receive_nowait() for _ in range(queued_count))]:
+            moment = self._moment()
+            has_replies = False
+            messages = [first, *(incoming.receive_nowait() for _ in range(queued_count))]
+            for key, message in messages:
                 if self._manager.feed(key, message, moment):
                     self._wake()
                 else:

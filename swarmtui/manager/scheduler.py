@@ -85,12 +85,10 @@ class Scheduler(ControlLoop):
             return  # an assignment is pending, so the task stays counted on the chosen node
         self._usage.put(task)
         if isinstance(before, Task):
-            if (
-                has_failed(task)
-                and not has_failed(before)
-                and (usage := self._usage.nodes.get(task.node_id)) is not None
-            ):
-                usage.record_failure(service_version(task), moment.now)
+            if has_failed(task) and not has_failed(before):
+                usage = self._usage.nodes.get(task.node_id)
+                if usage is not None:
+                    usage.record_failure(service_version(task), moment.now)
             if before.node_id and (is_tracked(before), is_active(before)) > (is_tracked(task), is_active(task)):
                 self._retry_unplaced()  # the task has ended or is being stopped, which frees room on its node
         if _is_pending(task):
@@ -131,7 +129,8 @@ class Scheduler(ControlLoop):
         return task is not None and bool(task.node_id)
 
     def _decide_batch(self, keys: Sequence[str], moment: Moment) -> list[Decision]:
-        tasks = [task for key in keys if (task := self.store.get(Task, key)) is not None]
+        stored = (self.store.get(Task, key) for key in keys)
+        tasks = [task for task in stored if task is not None]
         shutdowns = _set_statuses(list(filter(_is_abandoned, tasks)), lambda _: _shutdown_status(moment))
         return shutdowns + self._place_all(list(filter(_is_pending, tasks)), moment)
 
@@ -145,7 +144,9 @@ class Scheduler(ControlLoop):
         for task in tasks:
             if task.node_id:
                 decisions += self._assign_to_preset_node(task, moment)
-            elif (usage := nodes.get(preferred_node(self.store, task))) and first_failed_filter(usage, task) is None:
+                continue
+            usage = nodes.get(preferred_node(self.store, task))
+            if usage is not None and first_failed_filter(usage, task) is None:
                 self._usage.put(_as_assigned(task, usage.node.id))
                 decisions.append(self._assign([(task, usage)], moment))
             else:
@@ -193,13 +194,15 @@ class Scheduler(ControlLoop):
         decisions = [self._assign(placed[first : first + TASKS_PER_DECISION], moment, task_counts) for first in starts]
         unplaced = group[len(placed) :]
         if unplaced:
-            reasons = [reason for usage in nodes if (reason := first_failed_filter(usage, sample)) is not None]
+            failed_filters = (first_failed_filter(usage, sample) for usage in nodes)
+            reasons = [reason for reason in failed_filters if reason is not None]
             decisions += self._mark_unplaced(unplaced, reasons, moment)
         return decisions
 
     def _assign(
         self, placed: Sequence[tuple[Task, NodeUsage]], moment: Moment, task_counts: TaskCounts | None = None
     ) -> Decision:
+        """Return the decision that assigns each task to its node. With `task_counts`, it also logs an event."""
         nodes = {usage.node.id: usage.node for _, usage in placed}
         guards = [Require(Node.TABLE, node.id, version=node.version) for node in nodes.values()]
         status = TaskStatus(TaskState.ASSIGNED, timestamp=moment.wall, message="assigned to a node")

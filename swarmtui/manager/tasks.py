@@ -26,7 +26,9 @@ FAILURE_RESET_S = 10.0
 
 def consecutive_failures(task: Task) -> int:
     """Count the slot's consecutive failures, including this task's. A kill by the user begins a new count."""
-    return 1 if task.status.healthy_s >= FAILURE_RESET_S or task.status.ended_by_user else task.failures + 1
+    if task.status.healthy_s >= FAILURE_RESET_S or task.status.ended_by_user:
+        return 1
+    return task.failures + 1
 
 
 def was_assigned(task: Task) -> bool:
@@ -58,9 +60,8 @@ def preferred_node(store: Store, task: Task) -> str:
     """Return the ID of the task's preferred node, or "": a rebalance target, or a node with a reusable container."""
     if task.node_hint or not may_reuse_container(task):
         return task.node_hint
-    last = max(
-        (other for other in slot_tasks(store, slot_key(task)) if other.node_id), key=creation_order, default=None
-    )
+    placed_tasks = (other for other in slot_tasks(store, slot_key(task)) if other.node_id)
+    last = max(placed_tasks, key=creation_order, default=None)
     if last is None or without_values(last.spec.container_spec) != without_values(task.spec.container_spec):
         return ""
     return last.node_id
@@ -78,7 +79,7 @@ def new_task(
         failures = consecutive_failures(task) if ended_by_itself(task) and matches_spec(task, service) else 0
         restarts = 0
         if is_attempt(task, service):
-            restarts = task.restarts + ended_by_itself(task)
+            restarts = task.restarts + 1 if ended_by_itself(task) else task.restarts
             attempts.append(task)
     return Task(
         id=id,
@@ -106,7 +107,7 @@ def new_task(
 
 
 def _inherited_first_failure(last: Task, service: Service, wall: float) -> str:
-    """Return what began the slot's failures, unless the service has a new version, which fails for its own reasons."""
+    """Return the ID of the task that began the slot's failures, or "". A new version does not inherit it."""
     first_id = first_failure_after(last, wall)
     if not first_id or version_label(last.spec) != version_label(service.spec.task_template):
         return ""
@@ -140,4 +141,5 @@ def task_name(task: Task, node: Node | None = None) -> str:
     """Return the task's name for messages, such as `web.2`, or `agent on n3` for a global service."""
     if task.slot:
         return task.name
-    return f"{task.service_name} on {node.name if node is not None else task.node_id}"
+    node_name = node.name if node is not None else task.node_id
+    return f"{task.service_name} on {node_name}"

@@ -139,7 +139,10 @@ class Dispatcher:
         before = change.before if isinstance(change.before, Task) else None
         after = change.after if isinstance(change.after, Task) else None
         for task in (before, after):  # an assigned task never changes node, so at most one session is affected
-            if task is not None and (session := self._sessions.get(task.node_id)) is not None:
+            if task is None:
+                continue
+            session = self._sessions.get(task.node_id)
+            if session is not None:
                 session.on_task_change(before, after)
                 self._dirty_nodes[task.node_id] = None
                 return
@@ -170,7 +173,8 @@ class Dispatcher:
             self._effects.append(ConfirmLeadership(tuple(self._unconfirmed)))
             self._unconfirmed.clear()
         self._effects += [Probe(node_id, address) for node_id, address in self._health.take_due_probes(moment.now)]
-        effects, self._effects = self._effects, []
+        effects = self._effects
+        self._effects = []
         return effects
 
     @property
@@ -207,7 +211,8 @@ class Dispatcher:
             refusal = "too many registrations from this node, try again later"
         if refusal:
             self._send(key, SessionEnded(message.session, refusal))
-            text = f"registration of {node.name if node is not None else key.node_id} refused: {refusal}"
+            node_name = node.name if node is not None else key.node_id
+            text = f"registration of {node_name} refused: {refusal}"
             self.narrations.append(Narration("refused", text, key.node_id, {"via": key.via}))
             return
         earlier = self._sessions.get(key.node_id)

@@ -97,10 +97,15 @@ class NodeHealthMonitor(Reconciler):
             return
         missing.probing = False
         if refused and moment.now >= missing.trusted_from and self._refused_connection_means_down():
-            why = f"its session ended ({missing.reason}) and" if missing.reason else "it has no session and"
-            self._set_verdict(node_id, NodeState.DOWN, f"{why} it refuses connections")
+            if missing.reason:
+                why = f"its session ended ({missing.reason}) and it refuses connections"
+            else:
+                why = "it has no session and it refuses connections"
+            self._set_verdict(node_id, NodeState.DOWN, why)
             return
-        missing.probe_at = max(moment.now + missing.pause_s, missing.trusted_from if refused else moment.now)
+        missing.probe_at = moment.now + missing.pause_s
+        if refused:
+            missing.probe_at = max(missing.probe_at, missing.trusted_from)
         missing.pause_s = min(missing.pause_s * 2, PROBE_MAX_S)
 
     def _refused_connection_means_down(self) -> bool:
@@ -157,18 +162,10 @@ class NodeHealthMonitor(Reconciler):
 
     @property
     def deadline(self) -> float | None:
-        own = super().deadline
-        probes = (
-            [
-                missing.probe_at
-                for missing in self._missing.values()
-                if missing.probe_at is not None and not missing.probing
-            ]
-            if self._refused_connection_means_down()
-            else []
-        )
-        times = [when for when in (own, self.silence.deadline, *probes) if when is not None]
-        return min(times, default=None)
+        deadlines = [super().deadline, self.silence.deadline]
+        if self._refused_connection_means_down():
+            deadlines += [missing.probe_at for missing in self._missing.values() if not missing.probing]
+        return min((when for when in deadlines if when is not None), default=None)
 
     def on_change(self, change: Change, moment: Moment) -> None:
         match change.after or change.before:

@@ -69,7 +69,7 @@ class ReportWriter(ControlLoop):
 
     def enqueue(self, key: SessionKey, report: StatusReport) -> None:
         """Queue a report's new statuses for the next batch."""
-        pending = _PendingReport(key, report.serial, 1)
+        pending = _PendingReport(key, report.serial, unstored=1)  # the extra 1 is taken off after the loop
         cluster_is_shutting_down = is_shutting_down(self.store)
         for task_id, reported in report.statuses:
             status = with_exit_as_shutdown(reported) if cluster_is_shutting_down else reported
@@ -154,7 +154,8 @@ class ReportWriter(ControlLoop):
                 self._mark_stored(waiting)  # this drops an invalid status, which would otherwise be retried forever
             return
         self._write_singly = verdict is Verdict.INVALID
-        self._not_before = moment.now + (BATCH_INTERVAL_S if verdict is not None else RETRY_S)
+        delay_s = BATCH_INTERVAL_S if verdict is not None else RETRY_S
+        self._not_before = moment.now + delay_s
         for task_id, waiting in batch.items():
             newer = self._waiting.get(task_id)
             if newer is None:

@@ -28,11 +28,13 @@ REGISTRATIONS_WITHIN_S = 8.0
 
 @attrs.define(eq=False)
 class DispatcherSession:
+    """One agent's session, with the changes to its node's tasks that it has yet to be sent."""
+
     key: SessionKey
     register: Register
     live_task_ids: set[str] = attrs.field(factory=set)  # IDs of the tasks reported as alive in this session
     confirmed: bool = False  # a quorum has confirmed this leader since the session was opened
-    has_sent_heartbeat: bool = False  # the agent sends the statuses that it has before its first heartbeat
+    has_sent_heartbeat: bool = False  # if so, the agent has already reported the current status of its tasks
     complete_due: bool = True  # the next assignment must be the complete set of tasks
     managers_due: bool = False  # the managers' addresses have changed since they were sent
     _changed: dict[str, Task] = attrs.field(factory=dict)
@@ -46,9 +48,10 @@ class DispatcherSession:
             if before is not None and was_assigned(before):
                 self._changed.pop(before.id, None)
                 self._removed[before.id] = None
-        elif was_assigned(after) and (
-            before is None or not was_assigned(before) or before.desired_state is not after.desired_state
-        ):
+            return
+        if not was_assigned(after):
+            return
+        if before is None or not was_assigned(before) or before.desired_state is not after.desired_state:
             self._changed[after.id] = after
 
     def next_assignment(self, store: Store, term: int) -> Assignment | None:
@@ -63,7 +66,8 @@ class DispatcherSession:
         self.managers_due = False
         if not self._changed and not self._removed and not managers:
             return None
-        tasks, removed = tuple(self._changed.values()), tuple(self._removed)
+        tasks = tuple(self._changed.values())
+        removed = tuple(self._removed)
         self._changed.clear()
         self._removed.clear()
         return self._build_assignment(store, term, tasks, removed, managers, complete=False)
@@ -88,7 +92,11 @@ def addresses(store: Store) -> Mapping[str, str]:
 
 def manager_addresses(store: Store) -> Mapping[str, str]:
     """Return the addresses of the managers that accept sessions, keyed by node ID."""
-    return {node.id: address for node in store.all(Node) if (address := manager_address(node))}
+    by_node_id = {}
+    for node in store.all(Node):
+        if address := manager_address(node):
+            by_node_id[node.id] = address
+    return by_node_id
 
 
 def manager_address(node: Node) -> str:
@@ -104,6 +112,7 @@ class RegistrationLimit:
     _times: dict[str, deque[float]] = attrs.field(factory=dict)
 
     def allows(self, node_id: str, now: float) -> bool:
+        """Return whether the node may register now, and if so, count the registration."""
         times = self._times.setdefault(node_id, deque(maxlen=REGISTRATIONS_MAX))
         if len(times) == REGISTRATIONS_MAX and times[0] > now - REGISTRATIONS_WITHIN_S:
             return False

@@ -19,10 +19,19 @@ OVERSLEPT_S = 0.5
 class _Timeout:
     since: float
     timeout_s: float
-    suspected_at: float | None = None
+    suspected_at: float | None = None  # when a check first found that the timeout had passed
+
+    @property
+    def check_at(self) -> float:
+        """When the first check is due or, once that has found the timeout passed, the second."""
+        if self.suspected_at is None:
+            return self.since + self.timeout_s
+        return self.suspected_at + RECHECK_DELAY_S
 
 
 class SilenceClock:
+    """A timeout for each node, which a message from that node restarts."""
+
     def __init__(self) -> None:
         self._nodes: dict[str, _Timeout] = {}
         self._check_at: float | None = None  # when to check next; never later than the earliest timeout
@@ -75,12 +84,4 @@ class SilenceClock:
         return expired
 
     def _schedule_check(self) -> None:
-        self._check_at = min(
-            (
-                timeout.since + timeout.timeout_s
-                if timeout.suspected_at is None
-                else timeout.suspected_at + RECHECK_DELAY_S
-                for timeout in self._nodes.values()
-            ),
-            default=None,
-        )
+        self._check_at = min((timeout.check_at for timeout in self._nodes.values()), default=None)

@@ -2,7 +2,7 @@
 
 A task on an active node is marked REJECTED if the node no longer meets its constraints or has no room for its
 reservations. The newest tasks are evicted first; swarmkit picks arbitrarily. The orchestrator then shuts the task down
-and replaces it, unless its restart condition is none. Like any move, that is no restart attempt.
+and replaces it, unless its restart condition is none. As in any move, the replacement is not a restart attempt.
 
 Unlike in swarmkit, a task that fails only the constraints of a newer spec is left to the update, which may be waiting
 or paused.
@@ -67,6 +67,7 @@ class Enforcer(Reconciler):
         return Decision((key,), tuple(operations), tuple(narrations), more=len(evictions) > ENDS_MAX)
 
     def _tasks_to_evict(self, node: Node) -> list[tuple[Task, str]]:
+        """Return the tasks that must leave the node, each with the error to record."""
         capacity = node.description.resources
         nano_cpus = memory_bytes = 0
         evictions: list[tuple[Task, str]] = []
@@ -77,11 +78,11 @@ class Enforcer(Reconciler):
             if task.service_id not in services:
                 services[task.service_id] = self.store.get(Service, task.service_id)
             reserved = task.spec.resources.reservations
+            lacks_cpu = reserved.nano_cpus and nano_cpus + reserved.nano_cpus > capacity.nano_cpus
+            lacks_memory = reserved.memory_bytes and memory_bytes + reserved.memory_bytes > capacity.memory_bytes
             if not _may_stay(task, services[task.service_id], node):
                 evictions.append((task, DOES_NOT_FIT))
-            elif (reserved.nano_cpus and nano_cpus + reserved.nano_cpus > capacity.nano_cpus) or (
-                reserved.memory_bytes and memory_bytes + reserved.memory_bytes > capacity.memory_bytes
-            ):
+            elif lacks_cpu or lacks_memory:
                 evictions.append((task, NO_ROOM))
             else:
                 nano_cpus += reserved.nano_cpus

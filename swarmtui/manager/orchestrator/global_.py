@@ -47,8 +47,8 @@ class GlobalOrchestrator(Orchestrator):
         slots = self.slots(service, moment)
         grouped = yield from slots.group(self.store.tasks(service_id=key))
         steps: list[SlotStep] = []
-        idle: list[Slot] = []
-        restarting: list[Slot] = []
+        idle: list[Slot] = []  # slots that need no step; the rolling update may change only these
+        restarting: list[Slot] = []  # slots that are being filled or restarted
         nodes = {node.id: node for node in self.store.all(Node)}
         for node in sorted(nodes.values(), key=lambda node: (node.name, node.id)):
             slot = grouped.get((0, node.id)) or Slot(0, node.id, (), (), (), None)
@@ -56,7 +56,10 @@ class GlobalOrchestrator(Orchestrator):
             if step is None:
                 step = slots.restart(slot)
                 is_idle = not step.operations and step.deadline is None
-                (idle if is_idle else restarting).append(slot)
+                if is_idle:
+                    idle.append(slot)
+                else:
+                    restarting.append(slot)
             elif any(isinstance(operation, Create) for operation in step.operations):
                 restarting.append(slot)
             steps.append(step)

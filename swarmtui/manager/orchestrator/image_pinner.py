@@ -21,7 +21,8 @@ class ImagePinner(Reconciler):
     tables: ClassVar[frozenset[str]] = frozenset({Task.TABLE})
 
     def on_change(self, change: Change, moment: Moment) -> None:
-        if isinstance(task := change.after, Task) and _runs_other_image(task, self.store.get(Service, task.service_id)):
+        task = change.after
+        if isinstance(task, Task) and _runs_other_image(task, self.store.get(Service, task.service_id)):
             self.mark_dirty([task.service_id])
 
     def rescan(self, moment: Moment) -> None:

@@ -55,7 +55,8 @@ class JobOrchestrator(Orchestrator):
             return None
         if service.run_state is RunState.HELD:
             return None
-        mode, status = service.mode, job_status_of(service)
+        mode = service.mode
+        status = job_status_of(service)
         if service.stopped:
             halted = self._final_status(service, moment) if status.is_running else status
             return self._write_status(service, timetable.without_next_run(halted)) or self.stop_all(service)
@@ -73,7 +74,8 @@ class JobOrchestrator(Orchestrator):
     # ---- runs
 
     def _start_run_if_due(self, service: Service, mode: JobMode, moment: Moment) -> Decision | None:
-        status, text = job_status_of(service), ""
+        status = job_status_of(service)
+        text = ""
         if timetable.is_due(status, mode, moment.wall):
             if not status.is_running:
                 return self._begin_run(service, mode, moment)
@@ -84,13 +86,14 @@ class JobOrchestrator(Orchestrator):
         return self._write_status(service, status, text)
 
     def _begin_run(self, service: Service, mode: JobMode, moment: Moment, ordered_by: int = 0) -> Decision | None:
+        """Return the decision to begin the next run. `ordered_by` is the requesting spec version, or 0 if scheduled."""
         status = _refreshed_status(service, mode, moment)
         status = attrs.evolve(
             status, iteration=status.iteration + 1, started_at=moment.wall, ended_at=0.0, ordered_by=ordered_by
         )
-        how = "" if ordered_by else " on schedule"
+        text = f"run {status.iteration} started" if ordered_by else f"run {status.iteration} started on schedule"
         is_update = status.iteration > 1 and not mode.schedule
-        return self._write_status(service, status, f"run {status.iteration} started{how}", is_update=is_update)
+        return self._write_status(service, status, text, is_update=is_update)
 
     def _final_status(self, service: Service, moment: Moment) -> JobStatus:
         progress = run_progress(service, self.store.tasks(service_id=service.id))
@@ -111,13 +114,16 @@ class JobOrchestrator(Orchestrator):
             return None
         narration = Narration("service", f"job {service.name}: {text}", service.id, {"name": service.name})
         plan = UpdatePlan(service=attrs.evolve(service, job_status=status), begins=is_update)
-        return self.to_decision(service, [SlotStep(narrations=(narration,))] if text else [], plan)
+        steps = [SlotStep(narrations=(narration,))] if text else []
+        return self.to_decision(service, steps, plan)
 
     # ---- tasks
 
     def _plan_steps(self, service: Service, moment: Moment) -> Generator[None, None, tuple[list[SlotStep], bool]]:
         """Return the steps that the job's slots need, and whether the run has work left."""
-        mode, status, slots = service.mode, job_status_of(service), self.slots(service, moment)
+        mode = service.mode
+        status = job_status_of(service)
+        slots = self.slots(service, moment)
         tasks = list(self.store.tasks(service_id=service.id))
         takes_new_nodes = isinstance(mode, GlobalJobMode) and not mode.schedule
         current_iteration = status.iteration if status.is_running or takes_new_nodes else None
@@ -132,7 +138,8 @@ class JobOrchestrator(Orchestrator):
             steps = _replicated_steps(slots, grouped, mode)
         else:
             steps = self._global_steps(slots, grouped)
-        return steps, any(step.operations for step in steps) or any(map(is_runnable, tasks))
+        has_work_left = any(step.operations for step in steps) or any(map(is_runnable, tasks))
+        return steps, has_work_left
 
     def _global_steps(self, slots: Slots, grouped: Grouped) -> list[SlotStep]:
         steps = []
@@ -147,7 +154,8 @@ def _replicated_steps(slots: Slots, grouped: Grouped, mode: ReplicatedJobMode) -
     steps = [slots.restart(slot) for slot in grouped.values() if slot.runnable]
     used_numbers = {slot.number for slot in grouped.values() if slot.tasks}
     unused_numbers = (number for number in range(1, mode.replicas + 1) if number not in used_numbers)
-    for number in islice(unused_numbers, max(0, min(mode.at_once - len(steps), OPERATIONS_MAX))):
+    start_count = max(0, min(mode.at_once - len(steps), OPERATIONS_MAX))
+    for number in islice(unused_numbers, start_count):
         slot = grouped.get((number, "")) or Slot(number, "", (), (), (), None)
         steps.append(SlotStep((Create(slots.next_task(slot)),)))
     return steps
@@ -162,6 +170,7 @@ def _is_surplus_task(task: Task, slots: Slots) -> bool:
 
 
 def _may_run(task: Task, slots: Slots) -> bool:
+    """Whether the task is meant to run, or may still have a running process."""
     return is_runnable(task) or not is_stopped(task, is_down(slots.node(task.node_id)))
 
 

@@ -35,7 +35,8 @@ def drain_step(slots: Slots, slot: Slot) -> SlotStep | None:
     """Return the next step to move a slot off a drained node with start-first, or None if that does not apply."""
     if not slot.runnable:
         return None
-    old, successors = slot.runnable[0], slot.runnable[1:]
+    old = slot.runnable[0]
+    successors = slot.runnable[1:]
     node = slots.node(old.node_id)
     if node is None or node.spec.drain_order is not UpdateOrder.START_FIRST or not is_drained(node) or is_down(node):
         return None
@@ -80,12 +81,13 @@ def _wait_until_healthy(slots: Slots, task: Task, delay_s: float = 0.0) -> SlotS
 def _begin_move(
     slots: Slots, slot: Slot, order: UpdateOrder, subject: str, cause: str, node_hint: str = ""
 ) -> SlotStep:
+    """Return the step that replaces the slot's task. Its event gives the reason as "`subject` is `cause`"."""
     old = slot.runnable[-1]
     start_first = order is UpdateOrder.START_FIRST and not why_tasks_cannot_overlap(slots.service.spec)
     new = attrs.evolve(slots.next_task(slot, start_first=start_first), node_hint=node_hint)
-    text = f"{old.name} is being replaced: {subject} is {cause}" + (
-        "; the new task starts first" if start_first else ""
-    )
+    text = f"{old.name} is being replaced: {subject} is {cause}"
+    if start_first:
+        text += "; the new task starts first"
     data = {"name": old.name, "service": old.service_id, "node": old.node_id, "cause": cause}
     shutdowns = () if start_first else set_desired(old, TaskState.SHUTDOWN)
     return SlotStep((*shutdowns, Create(new)), (Narration("task", text, object=old.id, data=data),))
@@ -121,23 +123,24 @@ def rebalance(slots: Slots, occupied: Iterable[Slot]) -> Rebalance:
             continue
         if reason := _abort_reason(slots, slot):
             return Rebalance(ends=f"aborted: {reason}")
-        old, new = slot.runnable[0], slot.runnable[-1]
+        old = slot.runnable[0]
+        new = slot.runnable[-1]
         if new.id == move.task_id:
-            if (target := slots.node(move.node_id)) is not None and is_available(target):
+            target = slots.node(move.node_id)
+            if target is not None and is_available(target):
                 waiting.append((slot, move))
         elif old is not new:
             steps[slot.number] = _stop_old_once_new_is_healthy(slots, old, new)
         elif (step := _wait_until_healthy(slots, new, config.delay_ns / SECOND_NS)) is not None:
             steps[slot.number] = step
     start_count = max(0, config.parallelism - len(steps)) if config.parallelism else len(waiting)
-    steps |= {
-        slot.number: _begin_move(slots, slot, config.order, slots.service.name, REBALANCED, move.node_id)
-        for slot, move in waiting[:start_count]
-    }
+    for slot, move in waiting[:start_count]:
+        steps[slot.number] = _begin_move(slots, slot, config.order, slots.service.name, REBALANCED, move.node_id)
     return Rebalance(steps, "" if steps else "finished")
 
 
 def _abort_reason(slots: Slots, slot: Slot) -> str:
+    """Return why this slot's state ends the rebalance, or "" if it can go on."""
     for task in slot.runnable:
         if slots.is_lost(task):
             return f"{task.name} exited: {why_ended(task)}" if ended_by_itself(task) else f"{task.name} lost its node"

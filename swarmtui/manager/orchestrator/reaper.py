@@ -90,6 +90,7 @@ class Reaper(Reconciler):
         return [task] if is_orphan or is_removable(task) else []
 
     def _prunable_tasks(self, slot_key_text: str) -> list[Task]:
+        """Return the slot's oldest ended tasks beyond the history limit, except those that are still needed."""
         service_id, number, node_id = slot_key_text.split("|")
         slot: SlotKey = (service_id, int(number), node_id)
         service = self.store.get(Service, service_id)
@@ -99,7 +100,8 @@ class Reaper(Reconciler):
             return []
         by_age = sorted(tasks, key=creation_order)
         is_occupied = any(map(is_runnable, tasks))
-        history = [task for task in (by_age if is_occupied else by_age[:-1]) if _is_history_task(task)]
+        candidates = by_age if is_occupied else by_age[:-1]  # a finished slot keeps its newest task
+        history = [task for task in candidates if _is_history_task(task)]
         if service is not None and is_under_way(service):
             deciding_task = self._task_that_decides_update(service, by_age)
             history = [task for task in history if task is not deciding_task and not task.by_update]
@@ -110,17 +112,18 @@ class Reaper(Reconciler):
             and is_drained(self.store.get(Node, oldest_runnable.node_id))
         ):
             # Keep the failed replacement tasks: a start-first drain counts them to know when to give up.
-            tried = [task for task in history if task.spec_version > oldest_runnable.spec_version][
-                -_max_attempts(service) - 1 :
-            ]
-            history = [task for task in history if task not in tried]
+            replacements = [task for task in history if task.spec_version > oldest_runnable.spec_version]
+            counted_count = _max_attempts(service) + 1
+            counted_replacements = replacements[-counted_count:]
+            history = [task for task in history if task not in counted_replacements]
         first_failure = _first_failure(by_age) if limit >= LIMIT_FOR_FIRST_FAILURE else None
         if first_failure is not None and first_failure in history:
             history.remove(first_failure)
             if service is not None and service.spec.task_template.restart_policy.window_ns:
                 limit = max(limit, _max_attempts(service) + 2)  # it must not displace an attempt in the window
         holder = _container_holder(tasks)
-        return [task for task in history[: max(0, len(tasks) - limit)] if task is not holder]
+        excess_count = max(0, len(tasks) - limit)
+        return [task for task in history[:excess_count] if task is not holder]
 
     def _task_that_decides_update(self, service: Service, oldest_first: list[Task]) -> Task | None:
         since = service.update_status.since if service.update_status is not None else 0
@@ -131,6 +134,7 @@ class Reaper(Reconciler):
         return first_task_with_outcome(monitored)
 
     def _history_limit(self, service: Service | None) -> int:
+        """Return how many tasks a slot keeps: enough to count its restart attempts. A negative limit keeps all."""
         limit = get_cluster(self.store).task_history_limit
         attempts = _max_attempts(service) if service is not None else 0
         return max(limit, attempts + 1) if limit >= 0 and attempts else limit

@@ -127,7 +127,8 @@ class Releaser(Reconciler):
     def _is_blocked(self, task: Task, moment: Moment) -> bool:
         """Whether an unmet dependency blocks the task. If so, arrange to recheck it when a dependency changes."""
         service = self.store.get(Service, task.service_id)
-        blocked_s, lookup = 0.0, self._dependency_lookup(moment)
+        blocked_s = 0.0
+        lookup = self._dependency_lookup(moment)
         missing = unmet_dependencies(service.awaited, lookup) if service is not None else ()
         if service is not None and missing:
             blocked_s = max(seconds_until_met(dependency, lookup) for dependency in missing)
@@ -140,6 +141,7 @@ class Releaser(Reconciler):
         return blocked_s > 0
 
     def _verified_tasks(self, service_id: str) -> list[Task]:
+        """Return the service's tasks, except those that may have ended without the store knowing it yet."""
         tasks = self.store.tasks(service_id=service_id)
         return [task for task in tasks if has_ended(task) or not self._may_have_ended(task)]
 
@@ -159,19 +161,20 @@ class Releaser(Reconciler):
 
     def _first_seen_and_release_times(self, task: Task, others: list[Task], moment: Moment) -> tuple[float, float]:
         """Return when this leader first saw the task, and when its restart delay ends."""
-        known = self._timings.get(task.id)
-        if known is not None:
-            return known
+        timing = self._timings.get(task.id)
+        if timing is not None:
+            return timing
         remaining_s = 0.0
         service = self.store.get(Service, task.service_id)
         older = [other for other in others if creation_order(other) < creation_order(task)]
         # Replacing an outdated task needs no delay.
         if service is not None and older and matches_spec(older[-1], service):
-            node = self.store.get(Node, older[-1].node_id) if older[-1].node_id else None
-            cause = restart_cause(older[-1], node)
+            predecessor = older[-1]
+            node = self.store.get(Node, predecessor.node_id) if predecessor.node_id else None
+            cause = restart_cause(predecessor, node)
             if cause is not None:
-                remaining_s = delay_s(cause, older[-1], node, service, get_cluster(self.store))
-                waited_s = moment.wall - older[-1].status.timestamp
+                remaining_s = delay_s(cause, predecessor, node, service, get_cluster(self.store))
+                waited_s = moment.wall - predecessor.status.timestamp
                 if cause is ReplacementCause.ENDED and waited_s > 0:
                     remaining_s = max(0.0, remaining_s - waited_s)
         timing = self._timings[task.id] = (moment.now, moment.now + remaining_s)
@@ -186,7 +189,8 @@ def _may_unblock_dependents(before: object, after: object) -> bool:
     if not isinstance(before, Task) or not isinstance(after, Task):
         return True
     has_new_container = before.status.container_id != after.status.container_id
-    return has_new_container or before.status.state < after.status.state >= TaskState.STARTING
+    has_advanced = after.status.state > before.status.state
+    return has_new_container or (has_advanced and after.status.state >= TaskState.STARTING)
 
 
 def _is_waiting(task: Task) -> bool:

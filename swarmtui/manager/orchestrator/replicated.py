@@ -54,7 +54,8 @@ class Orchestrator(Reconciler):
         self._ended_since: dict[str, float] = {}
 
     def on_change(self, change: Change, moment: Moment) -> None:
-        before, after = change.before, change.after
+        before = change.before
+        after = change.after
         match after or before:
             case Task() as task:
                 if after is None:
@@ -150,30 +151,35 @@ class Orchestrator(Reconciler):
         tasks are already outdated or waiting, or if its update is paused halfway.
         """
         heirs = heirs_of(service, list(self.store.all(Service))) if self._may_change_mounts(service) else set()
-        return [
-            Update(apply_restart(other), version=other.version)
-            for other in self.store.all(Service)
-            if (
-                other.name in heirs
-                or any(
-                    dependency.restart and dependency.service == service.name for dependency in other.spec.depends_on
-                )
+        restarts: list[Operation] = []
+        for other in self.store.all(Service):
+            follows_restarts = any(
+                dependency.restart and dependency.service == service.name for dependency in other.spec.depends_on
             )
-            and not is_paused_halfway(other, self.store.tasks(service_id=other.id), partial(self.store.get, Node))
-            and any(
-                task.desired_state is TaskState.RUNNING
-                and not has_ended(task)
-                and matches_spec(task, other, self.store.get(Node, task.node_id))
-                for task in self.store.tasks(service_id=other.id)
-            )
-        ]
+            if other.name not in heirs and not follows_restarts:
+                continue
+            if is_paused_halfway(other, self.store.tasks(service_id=other.id), partial(self.store.get, Node)):
+                continue
+            if self._has_released_up_to_date_task(other):
+                restarts.append(Update(apply_restart(other), version=other.version))
+        return restarts
+
+    def _has_released_up_to_date_task(self, service: Service) -> bool:
+        """Whether one of the service's up-to-date tasks has been told to run, and has not ended."""
+        return any(
+            task.desired_state is TaskState.RUNNING
+            and not has_ended(task)
+            and matches_spec(task, service, self.store.get(Node, task.node_id))
+            for task in self.store.tasks(service_id=service.id)
+        )
 
     def _may_change_mounts(self, service: Service) -> bool:
         """Whether the service's next container may have other mounts than its newest one. An image can add some."""
         started = (task for task in self.store.tasks(service_id=service.id) if task.status.container_id)
         if (last := max(started, key=creation_order, default=None)) is None:
             return False
-        old, new = last.spec.container_spec, service.spec.task_template.container_spec
+        old = last.spec.container_spec
+        new = service.spec.task_template.container_spec
         before = (old.mounts, old.image, old.engine_options.get(VOLUMES_FROM), last.volumes_token)
         return before != (new.mounts, new.image, new.engine_options.get(VOLUMES_FROM), service.volumes_token)
 
@@ -212,12 +218,16 @@ class ReplicatedOrchestrator(Orchestrator):
             move = drain_step(slots, slot) or moves.steps.get(slot.number)
             step = move or slots.restart(slot)
             operation_count += len(step.operations)
-            (restarting if move or step.operations else idle).append(slot)
+            if move or step.operations:
+                restarting.append(slot)
+            else:
+                idle.append(slot)
             if step.operations or step.deadline is not None:
                 steps.append(step)
             if number % BATCH_SIZE == 0:
                 yield
-        return self.to_decision(service, steps, moves.merge_into(self._updater.plan(slots, idle, restarting), slots))
+        plan = self._updater.plan(slots, idle, restarting)
+        return self.to_decision(service, steps, moves.merge_into(plan, slots))
 
     def _remove_all(self, service_id: str) -> Decision | None:
         tasks = [task for task in self.store.tasks(service_id=service_id) if task.desired_state < TaskState.REMOVE]
@@ -251,22 +261,25 @@ def _split_surplus(
     by_number = sorted(occupied, key=lambda slot: slot.number)
     if len(occupied) <= replicas:
         return by_number, []
-    living: list[tuple[bool, list[Task], Slot]] = []
+    running: list[tuple[Slot, list[Task]]] = []  # each slot with its live tasks
+    not_running: list[tuple[Slot, list[Task]]] = []
     for number, slot in enumerate(by_number, start=1):
-        tasks = [task for task in slot.runnable if not slots.is_lost(task)]
-        living.append((any(task.status.state is TaskState.RUNNING for task in tasks), tasks, slot))
+        live_tasks = [task for task in slot.runnable if not slots.is_lost(task)]
+        if any(task.status.state is TaskState.RUNNING for task in live_tasks):
+            running.append((slot, live_tasks))
+        else:
+            not_running.append((slot, live_tasks))
         if number % BATCH_SIZE == 0:
             yield
     slots_per_node: Counter[str] = Counter()
-    ranked: list[tuple[float, int, Slot]] = []
-    for position, (_, tasks, slot) in enumerate(sorted(living, key=lambda row: not row[0])):
-        rank = float("inf")
-        if len(tasks) == 1 and tasks[0].node_id:
-            slots_per_node[tasks[0].node_id] += 1
-            rank = slots_per_node[tasks[0].node_id]
-        ranked.append((rank, position, slot))
-    best_first = [slot for _, _, slot in sorted(ranked, key=lambda row: row[:2])]
-    return sorted(best_first[:replicas], key=lambda slot: slot.number), best_first[replicas:]
+    ranks: dict[Slot, float] = {}
+    for slot, live_tasks in running + not_running:
+        ranks[slot] = float("inf")
+        if len(live_tasks) == 1 and live_tasks[0].node_id:
+            slots_per_node[live_tasks[0].node_id] += 1
+            ranks[slot] = slots_per_node[live_tasks[0].node_id]
+    by_rank = sorted(ranks, key=lambda slot: ranks[slot])  # slots of equal rank stay in order
+    return sorted(by_rank[:replicas], key=lambda slot: slot.number), by_rank[replicas:]
 
 
 def _affects_slots(before: object, after: object) -> bool:

@@ -41,7 +41,8 @@ def _delay_after_failure_s(failures: int, service: Service, cluster: Cluster) ->
     if service_delay_s is not None:
         return max(FAILURE_DELAY_MIN_S, service_delay_s)
     first_s = max(FAILURE_DELAY_MIN_S, cluster.restart_delay_s)
-    return max(first_s, min(first_s * 2 ** min(failures - 1, DOUBLINGS_MAX), cluster.restart_delay_max_s))
+    doubled_s = first_s * 2.0 ** min(failures - 1, DOUBLINGS_MAX)
+    return max(first_s, min(doubled_s, cluster.restart_delay_max_s))
 
 
 def backoff_s(failures: int, service: Service, cluster: Cluster) -> float:

@@ -132,17 +132,20 @@ class Slots:
         return Slot(key[0], key[1], staying, leaving, runnable, finished)
 
     def is_lost(self, task: Task) -> bool:
+        """Whether the task needs a replacement: it has ended, or its node is Down, removed or drained."""
         return restart_cause(task, self.node(task.node_id)) is not None
 
     def restart(self, slot: Slot) -> SlotStep:
         """Shut down the slot's tasks that ended or lost their node, and replace them if the policy allows."""
-        to_replace = [
-            (task, cause) for task in slot.runnable if (cause := restart_cause(task, self.node(task.node_id)))
-        ]
+        to_replace: list[tuple[Task, ReplacementCause]] = []
+        for task in slot.runnable:
+            cause = restart_cause(task, self.node(task.node_id))
+            if cause is not None:
+                to_replace.append((task, cause))
         if not to_replace:
             return NO_STEP
         has_live_task = any(not self.is_lost(task) for task in slot.runnable)
-        other_keeps_running = sum(map(is_runnable, slot.tasks)) > len(to_replace)  # another task keeps running
+        other_keeps_running = sum(map(is_runnable, slot.tasks)) > len(to_replace)
         operations: list[Operation] = []
         narrations: list[Narration] = []
         deadline: float | None = None
@@ -197,7 +200,8 @@ class Slots:
         `overlaps` means that the old task is still running during this retry.
         """
         others_stopped = all(is_stopped(task, is_down(self.node(task.node_id))) for task in slot.all_tasks)
-        can_start = not self.service.spec.depends_on and (start_first or (others_stopped and not delay_s))
+        has_no_wait = start_first or (others_stopped and not delay_s)
+        can_start = has_no_wait and not self.service.spec.depends_on
         desired = TaskState.RUNNING if can_start else TaskState.READY
         task = new_task(
             self.service,
@@ -221,18 +225,22 @@ class Slots:
         return attrs.evolve(task, by_update=by_update, monitor_s=self._monitor_s)
 
     def _total_backoff_s(self, slot: Slot, task: Task) -> float:
+        """Return the sum of the slot's backoffs up to this task, or 0 if the restart policy has no window."""
         if not slot.tasks or not task.spec.restart_policy.window_ns:
             return 0.0
         return slot.tasks[-1].backoff_s + backoff_s(task.failures, self.service, self.cluster)
 
     def _is_on_trial(self, slot: Slot, *, is_replacement: bool) -> bool:
-        """Whether an update or a move will ask if the slot's next task is healthy, and no health check can say."""
+        """Whether the slot's next task must prove healthy by running for a while.
+
+        That is the case if an update or a move waits for the task, and it has no health check.
+        """
         if self.service.is_job or enabled_health_check(self.service.spec.task_template.container_spec):
             return False
         return is_replacement or self._is_updating or not all(map(self.is_lost, slot.runnable))
 
     def _replaces_server(self, slot: Slot) -> bool:
-        """Whether the slot's next task takes the place of a server's running task, or retries one that did."""
+        """Whether the service is a server and the next task replaces a running task, or retries such a replacement."""
         if not slot.tasks:
             return False
         last = slot.tasks[-1]
@@ -267,13 +275,15 @@ class Slots:
         return DataOwner.SERVICE if has_one_task(spec) else DataOwner.SLOT
 
     def _is_replaced_by_update(self, task: Task) -> bool:
+        """Whether the task's successor belongs to an update: the task is outdated, or was stopped while monitored."""
         was_interrupted = task.by_update and not task.status.passed_monitor and not ended_by_itself(task)
         return not self.matches_spec(task) or (was_interrupted and self._is_updating)
 
     @cached_property
     def should_skip_monitoring(self) -> bool:
         """Whether new tasks skip the monitor period. That applies to restarts, and to nodes that missed an update."""
-        service, status = self.service, self.service.update_status
+        service = self.service
+        status = self.service.update_status
         if is_plain_restart(service):
             return True
         if not isinstance(service.mode, GlobalMode) or status is None or has_open_update(service):
@@ -320,8 +330,10 @@ class Slots:
                 text = f"{name}: {attempt} after {why_ended(task)} on {node_name}, in {delay:g} s"
             case ReplacementCause.STOPPED:
                 text = f"{name}: restart, {why_ended(task)}"
+            case ReplacementCause.LOST if is_down(node):
+                text = f"{name} is being replaced: {node_name} is down"
             case ReplacementCause.LOST:
-                text = f"{name} is being replaced: {node_name} {'is down' if is_down(node) else 'was restarted'}"
+                text = f"{name} is being replaced: {node_name} was restarted"
             case ReplacementCause.DRAINED:
                 text = f"{name} is being replaced: {node_name} is drained"
             case ReplacementCause.EVICTED:
@@ -331,11 +343,14 @@ class Slots:
     def _narrate_vacating(self, task: Task, cause: ReplacementCause) -> Narration:
         node = self.node(task.node_id)
         node_name = self._node_name(task)
+        name = task_name(task, node)
         if cause is ReplacementCause.DRAINED:
-            how = f"is stopping: {node_name} is drained"
+            text = f"{name} is stopping: {node_name} is drained"
+        elif is_down(node):
+            text = f"{name} is lost: {node_name} is down"
         else:
-            how = f"is lost: {node_name} {'is down' if is_down(node) else 'was restarted'}"
-        return self._build_narration(f"{task_name(task, node)} {how}", task, cause)
+            text = f"{name} is lost: {node_name} was restarted"
+        return self._build_narration(text, task, cause)
 
     def _narrate_finished(self, task: Task, cause: ReplacementCause, slot: Slot) -> Narration:
         policy = self.service.spec.task_template.restart_policy
@@ -350,7 +365,9 @@ class Slots:
 
     def _node_name(self, task: Task) -> str:
         node = self.node(task.node_id)
-        return node.name if node is not None else task.node_id or "its node"
+        if node is not None:
+            return node.name
+        return task.node_id or "its node"
 
     def _build_narration(self, text: str, task: Task, cause: ReplacementCause) -> Narration:
         data = {"name": task.name, "service": task.service_id, "node": task.node_id, "cause": cause.value}

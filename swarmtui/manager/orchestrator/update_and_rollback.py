@@ -105,11 +105,14 @@ class Updater:
             if rollout.is_all_new:
                 self.forget(service.id)
             return rollout.plan_restart()
-        status, outcomes = rollout.status, rollout.outcomes()
+        status = rollout.status
+        outcomes = rollout.outcomes()
         if status is not None and status.state.is_paused:
             return rollout.plan_pause()
-        if status is not None and (failed := _task_that_fails_update(status, rollout.config, outcomes.failed)):
-            return UpdatePlan(service=pause_or_roll_back(failed, slots, status, rollout.config), fails=True)
+        if status is not None:
+            failed_task = _task_that_fails_update(status, rollout.config, outcomes.failed)
+            if failed_task is not None:
+                return UpdatePlan(service=pause_or_roll_back(failed_task, slots, status, rollout.config), fails=True)
         return rollout.plan_update(outcomes)
 
 
@@ -119,8 +122,12 @@ class _Rollout:
     def __init__(
         self, slots: Slots, idle: Sequence[Slot], restarting: Sequence[Slot], finished_at: dict[str, float]
     ) -> None:
-        self.status, self.config = current_update(slots.service), active_update_config(slots.service)
-        self._slots, self._present, self._restarting, self._finished_at = slots, idle, restarting, finished_at
+        self.status = current_update(slots.service)
+        self.config = active_update_config(slots.service)
+        self._slots = slots
+        self._present = idle
+        self._restarting = restarting
+        self._finished_at = finished_at
         self._wanted = (*idle, *restarting)
         stages = [(slot, slot_stage(slots, slot)) for slot in idle]
         # Slots without a node come first. Otherwise their outdated tasks would take the room that other slots free up.
@@ -134,7 +141,7 @@ class _Rollout:
         ]
         self._is_proven = any(self._is_healthy_new_task(task) for task, _ in self._finished)
         self._steps: list[SlotStep] = []
-        self._busy: list[Slot] = []
+        self._busy: list[Slot] = []  # the slots that count against `parallelism`
         for slot, stage in begun:
             is_on_trial = self._keeps_old_task_for_trial(slot)
             step = NO_STEP if is_on_trial else self._shut_down_old_tasks(slot)
@@ -146,12 +153,14 @@ class _Rollout:
     # ---- plans
 
     def plan_pause(self) -> UpdatePlan:
+        """Plan a paused update: finish the replacements under way, and complete it if every slot has recovered."""
         if not self.is_all_new or self._restarting or self._steps:
             return UpdatePlan(tuple(self._steps))
         has_recovered = all(_has_recovered(self._slots, slot) for slot in self._present)
         return UpdatePlan(service=complete_update(self._slots) if has_recovered else None)
 
     def plan_restart(self) -> UpdatePlan:
+        """Plan a restart, which replaces the slots in turn without monitoring them or writing a status."""
         if self.is_all_new:
             return UpdatePlan(tuple(self._steps))
         slots = self._slots
@@ -164,6 +173,7 @@ class _Rollout:
         return UpdatePlan(steps, deadline=deadline, begins=is_first)
 
     def plan_update(self, outcomes: Outcomes) -> UpdatePlan:
+        """Plan an update or a rollback that has not failed: begin it, replace more slots, or complete it."""
         slots = self._slots
         placed_count = _count_placed_slots(slots.service, self._wanted)
         unplaced_max = max(0, len(self._wanted) - placed_count)
@@ -180,11 +190,12 @@ class _Rollout:
         return UpdatePlan(steps, begun_service, deadline, begins=begun_service is not None and outdated_count > 0)
 
     def outcomes(self) -> Outcomes:
+        """Return the update's results so far. There are none if no update is open, or if it ignores failures."""
         service = self._slots.service
         is_monitored = has_open_update(service) and self.config.failure_action is not FailureAction.CONTINUE
-        return (
-            collect_outcomes(self._slots, self._wanted, update_start_version(service)) if is_monitored else Outcomes()
-        )
+        if not is_monitored:
+            return Outcomes()
+        return collect_outcomes(self._slots, self._wanted, update_start_version(service))
 
     # ---- steps
 
@@ -207,20 +218,17 @@ class _Rollout:
         """Start as many replacements as `parallelism` allows. Return all steps and the time to start more, if any."""
         delay_end_times = self._update_delay_end_times()
         busy_count += self._count_overdue_trials()
-        start_count = (
-            max(0, self.config.parallelism - busy_count - len(delay_end_times))
-            if self.config.parallelism
-            else len(self._next)
-        )
-        # Tasks that wait for a dependency are replaced at once, regardless of `parallelism`. They are not running yet,
-        # and would otherwise start with the old version.
-        taken = (
-            slot
-            for place, slot in enumerate(self._next)
-            if place < start_count or waits_for_dependency(self._slots, slot)
-        )
-        steps = (*self._steps, *(replace_outdated(self._slots, slot, self.config) for slot in taken))
-        return steps, min(delay_end_times, default=None) if len(self._next) > start_count else None
+        start_count = len(self._next)
+        if self.config.parallelism:
+            start_count = max(0, self.config.parallelism - busy_count - len(delay_end_times))
+        steps = list(self._steps)
+        for position, slot in enumerate(self._next):
+            # Tasks that wait for a dependency are replaced at once, regardless of `parallelism`. They are not running
+            # yet, and would otherwise start with the old version.
+            if position < start_count or waits_for_dependency(self._slots, slot):
+                steps.append(replace_outdated(self._slots, slot, self.config))
+        deadline = min(delay_end_times, default=None) if len(self._next) > start_count else None
+        return tuple(steps), deadline
 
     # ---- pace
 
@@ -242,7 +250,7 @@ class _Rollout:
         return [when + delay_s for _, when in self._finished if when + delay_s > self._slots.moment.now]
 
     def _count_overdue_trials(self) -> int:
-        """Count the new tasks whose update delay is over, although their node has not said yet that they still run."""
+        """Count the new tasks whose update delay is over, but whose node has not yet reported a passed trial."""
         if self._is_proven or not self._are_old_tasks_at_risk:
             return 0
         delay_s = max(self.config.delay_ns / SECOND_NS, HEALTHY_AFTER_S)
@@ -251,7 +259,8 @@ class _Rollout:
 
     def _tasks_created_by_update(self) -> list[Task]:
         """Return the tasks that this update or restart has created to replace outdated ones."""
-        service, since = self._slots.service, update_start_version(self._slots.service)
+        service = self._slots.service
+        since = update_start_version(self._slots.service)
         tasks = (task for slot in self._wanted for task in slot.tasks)
         if is_under_way(service):
             return [task for task in tasks if task.by_update and task.spec_version > since]
@@ -290,7 +299,9 @@ def _task_that_fails_update(status: UpdateStatus, config: UpdateConfig, failed: 
 
 def _must_wait_for_slots(pending: Sequence[Slot], unplaced_max: int, slot_count: int) -> bool:
     """Whether the update must wait for the pending slots. `unplaced_max` slots may lack a node, but never all."""
-    return bool(pending) and (len(pending) > min(unplaced_max, slot_count - 1) or not all(map(fits_no_node, pending)))
+    if not pending:
+        return False
+    return len(pending) > min(unplaced_max, slot_count - 1) or not all(map(fits_no_node, pending))
 
 
 def _has_recovered(slots: Slots, slot: Slot) -> bool:

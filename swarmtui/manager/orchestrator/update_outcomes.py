@@ -48,6 +48,7 @@ def first_task_with_outcome(monitored: Sequence[Task]) -> Task | None:
 
 
 def collect_outcomes(slots: Slots, service_slots: Sequence[Slot], since: int) -> Outcomes:
+    """Return the results of the update that began at version `since`, in these slots."""
     pending: list[Slot] = []
     failed: list[Task] = []
     for slot in service_slots:
@@ -75,5 +76,6 @@ def why_failed(slots: Slots, task: Task) -> str:
     if task_outcome(task) is AttemptOutcome.FAILED or was_evicted(task.status):
         return task.status.error or why_ended(task)
     node = slots.node(task.node_id)
-    how = "was drained" if is_drained(node) and not is_down(node) else "went down"
-    return f"its node {how}, and the restart policy allows no replacement"
+    if is_drained(node) and not is_down(node):
+        return "its node was drained, and the restart policy allows no replacement"
+    return "its node went down, and the restart policy allows no replacement"

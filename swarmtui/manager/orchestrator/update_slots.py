@@ -98,7 +98,9 @@ def is_serving(task: Task) -> bool:
 
 def is_outdated(slots: Slots, slot: Slot) -> bool:
     """Whether the slot has an outdated task. Until an update starts, an empty slot is judged by its history."""
-    tasks = _current_tasks(slot) or (slot.tasks if slot.tasks and awaits_update(slots.service) else ())
+    tasks = _current_tasks(slot)
+    if not tasks and slot.tasks and awaits_update(slots.service):
+        tasks = slot.tasks
     return not all(map(slots.matches_spec, tasks))
 
 
@@ -112,10 +114,12 @@ def fits_no_node(slot: Slot) -> bool:
 
 
 def is_first_attempt(slots: Slots, slot: Slot) -> bool:
+    """Whether no up-to-date task has ended by itself or failed its health check in this slot yet."""
     return not any(ended_by_itself(task) or fails_health_check(task) for task in _up_to_date_attempts(slots, slot))
 
 
 def replace_outdated(slots: Slots, slot: Slot, config: UpdateConfig) -> SlotStep:
+    """Return the step that creates the slot's new task. With start-first, one old task keeps running for now."""
     start_first = config.order is UpdateOrder.START_FIRST and not waits_for_dependency(slots, slot)
     task = slots.next_task(slot, start_first=start_first)
     old_tasks = _current_tasks(slot)
@@ -132,7 +136,10 @@ def replace_outdated(slots: Slots, slot: Slot, config: UpdateConfig) -> SlotStep
 
 
 def _current_tasks(slot: Slot) -> tuple[Task, ...]:
-    return slot.runnable or ((slot.finished,) if slot.finished is not None else ())
+    """Return the slot's runnable tasks or, if it has none, the finished task that occupies it."""
+    if slot.runnable or slot.finished is None:
+        return slot.runnable
+    return (slot.finished,)
 
 
 def _is_done(slots: Slots, slot: Slot) -> bool:

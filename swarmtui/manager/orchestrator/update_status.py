@@ -68,8 +68,8 @@ def complete_update(slots: Slots) -> Service | None:
         message += f": {status.message}"
     digest = tasks_digest(service.spec)
     completed = attrs.evolve(status, state=state, completed_at=slots.moment.wall, message=message, tasks=digest)
-    if status.state is not UpdateState.ROLLBACK_STARTED:
-        completed = attrs.evolve(completed, failure="" if status.failure else status.failure)  # a pause is over
+    if status.state is not UpdateState.ROLLBACK_STARTED and status.failure:
+        completed = attrs.evolve(completed, failure="")  # the failure that paused the update no longer applies
     return attrs.evolve(service, update_status=completed)
 
 
@@ -83,7 +83,9 @@ def pause_or_roll_back(failed: Task, slots: Slots, status: UpdateStatus, config:
     if config.failure_action is FailureAction.ROLLBACK and has_new_version:
         if service.previous_spec is not None:
             return apply_rollback(service, slots.moment.wall, why, brief)
-        why, brief = (f"{text}; there is no previous spec to roll back to" for text in (why, brief))
+        no_previous_spec = "; there is no previous spec to roll back to"
+        why += no_previous_spec
+        brief += no_previous_spec
     state = PAUSED[status.state]
     paused = attrs.evolve(status, state=state, message=failure_message(state, why), failure=brief)
     return attrs.evolve(service, update_status=paused)

@@ -38,7 +38,7 @@ def log_lines(core: RaftCore, store: Store, first: int, last: int, commit: int) 
 
 
 def _commit_holders_index_and_term(core: RaftCore, index: int) -> tuple[tuple[str, ...], int, int]:
-    """Return the managers that this leader counted to commit an entry, and the index and term that it counted for."""
+    """Return the names of the majority that committed an entry, and the index and term that they had reached."""
     commit_index, holders = core.commits.find_commit(index)
     if not commit_index:
         return (), 0, 0
