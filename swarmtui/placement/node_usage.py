@@ -80,9 +80,9 @@ class NodeUsage:
         self._memory_bytes += sign * reserved.memory_bytes
         if is_active(task):
             self.active += sign
-            left = self._active_by_service.get(task.service_id, 0) + sign
-            if left:
-                self._active_by_service[task.service_id] = left
+            count = self._active_by_service.get(task.service_id, 0) + sign
+            if count:
+                self._active_by_service[task.service_id] = count
             else:
                 del self._active_by_service[task.service_id]
 
@@ -123,8 +123,8 @@ class ClusterUsage:
 
     def put(self, task: Task) -> None:
         """Count a task on its node. A task that is pending or has ended is not counted."""
-        known = self._node_of_task.get(task.id)
-        if known is not None and known != task.node_id:
+        counted_on = self._node_of_task.get(task.id)
+        if counted_on is not None and counted_on != task.node_id:
             self.drop(task.id)
         usage = self.nodes.get(task.node_id)
         if usage is None:

@@ -51,16 +51,16 @@ def plan_moves(
             movable.setdefault(task.node_id, []).append(task)
     balance = _Balance(sample_task(service), usage, now)
     moves: list[Move] = []
-    moved = True
-    while moved:  # one move can make another worthwhile
-        moved = False
-        sources = [node_id for node_id, own in movable.items() if own]
+    has_moved = True
+    while has_moved:  # one move can make another worthwhile
+        has_moved = False
+        sources = [node_id for node_id, node_tasks in movable.items() if node_tasks]
         while sources and len(moves) < moves_max:
             source = max(sources, key=balance.task_counts)
             if move := balance.move(movable[source][-1]):
                 moves.append(move)
                 movable[source].pop()
-                moved = True
+                has_moved = True
             if move is None or not movable[source]:
                 sources.remove(source)
     return tuple(moves)

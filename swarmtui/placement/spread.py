@@ -33,10 +33,10 @@ class _Leaf(Struct, Generic[N], eq=False):
             if not fits(node):
                 heapq.heappop(self.heap)
                 continue
-            now = self.rank(node)
-            if now == rank:
-                return now
-            heapq.heapreplace(self.heap, (now, order, node))
+            current_rank = self.rank(node)
+            if current_rank == rank:
+                return current_rank
+            heapq.heapreplace(self.heap, (current_rank, order, node))
         return None
 
     def take_best_node(self, fits: Callable[[N], bool]) -> N | None:
@@ -56,14 +56,14 @@ class _Branch(Struct, Generic[N], eq=False):
         return None if child is None else child.best_rank(fits)
 
     def _choose_child(self, fits: Callable[[N], bool]) -> _Branch[N] | _Leaf[N] | None:
-        found: list[tuple[int, Rank, str]] = []
+        candidates: list[tuple[int, Rank, str]] = []
         for value, child in list(self.children.items()):
             rank = child.best_rank(fits)
             if rank is None:
                 del self.children[value]
             else:
-                found.append((child.total, rank, value))
-        return self.children[min(found)[2]] if found else None
+                candidates.append((child.total, rank, value))
+        return self.children[min(candidates)[2]] if candidates else None
 
     def take_best_node(self, fits: Callable[[N], bool]) -> N | None:
         child = self._choose_child(fits)
@@ -112,4 +112,4 @@ def _build_tree(
     by_value: dict[str, list[tuple[int, N]]] = {}
     for order, node in members:
         by_value.setdefault(levels[0](node), []).append((order, node))
-    return _Branch({value: _build_tree(found, levels[1:], rank, load) for value, found in by_value.items()}, total)
+    return _Branch({value: _build_tree(group, levels[1:], rank, load) for value, group in by_value.items()}, total)
