@@ -39,7 +39,7 @@ def best_node(sample: Task, nodes: Sequence[NodeUsage], now: float) -> NodeUsage
     """Return the node that would get one more task like `sample`, or None if it fits nowhere."""
     chosen: list[NodeUsage] = []
     choose_nodes(1, sample, nodes, now, chosen.append)
-    return next(iter(chosen), None)
+    return chosen[0] if chosen else None
 
 
 def _node_attribute_getter(key: str) -> Callable[[NodeUsage], str]:

@@ -148,6 +148,7 @@ def cluster_usage(nodes: Iterable[Node], tasks: Iterable[Task]) -> ClusterUsage:
         cluster.put_node(node)
     for task in sorted(tasks, key=lambda task: task.status.timestamp):
         cluster.put(task)
-        if has_failed(task) and (usage := cluster.nodes.get(task.node_id)) is not None:
+        usage = cluster.nodes.get(task.node_id)
+        if usage is not None and has_failed(task):
             usage.record_failure(service_version(task), task.status.timestamp)
     return cluster

@@ -25,7 +25,8 @@ MOVES_MAX = 1000  # per rebalance, because the moves are stored in the service's
 
 def why_no_rebalance(service: Service) -> str:
     """Return why the service cannot be rebalanced now, or "" if it can."""
-    name, update = service.name, service.update_status
+    name = service.name
+    update = service.update_status
     if not isinstance(service.mode, ReplicatedMode):
         return f"{name} is not a replicated service: its tasks stay on their nodes"
     if update is not None and (update.state.is_under_way or update.state.is_paused):
@@ -39,15 +40,13 @@ def plan_moves(
     """Plan the moves that even out a service. `tasks` must include all services' tasks. Tasks on a paused node stay."""
     usage = cluster_usage(nodes, tasks)
     movable: dict[str, list[Task]] = {}
-    for task in sorted((task for task in tasks if task.service_id == service.id), key=lambda task: task.slot):
+    service_tasks = [task for task in tasks if task.service_id == service.id]
+    for task in sorted(service_tasks, key=lambda task: task.slot):
         node_usage = usage.nodes.get(task.node_id)
-        runs = task.status.state is task.desired_state is TaskState.RUNNING
-        if (
-            runs
-            and node_usage is not None
-            and is_available(node_usage.node)
-            and matches_spec(task, service, node_usage.node)
-        ):
+        is_running = task.status.state is TaskState.RUNNING and task.desired_state is TaskState.RUNNING
+        if not is_running or node_usage is None:
+            continue
+        if is_available(node_usage.node) and matches_spec(task, service, node_usage.node):
             movable.setdefault(task.node_id, []).append(task)
     balance = _Balance(sample_task(service), usage, now)
     moves: list[Move] = []
@@ -81,11 +80,14 @@ class _Balance:
     """Counts one service's tasks on each node, and in each group of nodes that it is spread over."""
 
     def __init__(self, sample: Task, usage: ClusterUsage, now: float) -> None:
-        self._sample, self._usage, self._now = sample, usage, now
+        self._sample = sample
+        self._usage = usage
+        self._now = now
         self._groups: dict[str, list[tuple[str, ...]]] = {}
         self._counts: Counter[tuple[str, ...]] = Counter()
         for node_id, node_usage in usage.nodes.items():
-            path = (*(node_attribute(node_usage.node, key) or "" for key in spread_keys(sample)), node_id)
+            labels = [node_attribute(node_usage.node, key) or "" for key in spread_keys(sample)]
+            path = (*labels, node_id)
             self._groups[node_id] = [path[: depth + 1] for depth in range(len(path))]
             self._adjust_counts(node_id, node_usage.active_task_count(sample.service_id))
 

@@ -47,6 +47,8 @@ class _Leaf(Struct, Generic[N], eq=False):
 
 
 class _Branch(Struct, Generic[N], eq=False):
+    """One placement preference, with a child for each value of its label. `total` counts the service's tasks below."""
+
     children: dict[str, _Branch[N] | _Leaf[N]]
     total: int
 
@@ -63,12 +65,16 @@ class _Branch(Struct, Generic[N], eq=False):
                 del self.children[value]
             else:
                 candidates.append((child.total, rank, value))
-        return self.children[min(candidates)[2]] if candidates else None
+        if not candidates:
+            return None
+        _, _, best_value = min(candidates)
+        return self.children[best_value]
 
     def take_best_node(self, fits: Callable[[N], bool]) -> N | None:
         child = self._choose_child(fits)
         node = None if child is None else child.take_best_node(fits)
-        self.total += node is not None
+        if node is not None:
+            self.total += 1
         return node
 
 
