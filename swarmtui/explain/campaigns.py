@@ -27,25 +27,25 @@ def without_earlier_attempts(events: Sequence[Event], term: int, before: Sequenc
     A node's first request is put before its answers.
     """
     events = _questions_first(events)
-    gave_up = {
+    gave_up_at = {
         event.node: event.time
         for event in (*before, *events)
         if event.data.get("rule") == "leader-heard" and event.term < term
     }
     asking: set[str] = set()
-    kept = []
+    relevant = []
     for event in events:
-        if event.time <= gave_up.get(event.node, -math.inf):
+        if event.time <= gave_up_at.get(event.node, -math.inf):
             continue
         if starts_pre_vote(event):
             asking.add(event.node)
         asker = pre_vote_asker(event)
-        if asker in asking or asker not in gave_up:  # an answer can be later than the end of its attempt
-            kept.append(event)
-    involved = _involved_nodes(kept)
-    began = next((event.time for event in kept if event.node in involved), -math.inf)
-    kept = [event for event in kept if event.time >= began or not pre_vote_asker(event)]
-    return kept if involved or asking else list(events)
+        if asker in asking or asker not in gave_up_at:  # an answer can be later than the end of its attempt
+            relevant.append(event)
+    involved = _involved_nodes(relevant)
+    began_at = next((event.time for event in relevant if event.node in involved), -math.inf)
+    relevant = [event for event in relevant if event.time >= began_at or not pre_vote_asker(event)]
+    return relevant if involved or asking else list(events)
 
 
 def _questions_first(events: Sequence[Event]) -> list[Event]:
@@ -57,11 +57,11 @@ def _questions_first(events: Sequence[Event]) -> list[Event]:
         if (is_pre_vote or new_role(event) == "candidate") and (event.node, event.term, is_pre_vote) not in seen:
             seen.add((event.node, event.term, is_pre_vote))
             answers = (
-                at
-                for at, one in enumerate(ordered)
-                if one.data.get("to") == event.node
-                and bool(pre_vote_asker(one)) == is_pre_vote
-                and event.time - one.time < REPORT_DELAY_S
+                index
+                for index, earlier in enumerate(ordered)
+                if earlier.data.get("to") == event.node
+                and bool(pre_vote_asker(earlier)) == is_pre_vote
+                and event.time - earlier.time < REPORT_DELAY_S
             )
             position = next(answers, position)
         is_moved = position < len(ordered)

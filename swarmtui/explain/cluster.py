@@ -21,22 +21,24 @@ TITLE = "the cluster"
 
 
 def explain_cluster(facts: Facts) -> Explanation:
-    last = next((event for event in reversed(facts.events) if is_cause(event) or _is_drain(event)), None)
-    since = last.time - REPORT_DELAY_S if last is not None else 0.0
+    cause = next((event for event in reversed(facts.events) if is_cause(event) or _is_drain(event)), None)
+    since = cause.time - REPORT_DELAY_S if cause is not None else 0.0
     recent = [event for event in facts.events if event.time >= since]
-    head = f"At {facts.format_time(last.time)}: {last.text}. " if last is not None else ""
+    head = f"At {facts.format_time(cause.time)}: {cause.text}. " if cause is not None else ""
     resigned = [event for event in recent if new_role(event) and event.data.get("rule") == "contact-lost"]
     resignation = [f"{describe_election_event(event, facts.events)}." for event in resigned[-1:]]
     answer = [head + _describe_quorum(facts), *resignation]
-    tasks = _describe_displaced_tasks(facts, recent)
-    cited = [rules.DRAIN] if last is not None and _is_drain(last) else [rules.MAJORITY]
-    if lost := list(filter(is_truncation, recent)):
-        detail = explain_truncation(max(lost, key=lambda event: event.data["last"]))
-        return attrs.evolve(detail, title=TITLE, answer=[*answer, f"{describe_truncations(lost)}.", tasks])
+    displaced_text = _describe_displaced_tasks(facts, recent)
+    cited = [rules.DRAIN] if cause is not None and _is_drain(cause) else [rules.MAJORITY]
+    if truncations := list(filter(is_truncation, recent)):
+        detail = explain_truncation(max(truncations, key=lambda event: event.data["last"]))
+        return attrs.evolve(
+            detail, title=TITLE, answer=[*answer, f"{describe_truncations(truncations)}.", displaced_text]
+        )
     if facts.leader and (win := find_win(recent, facts.standings[facts.leader].term)):
         detail = explain_term(win.term, facts)
-        return attrs.evolve(detail, title=TITLE, answer=[*answer, detail.answer[0], tasks])
-    return Explanation(TITLE, [*answer, tasks], cited)
+        return attrs.evolve(detail, title=TITLE, answer=[*answer, detail.answer[0], displaced_text])
+    return Explanation(TITLE, [*answer, displaced_text], cited)
 
 
 def _is_drain(event: Event) -> bool:
@@ -50,15 +52,17 @@ def _describe_quorum(facts: Facts) -> str:
     if facts.leader:
         term = facts.standings[facts.leader].term
         return f"{facts.leader} leads term {term} and accepts writes, which need {needs}.{missing}"
-    claims = [name for name, standing in facts.standings.items() if standing.role == "leader"]
-    doubted = f" {join_names(claims)} has not stepped down yet, but cannot commit anything." if claims else ""
-    return f"Nothing can be written or scheduled until {needs} reach one another and have a leader.{missing}{doubted}"
+    claimants = [name for name, standing in facts.standings.items() if standing.role == "leader"]
+    claim_note = f" {join_names(claimants)} has not stepped down yet, but cannot commit anything." if claimants else ""
+    return (
+        f"Nothing can be written or scheduled until {needs} reach one another and have a leader.{missing}{claim_note}"
+    )
 
 
 def _describe_displaced_tasks(facts: Facts, recent: list[Event]) -> str:
     """Describe each task of a lost or drained node: where its replacement runs, or why it has none yet."""
-    left = {event.object for event in recent if event.data.get("cause") in ("lost", "drained")}
-    away = {
+    displaced_ids = {event.object for event in recent if event.data.get("cause") in ("lost", "drained")}
+    unreachable_ids = {
         node.id
         for node in facts.nodes.values()
         if node.name not in facts.standings or node.status.state is not NodeState.READY
@@ -66,7 +70,7 @@ def _describe_displaced_tasks(facts: Facts, recent: list[Event]) -> str:
     tasks = [
         task
         for task in facts.tasks.values()
-        if task.id in left or (task.node_id in away and task.desired_state <= TaskState.RUNNING)
+        if task.id in displaced_ids or (task.node_id in unreachable_ids and task.desired_state <= TaskState.RUNNING)
     ]
     more = f" And {len(tasks) - TASKS_SHOWN} more." if len(tasks) > TASKS_SHOWN else ""
     return " ".join(_describe_replacement(task, facts) for task in tasks[:TASKS_SHOWN]) + more

@@ -60,8 +60,10 @@ def describe_reason(event: Event, requester: str = "") -> str:
             name += "/pre-vote"
         elif name == "conflict" and not operands["here"]:
             name += "/missing"
-        spans = {key[:-3]: format_duration(_event_duration_s(event, key)) for key in operands if key.endswith("_ms")}
-        return REASON_TEXTS[name].format_map({**operands, **spans, "other": requester})
+        durations = {
+            key[:-3]: format_duration(_event_duration_s(event, key)) for key in operands if key.endswith("_ms")
+        }
+        return REASON_TEXTS[name].format_map({**operands, **durations, "other": requester})
     except (KeyError, TypeError):  # an event from another swarmtui version may lack the fields that the text needs
         return event_reason(event.text)
 
@@ -106,8 +108,8 @@ def describe_win(events: Sequence[Event], term: int) -> str:
     if win.data.get("rule") == "timer" and "forced" not in win.data["operands"] and _timed_out_first(win, events):
         cause += " first"
     voters = [name for name, vote in votes_in_term(events, term).items() if vote == win.node != name]
-    late = _late_voters(events, win)
-    voters = [name for name in voters if name not in late]
+    late_voters = _late_voters(events, win)
+    voters = [name for name in voters if name not in late_voters]
     return f"{win.node} won: {cause}" + (f"; {join_names(voters)} voted for it" if voters else "")
 
 
@@ -115,9 +117,9 @@ def _timed_out_first(win: Event, events: Sequence[Event]) -> bool:
     """Return whether the winner's election timer was the first to expire."""
     by_timer = (event for event in events if event.time <= win.time and event.data.get("rule") == "timer")
     timeouts = [event for event in by_timer if new_role(event) in ("", "pre-candidate")]
-    ended = max((event.time for event in timeouts if event.node == win.node), default=win.time)
-    began = ended - _event_duration_s(win, "timer_ms")
-    return not any(began < event.time < ended for event in timeouts if event.node != win.node)
+    expired_at = max((event.time for event in timeouts if event.node == win.node), default=win.time)
+    started_at = expired_at - _event_duration_s(win, "timer_ms")
+    return not any(started_at < event.time < expired_at for event in timeouts if event.node != win.node)
 
 
 def describe_leaderless_terms(won_term: int, facts: Facts) -> str:
@@ -127,8 +129,8 @@ def describe_leaderless_terms(won_term: int, facts: Facts) -> str:
         first -= 1
     parts = []
     for cause, group in itertools.groupby(range(first, won_term), lambda term: _why_no_winner(term, facts)[0]):
-        start, *more = group
-        terms = f"terms {start} to {more[-1]}" if more else f"term {start}"
+        start, *later_terms = group
+        terms = f"terms {start} to {later_terms[-1]}" if later_terms else f"term {start}"
         parts.append(f"{terms} had no winner: {cause}")
     return "; ".join(parts)
 
@@ -136,25 +138,30 @@ def describe_leaderless_terms(won_term: int, facts: Facts) -> str:
 def _why_no_winner(term: int, facts: Facts) -> tuple[str, rules.CitedRule]:
     """Return why a past term had a candidate but no leader, and the rule to cite."""
     counts = Counter(_known_votes(term, facts).values())
-    best, count = counts.most_common(1)[0]
+    candidate, count = counts.most_common(1)[0]
     if len(counts) > 1 and count < facts.quorum_size:
         return f"{join_names(counts)} split the votes", rules.ONE_VOTE
     roles = [event for event in facts.events if new_role(event)]
-    ended = min((event.time for event in roles if event.term > term), default=facts.now)
-    again = next((one for one in roles if (one.node, one.term, new_role(one)) == (best, term, "pre-candidate")), None)
-    if again is None and (state := why_unreachable(best, best, ended, facts.events)):
-        return f"the candidate {best} was {state}", rules.ELECTION
-    if again is not None and again.data.get("rule") == "dial-refused":  # only reported by version 0.5.0 and earlier
-        return f"{best} started over before its votes arrived", rules.EARLY
+    term_ended_at = min((event.time for event in roles if event.term > term), default=facts.now)
+    retry = next(
+        (event for event in roles if (event.node, event.term, new_role(event)) == (candidate, term, "pre-candidate")),
+        None,
+    )
+    if retry is None and (state := why_unreachable(candidate, candidate, term_ended_at, facts.events)):
+        return f"the candidate {candidate} was {state}", rules.ELECTION
+    if retry is not None and retry.data.get("rule") == "dial-refused":  # only reported by version 0.5.0 and earlier
+        return f"{candidate} started over before its votes arrived", rules.EARLY
     if count < facts.quorum_size:
-        return f"too few voted for {best}", rules.MAJORITY
-    if again is not None:
-        return f"{best}'s timer ran out before its votes arrived", rules.ELECTION
-    return f"the next term began before {best}'s votes arrived", rules.TERMS
+        return f"too few voted for {candidate}", rules.MAJORITY
+    if retry is not None:
+        return f"{candidate}'s timer ran out before its votes arrived", rules.ELECTION
+    return f"the next term began before {candidate}'s votes arrived", rules.TERMS
 
 
 def _known_votes(term: int, facts: Facts) -> dict[str, str]:
-    reported = {name: one.vote for name, one in facts.standings.items() if one.term == term and one.vote}
+    reported = {
+        name: standing.vote for name, standing in facts.standings.items() if standing.term == term and standing.vote
+    }
     return votes_in_term(facts.events, term) | reported
 
 
@@ -162,9 +169,11 @@ def _leader_in_term(term: int, facts: Facts) -> str:
     """Return the leader of `term` as reported by itself or a follower, or "" if unknown."""
     if win := find_win(facts.events, term):
         return win.node
-    leaders = [one.follows for one in facts.standings.values() if one.term == term]
+    leaders = [standing.follows for standing in facts.standings.values() if standing.term == term]
     leaders += [
-        facts.node_name(one.data.get("leader", "")) for one in facts.events if one.term == term and new_role(one)
+        facts.node_name(event.data.get("leader", ""))
+        for event in facts.events
+        if event.term == term and new_role(event)
     ]
     return next(filter(None, leaders), "")
 
@@ -179,19 +188,17 @@ def describe_election_event(event: Event, events: Sequence[Event]) -> str:
         case "candidate":
             return f"{node} became a candidate in term {term} and voted for itself: {describe_reason(event)}"
         case "follower" | "learner" as role:
-            led = _previous_role(event, events) == "leader" or data.get("rule") == "contact-lost"
-            return f"{node} {'stepped down' if led else f'is a {role} in term {term}'}: {describe_reason(event)}"
+            was_leader = _previous_role(event, events) == "leader" or data.get("rule") == "contact-lost"
+            return f"{node} {'stepped down' if was_leader else f'is a {role} in term {term}'}: {describe_reason(event)}"
         case "vote granted":
-            to = data["to"]
-            return f"{node} voted for {to}: it had not voted in term {term} yet, and {to}'s log is not behind its own"
+            requester = data["to"]
+            return f"{node} voted for {requester}: it had not voted in term {term} yet, and {requester}'s log is not behind its own"
         case "pre-vote granted":
-            to, asked = data["to"], data.get("asked", term + 1)
-            return (
-                f"{node} would vote for {to} in term {asked}: it hears no leader, and {to}'s log is not behind its own"
-            )
-        case "vote refused" | "pre-vote refused" as what:
+            requester, asked_term = data["to"], data.get("asked", term + 1)
+            return f"{node} would vote for {requester} in term {asked_term}: it hears no leader, and {requester}'s log is not behind its own"
+        case "vote refused" | "pre-vote refused" as subtype:
             candidate = data.get("to", node)
-            refused = f"{candidate}'s pre-vote" if what == "pre-vote refused" else candidate
+            refused = f"{candidate}'s pre-vote" if subtype == "pre-vote refused" else candidate
             return f"{data.get('by', node)} refused {refused}: {describe_reason(event, candidate)}"
     return f"{node}: {event.text}"
 
@@ -199,21 +206,21 @@ def describe_election_event(event: Event, events: Sequence[Event]) -> str:
 def _previous_role(event: Event, events: Sequence[Event]) -> str:
     """Return the node's role before this event, or "" if it restarted in between. A restart resets `seq`."""
     seq = event.seq
-    for one in reversed(events):
-        if one.node == event.node and one.time <= event.time and one != event:
-            if one.seq >= seq:
+    for earlier in reversed(events):
+        if earlier.node == event.node and earlier.time <= event.time and earlier != event:
+            if earlier.seq >= seq:
                 break
-            if role := new_role(one):
+            if role := new_role(earlier):
                 return role
-            seq = one.seq
+            seq = earlier.seq
     return ""
 
 
 def cited_rules(event: Event) -> list[rules.CitedRule]:
     step = new_role(event) or str(event.data.get("what"))
     reason = rules.BY_REASON.get(str(event.data.get("rule")))
-    found = [reason] if reason else [rules.ONE_VOTE, rules.UP_TO_DATE] if step == "vote granted" else []
-    return found + [rules.PRE_VOTE] * step.startswith("pre-") or [rules.ELECTION]
+    cited = [reason] if reason else [rules.ONE_VOTE, rules.UP_TO_DATE] if step == "vote granted" else []
+    return cited + [rules.PRE_VOTE] * step.startswith("pre-") or [rules.ELECTION]
 
 
 def explain_term(term: int, facts: Facts) -> Explanation:
@@ -223,12 +230,12 @@ def explain_term(term: int, facts: Facts) -> Explanation:
     if facts.standings and term > facts.term and not votes:
         return Explanation(title, [f"Term {term} has not begun: the current term is {facts.term}."], [rules.ELECTION])
     refusals = _vote_refusals(events, term, win)
-    late = _late_voters(events, win) if win else set()
+    late_voters = _late_voters(events, win) if win else set()
     rows = [
         (
             name,
             votes.get(name, "-"),
-            _describe_voter(name, votes.get(name, ""), name in late, refusals, events)
+            _describe_voter(name, votes.get(name, ""), name in late_voters, refusals, events)
             or _why_no_vote(name, term, facts),
         )
         for name in natural_order([*votes, *(win.data.get("voters", facts.voters) if win else facts.voters)])
@@ -237,12 +244,12 @@ def explain_term(term: int, facts: Facts) -> Explanation:
         text, rule = _describe_term_without_win(term, votes, facts)
         answer, cited = [text], [rule]
     else:
-        own = sum(vote == win.node for name, vote in votes.items() if name not in late)
-        count = f"Including its own, that is {own} of {len(rows)} votes; it needed {majority(len(rows))}."
-        if lost := describe_leaderless_terms(term, facts):
-            count += f" Before that, {lost}."
+        vote_count = sum(vote == win.node for name, vote in votes.items() if name not in late_voters)
+        tally = f"Including its own, that is {vote_count} of {len(rows)} votes; it needed {majority(len(rows))}."
+        if leaderless_terms := describe_leaderless_terms(term, facts):
+            tally += f" Before that, {leaderless_terms}."
         elected = f"It was elected at {facts.format_time(win.time)}. {_describe_end_of_leadership(win, facts)}"
-        answer = [f"{describe_win(events, term)}. {count}", elected]
+        answer = [f"{describe_win(events, term)}. {tally}", elected]
         cited = cited_rules(win)
     cited += [cited_rules(event)[0] for event in refusals]
     return Explanation(title, answer, cited, ("NODE", "VOTE", "WHY"), rows if votes else ())
@@ -250,13 +257,13 @@ def explain_term(term: int, facts: Facts) -> Explanation:
 
 def _vote_refusals(events: Sequence[Event], term: int, win: Event | None) -> list[Event]:
     """Return each voter's last refusal of each candidate. Pre-votes take place in the previous term."""
-    last: dict[tuple[str, str], Event] = {}
+    last_refusals: dict[tuple[str, str], Event] = {}
     for event in events:
-        what = event.data.get("what")
-        is_early = what == "pre-vote refused" and event.term == term - 1 and (win is None or event.time <= win.time)
-        if (is_early and event.data.get("rule") == "log-behind") or (what == "vote refused" and event.term == term):
-            last[event.data.get("by", event.node), event.data.get("to", event.node)] = event
-    return list(last.values())
+        subtype = event.data.get("what")
+        is_early = subtype == "pre-vote refused" and event.term == term - 1 and (win is None or event.time <= win.time)
+        if (is_early and event.data.get("rule") == "log-behind") or (subtype == "vote refused" and event.term == term):
+            last_refusals[event.data.get("by", event.node), event.data.get("to", event.node)] = event
+    return list(last_refusals.values())
 
 
 def _describe_voter(name: str, vote: str, is_late: bool, refusals: Sequence[Event], events: Sequence[Event]) -> str:
@@ -271,11 +278,11 @@ def _describe_voter(name: str, vote: str, is_late: bool, refusals: Sequence[Even
 def _why_no_vote(name: str, term: int, facts: Facts) -> str:
     """Explain why neither a vote nor a refusal is known for a voter."""
     of_term = [event for event in facts.events if event.term == term]
-    asked = find_win(of_term, term) or next((event for event in of_term if new_role(event) == "candidate"), None)
-    if asked is not None:
-        if state := why_unreachable(name, asked.node, asked.time, facts.events):
+    request = find_win(of_term, term) or next((event for event in of_term if new_role(event) == "candidate"), None)
+    if request is not None:
+        if state := why_unreachable(name, request.node, request.time, facts.events):
             return f"it was {state}"
-        if asked.data.get("rule") == "dial-refused" and asked.data["operands"].get("leader") == name:
+        if request.data.get("rule") == "dial-refused" and request.data["operands"].get("leader") == name:
             return "its process was gone"
     if any(event.node == name and event.data.get("rule") == "leader-heard" for event in of_term):
         return "it heard from the winner before any request for its vote"
@@ -292,8 +299,8 @@ def _describe_term_without_win(term: int, votes: Mapping[str, str], facts: Facts
     if not votes:
         return f"The retained events include no election for term {term}.", rules.ELECTION
     counts = Counter(votes.values())
-    got = ", ".join(f"{name} got {counts[name]}" for name in natural_order(counts))
-    tally = f"{facts.quorum_size} of {len(facts.voters)} votes are needed, and {got}"
+    results = ", ".join(f"{name} got {counts[name]}" for name in natural_order(counts))
+    tally = f"{facts.quorum_size} of {len(facts.voters)} votes are needed, and {results}"
     if term < facts.term:
         cause, rule = _why_no_winner(term, facts)
         return f"Nobody won term {term}: {cause}. {tally}.", rule
@@ -305,9 +312,11 @@ def _describe_end_of_leadership(win: Event, facts: Facts) -> str:
     if facts.leader == win.node and facts.standings[win.node].term == win.term:
         return "It is still the leader."
     later = [event for event in facts.events if event.time > win.time and new_role(event)]
-    own = next((event for event in later if event.node == win.node), None)
-    if own is not None and _previous_role(own, facts.events) == "leader":
-        return f"At {facts.format_time(own.time)} {describe_election_event(own, facts.events)}."
-    if (heir := next((event for event in later if new_role(event) == "leader"), None)) is not None:
-        return f"At {facts.format_time(heir.time)} {heir.node} took over, in term {heir.term}."
+    next_role_change = next((event for event in later if event.node == win.node), None)
+    if next_role_change is not None and _previous_role(next_role_change, facts.events) == "leader":
+        return (
+            f"At {facts.format_time(next_role_change.time)} {describe_election_event(next_role_change, facts.events)}."
+        )
+    if (next_win := next((event for event in later if new_role(event) == "leader"), None)) is not None:
+        return f"At {facts.format_time(next_win.time)} {next_win.node} took over, in term {next_win.term}."
     return "It cannot reach a majority now." if win.node in facts.standings else "It is not responding."

@@ -62,35 +62,35 @@ def explain_truncation(event: Event) -> Explanation:
 def explain_entry(index: int, copies: Mapping[str, Copy], facts: Facts) -> Explanation:
     """Explain the entry at `index`. `copies` holds each manager's version of it, by name."""
     title = f"entry {index}"
-    managers = {name: one for name, one in facts.standings.items() if one.role}
-    certain = [name for name, one in managers.items() if one.commit >= index]
-    candidates = [copies[name] for name in certain or [facts.leader] if name in copies]
-    if not candidates and not certain:
+    managers = {name: standing for name, standing in facts.standings.items() if standing.role}
+    committed_on = [name for name, standing in managers.items() if standing.commit >= index]
+    candidates = [copies[name] for name in committed_on or [facts.leader] if name in copies]
+    if not candidates and not committed_on:
         candidates = list(copies.values())
-    lost = _describe_overwrite(index, facts)
+    overwrite_text = _describe_overwrite(index, facts)
     if not candidates:
         text, rule = _why_missing(index, managers.values())
-        return Explanation(title, [text, lost], [rule])
+        return Explanation(title, [text, overwrite_text], [rule])
     entry = max(candidates, key=lambda copy: copy.term)
-    same = [name for name, copy in copies.items() if copy.term == entry.term]
+    holders = [name for name, copy in copies.items() if copy.term == entry.term]
     win = find_win(facts.events, entry.term)
     answer = [f"Entry {index}, written {f'by {win.node} ' if win else ''}in term {entry.term}: {entry.text}"]
-    if certain:
-        how, cited = _describe_commit(entry, {name: copies[name] for name in same}, facts)
-        answer += [_describe_changes(index, entry, facts), how]
+    if committed_on:
+        commit_text, cited = _describe_commit(entry, {name: copies[name] for name in holders}, facts)
+        answer += [_describe_changes(index, entry, facts), commit_text]
     else:
-        how, cited = _describe_uncommitted(entry, sum(name in facts.voters for name in same), facts)
-        answer.append(how)
+        commit_text, cited = _describe_uncommitted(entry, sum(name in facts.voters for name in holders), facts)
+        answer.append(commit_text)
     cited += {"noop": [rules.OWN_TERM], "configuration": [rules.MEMBERS]}.get(entry.kind, [])
-    if lost or len(same) < len(copies):
+    if overwrite_text or len(holders) < len(copies):
         cited.append(rules.REPAIR)
     names = natural_order([*facts.voters, *managers])
     rows = [(name, _describe_copy(index, entry, copies.get(name), managers.get(name))) for name in names]
-    return Explanation(title, [*answer, lost], cited, ("NODE", "NOW"), rows)
+    return Explanation(title, [*answer, overwrite_text], cited, ("NODE", "NOW"), rows)
 
 
 def _why_missing(index: int, managers: Iterable[ReportedRaftState]) -> tuple[str, rules.CitedRule]:
-    spans = [(one.first, one.last) for one in managers]
+    spans = [(standing.first, standing.last) for standing in managers]
     if spans and index > (last := max(last for _, last in spans)):
         return f"There is no entry {index} yet: the longest log ends at {last}.", rules.COMMIT
     if spans and index < (first := min(first for first, _ in spans)):
@@ -139,7 +139,9 @@ def _describe_changes(index: int, entry: Copy, facts: Facts) -> str:
 
 
 def _describe_overwrite(index: int, facts: Facts) -> str:
-    events = [one for one in facts.events if is_truncation(one) and one.data["after"] < index <= one.data["last"]]
+    events = [
+        event for event in facts.events if is_truncation(event) and event.data["after"] < index <= event.data["last"]
+    ]
     if not events:
         return ""
     was = [f" (term {term}: {text})" for at, term, text in events[0].data.get("entries", ()) if at == index]

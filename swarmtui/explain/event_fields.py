@@ -8,8 +8,8 @@ from swarmtui.objects.events import Event
 
 def event_subtype(event: Event) -> str:
     """Return the event's subtype, such as "snapshot taken", or "" if it has none."""
-    if what := event.data.get("what") or event.data.get("milestone"):
-        return str(what)
+    if subtype := event.data.get("what") or event.data.get("milestone"):
+        return str(subtype)
     return older_wording.event_subtype(event.kind, event.text)
 
 

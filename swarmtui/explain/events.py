@@ -63,14 +63,14 @@ def _explain(event: Event, facts: Facts) -> Explanation:
     if event.kind == "task" and event.object in facts.tasks:
         if delay := _why_not_shown_yet(event, facts.tasks[event.object], facts):
             return Explanation("", [description, delay], [rules.TASK_REPORTS])
-        now = explain_task(facts.tasks[event.object], facts)
+        current = explain_task(facts.tasks[event.object], facts)
     elif event.kind == "service" and event.object in facts.services:
-        now = explain_service(facts.services[event.object], facts)
+        current = explain_service(facts.services[event.object], facts)
     elif event.kind == "node" and event.object in facts.nodes:
-        now = attrs.evolve(explain_node(facts.node_name(event.object), facts), rows=(), rules=[_cited_rule(event)])
+        current = attrs.evolve(explain_node(facts.node_name(event.object), facts), rows=(), rules=[_cited_rule(event)])
     else:
         return Explanation("", [description], [_cited_rule(event)])
-    return attrs.evolve(now, answer=[description, f"Now: {now.answer[0]}", *now.answer[1:]])
+    return attrs.evolve(current, answer=[description, f"Now: {current.answer[0]}", *current.answer[1:]])
 
 
 def _why_not_shown_yet(event: Event, task: Task, facts: Facts) -> str:
@@ -94,8 +94,8 @@ def _describe_event(event: Event) -> str:
         case "snapshot begun":
             problem = f"{data['to']} needs entry {data['needs']}, which {node} no longer has"
             return f"{problem}: it gets snapshot {data['index']}"
-        case "write" | "read" | "transfer" as what:
-            return f"{node} refused a {what}: {elections.describe_reason(event)}"
+        case "write" | "read" | "transfer" as request:
+            return f"{node} refused a {request}: {elections.describe_reason(event)}"
     return event.text if event.kind == "fault" or event.text.startswith(node) else f"{node} reported: {event.text}"
 
 

@@ -47,7 +47,7 @@ class Explanation:
         widths = [max(len(row[column]) for row in rows) + 2 for column in range(len(self.headings) - 1)]
         lines = []
         for *cells, text in rows:
-            start = "".join(cell.ljust(room) for cell, room in zip(cells, widths, strict=True))
+            start = "".join(cell.ljust(column_width) for cell, column_width in zip(cells, widths, strict=True))
             for part in _wrap_text(text, max(LAST_COLUMN_MIN, width - len(start))):
                 lines.append(start + part)
                 start = " " * len(start)

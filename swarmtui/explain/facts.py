@@ -48,8 +48,8 @@ class Facts:
     @cached_property
     def nodes(self) -> Mapping[str, Node]:
         """The nodes by ID, sorted by name."""
-        found = (record for record in self.records if isinstance(record, Node))
-        return {node.id: node for node in sorted(found, key=lambda node: (len(node.name), node.name))}
+        nodes = (record for record in self.records if isinstance(record, Node))
+        return {node.id: node for node in sorted(nodes, key=lambda node: (len(node.name), node.name))}
 
     @cached_property
     def services(self) -> Mapping[str, Service]:
@@ -58,8 +58,8 @@ class Facts:
     @cached_property
     def tasks(self) -> Mapping[str, Task]:
         """The tasks by ID, oldest first."""
-        found = (record for record in self.records if isinstance(record, Task))
-        return {task.id: task for task in sorted(found, key=lambda task: (task.spec_version, task.slot, task.id))}
+        tasks = (record for record in self.records if isinstance(record, Task))
+        return {task.id: task for task in sorted(tasks, key=lambda task: (task.spec_version, task.slot, task.id))}
 
     @cached_property
     def settings(self) -> Cluster:

@@ -18,9 +18,9 @@ def is_cause(event: Event) -> bool:
 
 def fault_between(node: str, peer: str, moment: float, events: Sequence[Event]) -> Event | None:
     """Return the fault that kept `node` from answering `peer` at `moment`. Process faults take precedence."""
-    own = [fault for fault in _faults_in_force(events, moment, REPORT_DELAY_S) if node in fault.data["nodes"]]
-    power = next((fault for fault in own if fault.data["kind"] in POWER_STATES), None)
-    return power or next((fault for fault in own if _fault_separates(fault, node, peer)), None)
+    node_faults = [fault for fault in _faults_in_force(events, moment, REPORT_DELAY_S) if node in fault.data["nodes"]]
+    process_fault = next((fault for fault in node_faults if fault.data["kind"] in POWER_STATES), None)
+    return process_fault or next((fault for fault in node_faults if _fault_separates(fault, node, peer)), None)
 
 
 def is_dropped(source: str, target: str, moment: float, events: Sequence[Event]) -> bool:

@@ -22,8 +22,8 @@ def explain_node(name: str, facts: Facts) -> Explanation:
     node = next((node for node in facts.nodes.values() if node.name == name), None)
     if standing is None:
         host_events = [event for event in facts.events if node and event.kind == "host" and event.object == node.id]
-        last = f" At {facts.format_time(host_events[-1].time)}: {host_events[-1].text}." if host_events else ""
-        answer, cited = [f"{name} is not responding.{last}"], [rules.NODE_DOWN]
+        last_report = f" At {facts.format_time(host_events[-1].time)}: {host_events[-1].text}." if host_events else ""
+        answer, cited = [f"{name} is not responding.{last_report}"], [rules.NODE_DOWN]
     elif standing.role:
         role, rule = _describe_role(name, standing, facts)
         log = f"Its log ends at {standing.last}, and its commitIndex is {standing.commit}."
@@ -39,9 +39,12 @@ def explain_node(name: str, facts: Facts) -> Explanation:
             cited.append(rules.NODE_DOWN)
         elif node.spec.availability is Availability.DRAIN:
             cited.append(rules.DRAIN)
-    steps = [one for one in facts.events if one.node == name and (one.kind == "election" or is_truncation(one))]
+    steps = [
+        event for event in facts.events if event.node == name and (event.kind == "election" or is_truncation(event))
+    ]
     runs = [
-        list(run) for _, run in itertools.groupby(steps, key=lambda one: one.term if _starts_pre_vote(one) else one)
+        list(run)
+        for _, run in itertools.groupby(steps, key=lambda event: event.term if _starts_pre_vote(event) else event)
     ]
     rows = [_history_row(run[-1], len(run), facts) for run in runs[-STEPS_SHOWN:]]
     return Explanation(f"node {name}", answer, cited, ("TIME", "RECENT STEPS"), rows)
@@ -61,8 +64,8 @@ def _describe_role(name: str, standing: ReportedRaftState, facts: Facts) -> tupl
     term, needs = standing.term, f"{facts.quorum_size} of {len(facts.voters)}"
     match standing.role:
         case "leader" if name == facts.leader:
-            won = elections.describe_win(facts.events, term)
-            return f"{name} leads term {term}." + (f" {won}." if won else ""), rules.HEARTBEAT
+            win_text = elections.describe_win(facts.events, term)
+            return f"{name} leads term {term}." + (f" {win_text}." if win_text else ""), rules.HEARTBEAT
         case "leader":
             return f"{name} believes that it leads term {term}, but cannot reach {needs} managers.", rules.STEP_DOWN
         case "pre-candidate":

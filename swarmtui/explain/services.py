@@ -33,34 +33,38 @@ PlacementCounts = Mapping[str, tuple[int, int]]
 
 def placement_counts(facts: Facts, service_id: str) -> PlacementCounts:
     """Map each task ID to the task counts on its node when it was placed: (tasks of this service, all tasks)."""
-    found: dict[str, tuple[int, int]] = {}
+    counts: dict[str, tuple[int, int]] = {}
     for event in facts.events:
         if event.object == service_id and (had := event.data.get("had")):
-            found.update(zip(event.data["tasks"], zip(had[::2], had[1::2], strict=True), strict=True))
-    return found
+            counts.update(zip(event.data["tasks"], zip(had[::2], had[1::2], strict=True), strict=True))
+    return counts
 
 
 def explain_service(service: Service, facts: Facts) -> Explanation:
     name, tasks = service.name, list(facts.tasks.values())
-    own = [task for task in tasks if task.service_id == service.id]
+    service_tasks = [task for task in tasks if task.service_id == service.id]
     halted = {node.id for node in facts.nodes.values() if node.name in facts.halted}
-    running, wanted = count_replicas(service, own, down_nodes(facts.nodes.values()), halted)
-    slots = account_for_slots(service, own, facts.nodes.values(), halted)
-    answer = [f"{name} is stopped." if service.stopped else f"{name} runs {running} of {wanted} tasks."]
+    running, desired = count_replicas(service, service_tasks, down_nodes(facts.nodes.values()), halted)
+    slots = account_for_slots(service, service_tasks, facts.nodes.values(), halted)
+    answer = [f"{name} is stopped." if service.stopped else f"{name} runs {running} of {desired} tasks."]
     if service.is_job and not service.stopped:
         answer = [f"{name} is a job, whose tasks run until they are done; running now: {running}."]
     if not service.stopped:
-        answer += _describe_outcome_and_failures(service, own, slots, running < wanted, facts.now)
-    if paused := [facts.task_name(task) for task in own if is_paused(task)]:
+        answer += _describe_outcome_and_failures(service, service_tasks, slots, running < desired, facts.now)
+    if paused := [facts.task_name(task) for task in service_tasks if is_paused(task)]:
         answer.append(f"Paused: {', '.join(paused)}.")
-    pending = Counter(task.status.error for task in own if is_active(task) and task.status.state is TaskState.PENDING)
+    pending = Counter(
+        task.status.error for task in service_tasks if is_active(task) and task.status.state is TaskState.PENDING
+    )
     answer += [f"{count} cannot be placed: {error}." for error, count in pending.items() if error]
-    behind = [task for task in own if is_active(task) and TaskState.PENDING < task.status.state < TaskState.RUNNING]
-    if behind:
-        answer.append(f"{facts.task_name(behind[0])} has a node but is not running yet.")
+    starting = [
+        task for task in service_tasks if is_active(task) and TaskState.PENDING < task.status.state < TaskState.RUNNING
+    ]
+    if starting:
+        answer.append(f"{facts.task_name(starting[0])} has a node but is not running yet.")
     if not facts.leader:
         answer.append("There is no leader, so nothing is placed or replaced now.")
-    update = describe_failing_update(service, slots, running < wanted)
+    update = describe_failing_update(service, slots, running < desired)
     if update and not any(pending):
         return Explanation(f"service {name}", [" ".join(answer), *update], [rules.UPDATE])
     answer += update
@@ -110,18 +114,20 @@ def node_rows(service: Service, facts: Facts) -> list[tuple[str, ...]]:
     is_global = any(task.service_id == service.id and not task.slot for task in facts.tasks.values())
     rows: list[tuple[str, ...]] = []
     for usage in usages:
-        own = [task for task in usage.tasks.values() if task.service_id == service.id and is_active(task)]
-        placed = sorted((task for task in own if task.status.state > TaskState.PENDING), key=lambda task: task.slot)
-        counts = (str(len(own)), str(usage.active))
+        service_tasks = [task for task in usage.tasks.values() if task.service_id == service.id and is_active(task)]
+        placed = sorted(
+            (task for task in service_tasks if task.status.state > TaskState.PENDING), key=lambda task: task.slot
+        )
+        counts = (str(len(service_tasks)), str(usage.active))
         if is_global:
-            for task in own:  # do not count the task's own reservation against it
+            for task in service_tasks:  # do not count the task's own reservation against it
                 usage.drop(task.id)
-        refused = _why_refused(usage, sample)
+        refusal = _why_refused(usage, sample)
         if is_global:
-            why = "chosen: eligible" if placed else f"not eligible: {refused}" if refused else "eligible"
-        elif refused or best is None:
+            why = "chosen: eligible" if placed else f"not eligible: {refusal}" if refusal else "eligible"
+        elif refusal or best is None:
             verdict = f"{_describe_placed_tasks(placed, prior_counts)}; no more" if placed else "not eligible"
-            why = f"{verdict}: {refused}"
+            why = f"{verdict}: {refusal}"
         else:
             rank_text = _describe_rank(usage, best, sample, usages, facts.now)
             why = f"{_describe_placed_tasks(placed, prior_counts) if placed else 'eligible'}; {rank_text}"
@@ -141,22 +147,25 @@ def _describe_placed_tasks(tasks: Sequence[Task], prior_counts: PlacementCounts)
 
 def _describe_rank(usage: NodeUsage, best: NodeUsage, sample: Task, usages: Sequence[NodeUsage], now: float) -> str:
     """Describe the first scheduling criterion on which this node ranks below the best one."""
-    mine, theirs = _ranking_criteria(usage, sample, usages, now), _ranking_criteria(best, sample, usages, now)
-    for (count, what), (fewer, _) in zip(mine, theirs, strict=True):
-        if count > fewer:
-            return f"after {best.node.name}: {count} {what} versus {fewer}"
+    node_criteria, best_criteria = (
+        _ranking_criteria(usage, sample, usages, now),
+        _ranking_criteria(best, sample, usages, now),
+    )
+    for (count, criterion), (best_count, _) in zip(node_criteria, best_criteria, strict=True):
+        if count > best_count:
+            return f"after {best.node.name}: {count} {criterion} versus {best_count}"
     return "first choice for the next task"
 
 
 def _ranking_criteria(usage: NodeUsage, sample: Task, usages: Sequence[NodeUsage], now: float) -> list[tuple[int, str]]:
-    numbers = []
+    group_counts = []
     for key in spread_keys(sample):
         value = node_attribute(usage.node, key)
         usages = [other for other in usages if node_attribute(other.node, key) == value]
         group = f"in {key.rpartition('.')[2]} {value or '(not set)'}"
-        numbers.append((sum(other.active_task_count(sample.service_id) for other in usages), group))
+        group_counts.append((sum(other.active_task_count(sample.service_id) for other in usages), group))
     return [
-        *numbers,
+        *group_counts,
         (usage.penalty(service_version(sample), now), "recent failures"),
         (usage.active_task_count(sample.service_id), "own"),
         (usage.active, "in total"),
@@ -208,7 +217,9 @@ def describe_failing_update(service: Service, slots: Sequence[SlotAccount], lack
         return []
     has_paused = status is not None and status.state.is_paused
     has_new_tasks = before.task_template != service.spec.task_template
-    if not has_paused and not (lacks_tasks and has_new_tasks and any(end.failed for end in list_exits(slots))):
+    if not has_paused and not (
+        lacks_tasks and has_new_tasks and any(task_exit.failed for task_exit in list_exits(slots))
+    ):
         return []
     changes = [_describe_change(key, before, service.spec) for key in differing_keys(before, service.spec)]
     if not changes and service.previous_image_id not in ("", service.image_id):

@@ -83,8 +83,8 @@ def _why_waiting(task: Task, slot: Sequence[Task], facts: Facts) -> str:
         return "there is no leader"
     if state <= TaskState.PENDING:
         return task.status.error or "a node is being chosen"
-    known = make_lookup(facts.services.values(), facts.tasks.values(), facts.nodes.values(), facts.now)
-    if why := why_not_running(task, known):
+    lookup = make_lookup(facts.services.values(), facts.tasks.values(), facts.nodes.values(), facts.now)
+    if why := why_not_running(task, lookup):
         return why
     if task.desired_state is not TaskState.READY:
         return f"{facts.node_name(task.node_id)} is starting it"
@@ -98,9 +98,9 @@ def _why_waiting(task: Task, slot: Sequence[Task], facts: Facts) -> str:
 
 def explain_task(task: Task, facts: Facts) -> Explanation:
     slot, title = tasks_in_slot(task, facts), f"task {facts.task_name(task)}"
-    standing, rule = _describe_status(task, slot, facts)
+    status_text, rule = _describe_status(task, slot, facts)
     successor = _describe_successor(task, slot, facts)
-    answer = [standing, _describe_origin(task, slot, facts), _describe_placement(task, facts), successor]
+    answer = [status_text, _describe_origin(task, slot, facts), _describe_placement(task, facts), successor]
     service = facts.services.get(task.service_id)
     if service is not None and task.status.state is TaskState.PENDING and task.desired_state <= TaskState.RUNNING:
         return Explanation(title, answer, [rules.PLACEMENT], HEADINGS, node_rows(service, facts))
@@ -108,28 +108,32 @@ def explain_task(task: Task, facts: Facts) -> Explanation:
 
 
 def _describe_status(task: Task, slot: Sequence[Task], facts: Facts) -> tuple[str, rules.CitedRule]:
-    name, where, status = facts.task_name(task), facts.node_name(task.node_id), task.status
-    node, at = facts.nodes.get(task.node_id), facts.format_time(status.timestamp)
+    name, node_name, status = facts.task_name(task), facts.node_name(task.node_id), task.status
+    node, since = facts.nodes.get(task.node_id), facts.format_time(status.timestamp)
     error = f": {status.error}" if status.error else ""
     if status.state.is_terminal:
-        place = f" on {where}" if task.node_id else ""
-        return f"{name} ended{place} at {at} ({status.state.word.lower()}){error}.", rules.DESIRED_STATE
+        place = f" on {node_name}" if task.node_id else ""
+        return f"{name} ended{place} at {since} ({status.state.word.lower()}){error}.", rules.DESIRED_STATE
     if node is not None and status.state > TaskState.PENDING:
         why = why_not_replaced(task, facts) if task.slot else "it belongs to its node"
-        stays = f" It has no running replacement: {why}." if why else ""
-        if node.status.state is not NodeState.READY or where not in facts.standings:
-            text = (
-                f"{name} was last seen {status.state.word.lower()} on {where}, which the managers cannot reach.{stays}"
-            )
+        replacement_note = f" It has no running replacement: {why}." if why else ""
+        if node.status.state is not NodeState.READY or node_name not in facts.standings:
+            text = f"{name} was last seen {status.state.word.lower()} on {node_name}, which the managers cannot reach.{replacement_note}"
             return text, rules.NODE_DOWN if facts.leader else rules.MAJORITY
         if node.spec.availability is Availability.DRAIN and task.desired_state <= TaskState.RUNNING:
-            return f"{name} stays on {where}, which is drained, until its successor is healthy.{stays}", rules.DRAIN
+            return (
+                f"{name} stays on {node_name}, which is drained, until its successor is healthy.{replacement_note}",
+                rules.DRAIN,
+            )
     if task.desired_state > TaskState.RUNNING:
         return f"{name} is no longer needed and was told to stop.", rules.DESIRED_STATE
     if is_paused(task):
-        return f"{name} has been paused on {where} since {facts.format_time(status.paused_at)}.", rules.DESIRED_STATE
+        return (
+            f"{name} has been paused on {node_name} since {facts.format_time(status.paused_at)}.",
+            rules.DESIRED_STATE,
+        )
     if status.state is TaskState.RUNNING:
-        return f"{name} has been running on {where} since {at}{error}.", rules.PLACEMENT
+        return f"{name} has been running on {node_name} since {since}{error}.", rules.PLACEMENT
     rule = rules.DESIRED_STATE if facts.leader else rules.MAJORITY
     return f"{name} is not running yet: {_why_waiting(task, slot, facts)}.", rule
 
@@ -141,26 +145,26 @@ def _quote_decision(task: Task, facts: Facts) -> str:
 
 
 def _describe_origin(task: Task, slot: Sequence[Task], facts: Facts) -> str:
-    made = f"It was created by entry {task.spec_version}"
-    before = [other for other in slot if other.spec_version < task.spec_version and other.node_id]
+    created = f"It was created by entry {task.spec_version}"
+    predecessors = [other for other in slot if other.spec_version < task.spec_version and other.node_id]
     if task.by_update:
-        return f"{made}, in an update of {task.service_name}."
-    if not before:
-        return f"{made}, for {f'slot {task.slot} of' if task.slot else 'the global service'} {task.service_name}."
-    old = before[-1]
+        return f"{created}, in an update of {task.service_name}."
+    if not predecessors:
+        return f"{created}, for {f'slot {task.slot} of' if task.slot else 'the global service'} {task.service_name}."
+    old = predecessors[-1]
     ended = f" ({old.status.error})" if old.status.error else ""
-    return f"{made}, to replace a task on {facts.node_name(old.node_id)}{ended}.{_quote_decision(old, facts)}"
+    return f"{created}, to replace a task on {facts.node_name(old.node_id)}{ended}.{_quote_decision(old, facts)}"
 
 
 def _describe_placement(task: Task, facts: Facts) -> str:
-    where = facts.node_name(task.node_id)
+    node_name = facts.node_name(task.node_id)
     if not task.node_id or not task.slot:
         return ""
     best = _describe_best_node(task, facts)
     if had := placement_counts(facts, task.service_id).get(task.id):
         return f"{best}: it had {had[0]} of {task.service_name}'s tasks and {had[1]} in total."
     if task.node_hint == task.node_id:
-        return f"{where} was chosen by a rebalance."
+        return f"{node_name} was chosen by a rebalance."
     return f"{best}; the task counts from that time are no longer kept."
 
 
