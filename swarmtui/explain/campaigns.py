@@ -1,4 +1,4 @@
-"""Tells the events of an election from earlier pre-votes that led nowhere.
+"""Separates the events of an election from earlier pre-votes that led nowhere.
 
 A pre-vote does not raise the term. So a node that was cut off an hour ago asked about the same term as today's winner.
 """
@@ -53,20 +53,27 @@ def _questions_first(events: Sequence[Event]) -> list[Event]:
     ordered: list[Event] = []
     seen: set[tuple[str, int, bool]] = set()
     for event in events:
-        position, is_pre_vote = len(ordered), starts_pre_vote(event)
-        if (is_pre_vote or new_role(event) == "candidate") and (event.node, event.term, is_pre_vote) not in seen:
+        position = len(ordered)
+        is_pre_vote = starts_pre_vote(event)
+        is_request = is_pre_vote or new_role(event) == "candidate"
+        if is_request and (event.node, event.term, is_pre_vote) not in seen:
             seen.add((event.node, event.term, is_pre_vote))
-            answers = (
-                index
-                for index, earlier in enumerate(ordered)
-                if earlier.data.get("to") == event.node
-                and bool(pre_vote_asker(earlier)) == is_pre_vote
-                and event.time - earlier.time < REPORT_DELAY_S
-            )
-            position = next(answers, position)
-        is_moved = position < len(ordered)
-        ordered.insert(position, attrs.evolve(event, time=ordered[position].time) if is_moved else event)
+            answer_positions = (index for index, earlier in enumerate(ordered) if _is_answer_to(earlier, event))
+            position = next(answer_positions, position)
+        if position < len(ordered):
+            ordered.insert(position, attrs.evolve(event, time=ordered[position].time))
+        else:
+            ordered.append(event)
     return ordered
+
+
+def _is_answer_to(event: Event, request: Event) -> bool:
+    """Whether an event that was reported before a request for votes or pre-votes is an answer to it."""
+    return (
+        event.data.get("to") == request.node
+        and bool(pre_vote_asker(event)) == starts_pre_vote(request)
+        and request.time - event.time < REPORT_DELAY_S
+    )
 
 
 def pre_vote_asker(event: Event) -> str:

@@ -35,7 +35,8 @@ def explain_cluster(facts: Facts) -> Explanation:
         return attrs.evolve(
             detail, title=TITLE, answer=[*answer, f"{describe_truncations(truncations)}.", displaced_text]
         )
-    if facts.leader and (win := find_win(recent, facts.standings[facts.leader].term)):
+    win = find_win(recent, facts.standings[facts.leader].term) if facts.leader else None
+    if win is not None:
         detail = explain_term(win.term, facts)
         return attrs.evolve(detail, title=TITLE, answer=[*answer, detail.answer[0], displaced_text])
     return Explanation(TITLE, [*answer, displaced_text], cited)
@@ -72,12 +73,15 @@ def _describe_displaced_tasks(facts: Facts, recent: list[Event]) -> str:
         for task in facts.tasks.values()
         if task.id in displaced_ids or (task.node_id in unreachable_ids and task.desired_state <= TaskState.RUNNING)
     ]
-    more = f" And {len(tasks) - TASKS_SHOWN} more." if len(tasks) > TASKS_SHOWN else ""
-    return " ".join(_describe_replacement(task, facts) for task in tasks[:TASKS_SHOWN]) + more
+    text = " ".join(_describe_replacement(task, facts) for task in tasks[:TASKS_SHOWN])
+    if len(tasks) > TASKS_SHOWN:
+        text += f" And {len(tasks) - TASKS_SHOWN} more."
+    return text
 
 
 def _describe_replacement(task: Task, facts: Facts) -> str:
-    name, source = facts.task_name(task), facts.node_name(task.node_id)
+    name = facts.task_name(task)
+    source = facts.node_name(task.node_id)
     if not task.slot:
         return f"{name} belongs to its node and is not replaced elsewhere."
     if why := why_not_replaced(task, facts):

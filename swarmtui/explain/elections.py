@@ -83,6 +83,7 @@ def find_win(events: Sequence[Event], term: int) -> Event | None:
 
 
 def votes_in_term(events: Sequence[Event], term: int) -> dict[str, str]:
+    """Return the candidate that each node is known to have voted for in `term`, by the voter's name."""
     votes: dict[str, str] = {}
     for event in events:
         if event.term != term:
@@ -107,10 +108,12 @@ def describe_win(events: Sequence[Event], term: int) -> str:
     cause = describe_reason(win)
     if win.data.get("rule") == "timer" and "forced" not in win.data["operands"] and _timed_out_first(win, events):
         cause += " first"
-    voters = [name for name, vote in votes_in_term(events, term).items() if vote == win.node != name]
     late_voters = _late_voters(events, win)
-    voters = [name for name in voters if name not in late_voters]
-    return f"{win.node} won: {cause}" + (f"; {join_names(voters)} voted for it" if voters else "")
+    supporters = [name for name, vote in votes_in_term(events, term).items() if vote == win.node]
+    voters = [name for name in supporters if name != win.node and name not in late_voters]
+    if voters:
+        return f"{win.node} won: {cause}; {join_names(voters)} voted for it"
+    return f"{win.node} won: {cause}"
 
 
 def _timed_out_first(win: Event, events: Sequence[Event]) -> bool:
@@ -143,12 +146,12 @@ def _why_no_winner(term: int, facts: Facts) -> tuple[str, rules.CitedRule]:
         return f"{join_names(counts)} split the votes", rules.ONE_VOTE
     roles = [event for event in facts.events if new_role(event)]
     term_ended_at = min((event.time for event in roles if event.term > term), default=facts.now)
-    retry = next(
-        (event for event in roles if (event.node, event.term, new_role(event)) == (candidate, term, "pre-candidate")),
-        None,
-    )
-    if retry is None and (state := why_unreachable(candidate, candidate, term_ended_at, facts.events)):
-        return f"the candidate {candidate} was {state}", rules.ELECTION
+    pre_votes = (event for event in roles if new_role(event) == "pre-candidate")
+    retry = next((event for event in pre_votes if event.node == candidate and event.term == term), None)
+    if retry is None:
+        state = why_unreachable(candidate, candidate, term_ended_at, facts.events)
+        if state:
+            return f"the candidate {candidate} was {state}", rules.ELECTION
     if retry is not None and retry.data.get("rule") == "dial-refused":  # only reported by version 0.5.0 and earlier
         return f"{candidate} started over before its votes arrived", rules.EARLY
     if count < facts.quorum_size:
@@ -159,6 +162,7 @@ def _why_no_winner(term: int, facts: Facts) -> tuple[str, rules.CitedRule]:
 
 
 def _known_votes(term: int, facts: Facts) -> dict[str, str]:
+    """Return the votes of `term` that the events or the nodes' current states show, by the voter's name."""
     reported = {
         name: standing.vote for name, standing in facts.standings.items() if standing.term == term and standing.vote
     }
@@ -179,7 +183,9 @@ def _leader_in_term(term: int, facts: Facts) -> str:
 
 
 def describe_election_event(event: Event, events: Sequence[Event]) -> str:
-    node, term, data = event.node, event.term, event.data
+    node = event.node
+    term = event.term
+    data = event.data
     match new_role(event) or data.get("what"):
         case "leader":
             return describe_win(events, term) or describe_win([event], term)
@@ -189,13 +195,22 @@ def describe_election_event(event: Event, events: Sequence[Event]) -> str:
             return f"{node} became a candidate in term {term} and voted for itself: {describe_reason(event)}"
         case "follower" | "learner" as role:
             was_leader = _previous_role(event, events) == "leader" or data.get("rule") == "contact-lost"
-            return f"{node} {'stepped down' if was_leader else f'is a {role} in term {term}'}: {describe_reason(event)}"
+            if was_leader:
+                return f"{node} stepped down: {describe_reason(event)}"
+            return f"{node} is a {role} in term {term}: {describe_reason(event)}"
         case "vote granted":
             requester = data["to"]
-            return f"{node} voted for {requester}: it had not voted in term {term} yet, and {requester}'s log is not behind its own"
+            return (
+                f"{node} voted for {requester}: it had not voted in term {term} yet, "
+                f"and {requester}'s log is not behind its own"
+            )
         case "pre-vote granted":
-            requester, asked_term = data["to"], data.get("asked", term + 1)
-            return f"{node} would vote for {requester} in term {asked_term}: it hears no leader, and {requester}'s log is not behind its own"
+            requester = data["to"]
+            asked_term = data.get("asked", term + 1)
+            return (
+                f"{node} would vote for {requester} in term {asked_term}: it hears no leader, "
+                f"and {requester}'s log is not behind its own"
+            )
         case "vote refused" | "pre-vote refused" as subtype:
             candidate = data.get("to", node)
             refused = f"{candidate}'s pre-vote" if subtype == "pre-vote refused" else candidate
@@ -217,32 +232,37 @@ def _previous_role(event: Event, events: Sequence[Event]) -> str:
 
 
 def cited_rules(event: Event) -> list[rules.CitedRule]:
+    """Return the rules that explain an election event, most specific first. There is always at least one."""
     step = new_role(event) or str(event.data.get("what"))
-    reason = rules.BY_REASON.get(str(event.data.get("rule")))
-    cited = [reason] if reason else [rules.ONE_VOTE, rules.UP_TO_DATE] if step == "vote granted" else []
-    return cited + [rules.PRE_VOTE] * step.startswith("pre-") or [rules.ELECTION]
+    reason_rule = rules.BY_REASON.get(str(event.data.get("rule")))
+    cited = []
+    if reason_rule:
+        cited.append(reason_rule)
+    elif step == "vote granted":
+        cited += [rules.ONE_VOTE, rules.UP_TO_DATE]
+    if step.startswith("pre-"):
+        cited.append(rules.PRE_VOTE)
+    return cited or [rules.ELECTION]
 
 
 def explain_term(term: int, facts: Facts) -> Explanation:
     title = f"term {term}"
     events = [event for event in facts.events if event.kind == "election"]
-    votes, win = _known_votes(term, facts), find_win(events, term)
+    votes = _known_votes(term, facts)
+    win = find_win(events, term)
     if facts.standings and term > facts.term and not votes:
         return Explanation(title, [f"Term {term} has not begun: the current term is {facts.term}."], [rules.ELECTION])
     refusals = _vote_refusals(events, term, win)
     late_voters = _late_voters(events, win) if win else set()
-    rows = [
-        (
-            name,
-            votes.get(name, "-"),
-            _describe_voter(name, votes.get(name, ""), name in late_voters, refusals, events)
-            or _why_no_vote(name, term, facts),
-        )
-        for name in natural_order([*votes, *(win.data.get("voters", facts.voters) if win else facts.voters)])
-    ]
+    voters = win.data.get("voters", facts.voters) if win else facts.voters
+    rows = []
+    for name in natural_order([*votes, *voters]):
+        why = _describe_voter(name, votes.get(name, ""), name in late_voters, refusals, events)
+        rows.append((name, votes.get(name, "-"), why or _why_no_vote(name, term, facts)))
     if win is None:
         text, rule = _describe_term_without_win(term, votes, facts)
-        answer, cited = [text], [rule]
+        answer = [text]
+        cited = [rule]
     else:
         vote_count = sum(vote == win.node for name, vote in votes.items() if name not in late_voters)
         tally = f"Including its own, that is {vote_count} of {len(rows)} votes; it needed {majority(len(rows))}."
@@ -260,8 +280,10 @@ def _vote_refusals(events: Sequence[Event], term: int, win: Event | None) -> lis
     last_refusals: dict[tuple[str, str], Event] = {}
     for event in events:
         subtype = event.data.get("what")
-        is_early = subtype == "pre-vote refused" and event.term == term - 1 and (win is None or event.time <= win.time)
-        if (is_early and event.data.get("rule") == "log-behind") or (subtype == "vote refused" and event.term == term):
+        is_before_win = win is None or event.time <= win.time
+        is_pre_vote_refusal = subtype == "pre-vote refused" and event.term == term - 1 and is_before_win
+        is_vote_refusal = subtype == "vote refused" and event.term == term
+        if is_vote_refusal or (is_pre_vote_refusal and event.data.get("rule") == "log-behind"):
             last_refusals[event.data.get("by", event.node), event.data.get("to", event.node)] = event
     return list(last_refusals.values())
 
@@ -304,8 +326,9 @@ def _describe_term_without_win(term: int, votes: Mapping[str, str], facts: Facts
     if term < facts.term:
         cause, rule = _why_no_winner(term, facts)
         return f"Nobody won term {term}: {cause}. {tally}.", rule
-    late = ", but the votes have not all reached it" if max(counts.values()) >= facts.quorum_size else ""
-    return f"Nobody has won term {term} yet: {tally}{late}.", rules.ONE_VOTE
+    if max(counts.values()) >= facts.quorum_size:
+        return f"Nobody has won term {term} yet: {tally}, but the votes have not all reached it.", rules.ONE_VOTE
+    return f"Nobody has won term {term} yet: {tally}.", rules.ONE_VOTE
 
 
 def _describe_end_of_leadership(win: Event, facts: Facts) -> str:
@@ -314,9 +337,9 @@ def _describe_end_of_leadership(win: Event, facts: Facts) -> str:
     later = [event for event in facts.events if event.time > win.time and new_role(event)]
     next_role_change = next((event for event in later if event.node == win.node), None)
     if next_role_change is not None and _previous_role(next_role_change, facts.events) == "leader":
-        return (
-            f"At {facts.format_time(next_role_change.time)} {describe_election_event(next_role_change, facts.events)}."
-        )
-    if (next_win := next((event for event in later if new_role(event) == "leader"), None)) is not None:
+        description = describe_election_event(next_role_change, facts.events)
+        return f"At {facts.format_time(next_role_change.time)} {description}."
+    next_win = next((event for event in later if new_role(event) == "leader"), None)
+    if next_win is not None:
         return f"At {facts.format_time(next_win.time)} {next_win.node} took over, in term {next_win.term}."
     return "It cannot reach a majority now." if win.node in facts.standings else "It is not responding."

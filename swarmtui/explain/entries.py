@@ -43,17 +43,21 @@ def describe_truncations(events: Iterable[Event]) -> str:
     spans: dict[tuple[int, int], list[str]] = {}
     for event in filter(is_truncation, events):
         spans.setdefault((event.data["after"] + 1, event.data["last"]), []).append(event.node)
-    parts = [
-        f"{join_names(nodes)} discarded {f'entry {first}' if first == last else f'entries {first} to {last}'}"
-        for (first, last), nodes in spans.items()
-    ]
+    parts = []
+    for (first, last), nodes in spans.items():
+        if first == last:
+            parts.append(f"{join_names(nodes)} discarded entry {first}")
+        else:
+            parts.append(f"{join_names(nodes)} discarded entries {first} to {last}")
     return f"{', '.join(parts)}: never committed" if parts else ""
 
 
 def explain_truncation(event: Event) -> Explanation:
     rows = [(str(index), str(term), text) for index, term, text in event.data.get("entries", ())]
-    if rows and (more := event.data["last"] - event.data["after"] - len(rows)):
-        rows.append(("", "", f"and {more} more"))
+    if rows:
+        unlisted_count = event.data["last"] - event.data["after"] - len(rows)
+        if unlisted_count:
+            rows.append(("", "", f"and {unlisted_count} more"))
     reason = f"The leader of term {event.term} has a different log after {event.data['after']}."
     answer = f"{describe_truncations([event])}. {reason}"
     return Explanation("discarded entries", [answer], [rules.REPAIR], ("INDEX", "TERM", "DISCARDED"), rows)
@@ -64,7 +68,8 @@ def explain_entry(index: int, copies: Mapping[str, Copy], facts: Facts) -> Expla
     title = f"entry {index}"
     managers = {name: standing for name, standing in facts.standings.items() if standing.role}
     committed_on = [name for name, standing in managers.items() if standing.commit >= index]
-    candidates = [copies[name] for name in committed_on or [facts.leader] if name in copies]
+    trusted_names = committed_on or [facts.leader]
+    candidates = [copies[name] for name in trusted_names if name in copies]
     if not candidates and not committed_on:
         candidates = list(copies.values())
     overwrite_text = _describe_overwrite(index, facts)
@@ -74,14 +79,20 @@ def explain_entry(index: int, copies: Mapping[str, Copy], facts: Facts) -> Expla
     entry = max(candidates, key=lambda copy: copy.term)
     holders = [name for name, copy in copies.items() if copy.term == entry.term]
     win = find_win(facts.events, entry.term)
-    answer = [f"Entry {index}, written {f'by {win.node} ' if win else ''}in term {entry.term}: {entry.text}"]
+    if win:
+        answer = [f"Entry {index}, written by {win.node} in term {entry.term}: {entry.text}"]
+    else:
+        answer = [f"Entry {index}, written in term {entry.term}: {entry.text}"]
     if committed_on:
         commit_text, cited = _describe_commit(entry, {name: copies[name] for name in holders}, facts)
         answer += [_describe_changes(index, entry, facts), commit_text]
     else:
         commit_text, cited = _describe_uncommitted(entry, sum(name in facts.voters for name in holders), facts)
         answer.append(commit_text)
-    cited += {"noop": [rules.OWN_TERM], "configuration": [rules.MEMBERS]}.get(entry.kind, [])
+    if entry.kind == "noop":
+        cited.append(rules.OWN_TERM)
+    elif entry.kind == "configuration":
+        cited.append(rules.MEMBERS)
     if overwrite_text or len(holders) < len(copies):
         cited.append(rules.REPAIR)
     names = natural_order([*facts.voters, *managers])
@@ -90,11 +101,15 @@ def explain_entry(index: int, copies: Mapping[str, Copy], facts: Facts) -> Expla
 
 
 def _why_missing(index: int, managers: Iterable[ReportedRaftState]) -> tuple[str, rules.CitedRule]:
-    spans = [(standing.first, standing.last) for standing in managers]
-    if spans and index > (last := max(last for _, last in spans)):
-        return f"There is no entry {index} yet: the longest log ends at {last}.", rules.COMMIT
-    if spans and index < (first := min(first for first, _ in spans)):
-        return f"Entry {index} was committed and is part of a snapshot now: the logs begin at {first}.", rules.SNAPSHOT
+    standings = list(managers)
+    if standings:
+        last = max(standing.last for standing in standings)
+        if index > last:
+            return f"There is no entry {index} yet: the longest log ends at {last}.", rules.COMMIT
+        first = min(standing.first for standing in standings)
+        if index < first:
+            text = f"Entry {index} was committed and is part of a snapshot now: the logs begin at {first}."
+            return text, rules.SNAPSHOT
     return f"No manager has reported the contents of entry {index}.", rules.COMMIT
 
 
@@ -133,6 +148,7 @@ def _describe_changes(index: int, entry: Copy, facts: Facts) -> str:
     if entry.without_effect or changed_nothing(entry.text):
         return "It changed nothing: when it was applied, it was a duplicate or its condition no longer held."
     at_index = (event for event in facts.events if event.index == index)
+    # An event that reports a change of the store has a name, and no other data but these optional keys.
     texts = [event.text for event in at_index if event.data.keys() - {"availability", "brief"} == {"name"}]
     more = f"; and {len(texts) - CHANGES_SHOWN} more" if len(texts) > CHANGES_SHOWN else ""
     return f"What it changed: {'; '.join(texts[:CHANGES_SHOWN])}{more}." if texts else ""
@@ -144,11 +160,10 @@ def _describe_overwrite(index: int, facts: Facts) -> str:
     ]
     if not events:
         return ""
-    was = [f" (term {term}: {text})" for at, term, text in events[0].data.get("entries", ()) if at == index]
+    discarded = events[0].data.get("entries", ())
+    contents = "".join(f" (term {term}: {text})" for entry_index, term, text in discarded if entry_index == index)
     nodes = join_names(event.node for event in events)
-    return (
-        f"{nodes} had a different entry {index}{''.join(was)} and discarded it at {facts.format_time(events[0].time)}."
-    )
+    return f"{nodes} had a different entry {index}{contents} and discarded it at {facts.format_time(events[0].time)}."
 
 
 def _describe_copy(index: int, entry: Copy, copy: Copy | None, standing: ReportedRaftState | None) -> str:

@@ -85,7 +85,8 @@ def _why_not_shown_yet(event: Event, task: Task, facts: Facts) -> str:
 
 
 def _describe_event(event: Event) -> str:
-    node, data = event.node, event.data
+    node = event.node
+    data = event.data
     match data.get("what"):
         case "append refused":
             return f"{node} rejected AppendEntries from {data['to']}: {elections.describe_reason(event, data['to'])}"
@@ -96,14 +97,18 @@ def _describe_event(event: Event) -> str:
             return f"{problem}: it gets snapshot {data['index']}"
         case "write" | "read" | "transfer" as request:
             return f"{node} refused a {request}: {elections.describe_reason(event)}"
-    return event.text if event.kind == "fault" or event.text.startswith(node) else f"{node} reported: {event.text}"
+    if event.kind == "fault" or event.text.startswith(node):
+        return event.text
+    return f"{node} reported: {event.text}"
 
 
 def _cited_rule(event: Event) -> rules.CitedRule:
     if rule := rules.BY_REASON.get(str(event.data.get("rule"))):
         return rule
-    if event.kind == "raft" and (rule := RULES_BY_SUBTYPE.get(event_subtype(event))):
-        return rule
+    if event.kind == "raft":
+        rule = RULES_BY_SUBTYPE.get(event_subtype(event))
+        if rule is not None:
+            return rule
     if event.kind == "node" and "member" in event.data:
         return rules.MEMBERS
     if new_availability(event):

@@ -39,7 +39,12 @@ class Explanation:
         for rule in dict.fromkeys(self.rules):
             source = f" ({rule.source})" if rule.source else ""
             blocks.append(_wrap_text(f"Rule: {rule.text}{source}", width))
-        return [line for block in blocks for line in ("", *block)][1:]
+        lines: list[str] = []
+        for block in blocks:
+            if lines:
+                lines.append("")
+            lines += block
+        return lines
 
     def _table(self, width: int) -> list[str]:
         """Lay out the table, wrapping its last column."""
@@ -51,7 +56,9 @@ class Explanation:
             for part in _wrap_text(text, max(LAST_COLUMN_MIN, width - len(start))):
                 lines.append(start + part)
                 start = " " * len(start)
-        return lines + ([f"… and {len(self.rows) - ROWS_MAX} more"] if len(self.rows) > ROWS_MAX else [])
+        if len(self.rows) > ROWS_MAX:
+            lines.append(f"… and {len(self.rows) - ROWS_MAX} more")
+        return lines
 
 
 def _wrap_text(text: str, width: int) -> list[str]:

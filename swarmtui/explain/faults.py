@@ -25,21 +25,24 @@ def fault_between(node: str, peer: str, moment: float, events: Sequence[Event]) 
 
 def is_dropped(source: str, target: str, moment: float, events: Sequence[Event]) -> bool:
     """Whether a cut or a partition dropped the messages that `source` sent to `target` at `moment`."""
-    return any(
-        _fault_separates(fault, source, target)
-        and (fault.data["kind"] != "cut" or (source, target) in cut_directions(fault))
-        for fault in _faults_in_force(events, moment, 0.0)
-        if source in fault.data["nodes"]
-    )
+    for fault in _faults_in_force(events, moment, 0.0):
+        if source not in fault.data["nodes"] or not _fault_separates(fault, source, target):
+            continue
+        if fault.data["kind"] != "cut" or (source, target) in cut_directions(fault):
+            return True
+    return False
 
 
 def _faults_in_force(events: Sequence[Event], moment: float, report_delay_s: float) -> list[Event]:
+    """Return the faults that had begun and not ended at `moment`. A start may be reported `report_delay_s` late."""
     in_force: dict[int, Event] = {}
     for event in events:
         if event.kind != "fault" or "id" not in event.data:
             continue
-        action, fault_id = event.data["action"], event.data["id"]
-        if event.time > moment + (report_delay_s if action == "begin" else 0.0):
+        action = event.data["action"]
+        fault_id = event.data["id"]
+        latest_time = moment + report_delay_s if action == "begin" else moment
+        if event.time > latest_time:
             continue
         if action == "end":
             in_force.pop(fault_id, None)

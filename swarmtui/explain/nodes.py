@@ -23,18 +23,19 @@ def explain_node(name: str, facts: Facts) -> Explanation:
     if standing is None:
         host_events = [event for event in facts.events if node and event.kind == "host" and event.object == node.id]
         last_report = f" At {facts.format_time(host_events[-1].time)}: {host_events[-1].text}." if host_events else ""
-        answer, cited = [f"{name} is not responding.{last_report}"], [rules.NODE_DOWN]
+        answer = [f"{name} is not responding.{last_report}"]
+        cited = [rules.NODE_DOWN]
     elif standing.role:
         role, rule = _describe_role(name, standing, facts)
         log = f"Its log ends at {standing.last}, and its commitIndex is {standing.commit}."
-        answer, cited = [f"{role} {_describe_vote(name, standing)} {log}"], [rule]
+        answer = [f"{role} {_describe_vote(name, standing)} {log}"]
+        cited = [rule]
     else:
-        answer, cited = [f"{name} is a worker: it runs tasks, and has no log and no vote."], [rules.PLACEMENT]
+        answer = [f"{name} is a worker: it runs tasks, and has no log and no vote."]
+        cited = [rules.PLACEMENT]
     if node is not None:
         tasks = [facts.task_name(task) for task in facts.tasks.values() if task.node_id == node.id and is_active(task)]
-        has = join_names(tasks) if 0 < len(tasks) <= TASKS_NAMED else f"{len(tasks) or 'no'} tasks"
-        why = why_unavailable(node)
-        answer.append(f"It has {has}." + (f" It gets no new ones: {why}." if why else ""))
+        answer.append(_describe_tasks(tasks, why_unavailable(node)))
         if node.status.state is not NodeState.READY:
             cited.append(rules.NODE_DOWN)
         elif node.spec.availability is Availability.DRAIN:
@@ -42,12 +43,21 @@ def explain_node(name: str, facts: Facts) -> Explanation:
     steps = [
         event for event in facts.events if event.node == name and (event.kind == "election" or is_truncation(event))
     ]
-    runs = [
-        list(run)
-        for _, run in itertools.groupby(steps, key=lambda event: event.term if _starts_pre_vote(event) else event)
-    ]
+    # The pre-votes that a node repeats in one term share a row.
+    groups = itertools.groupby(steps, key=lambda event: event.term if _starts_pre_vote(event) else event)
+    runs = [list(run) for _, run in groups]
     rows = [_history_row(run[-1], len(run), facts) for run in runs[-STEPS_SHOWN:]]
     return Explanation(f"node {name}", answer, cited, ("TIME", "RECENT STEPS"), rows)
+
+
+def _describe_tasks(task_names: list[str], why_no_more: str) -> str:
+    if not task_names:
+        text = "It has no tasks."
+    elif len(task_names) <= TASKS_NAMED:
+        text = f"It has {join_names(task_names)}."
+    else:
+        text = f"It has {len(task_names)} tasks."
+    return f"{text} It gets no new ones: {why_no_more}." if why_no_more else text
 
 
 def _starts_pre_vote(event: Event) -> bool:
@@ -61,11 +71,14 @@ def _history_row(event: Event, repeat_count: int, facts: Facts) -> tuple[str, st
 
 
 def _describe_role(name: str, standing: ReportedRaftState, facts: Facts) -> tuple[str, rules.CitedRule]:
-    term, needs = standing.term, f"{facts.quorum_size} of {len(facts.voters)}"
+    term = standing.term
+    needs = f"{facts.quorum_size} of {len(facts.voters)}"
     match standing.role:
         case "leader" if name == facts.leader:
             win_text = elections.describe_win(facts.events, term)
-            return f"{name} leads term {term}." + (f" {win_text}." if win_text else ""), rules.HEARTBEAT
+            if win_text:
+                return f"{name} leads term {term}. {win_text}.", rules.HEARTBEAT
+            return f"{name} leads term {term}.", rules.HEARTBEAT
         case "leader":
             return f"{name} believes that it leads term {term}, but cannot reach {needs} managers.", rules.STEP_DOWN
         case "pre-candidate":
@@ -87,4 +100,6 @@ def _describe_role(name: str, standing: ReportedRaftState, facts: Facts) -> tupl
 def _describe_vote(name: str, standing: ReportedRaftState) -> str:
     if not standing.vote:
         return f"It has not voted in term {standing.term}."
-    return f"In term {standing.term} it voted for {'itself' if standing.vote == name else standing.vote}."
+    if standing.vote == name:
+        return f"In term {standing.term} it voted for itself."
+    return f"In term {standing.term} it voted for {standing.vote}."

@@ -35,20 +35,28 @@ def placement_counts(facts: Facts, service_id: str) -> PlacementCounts:
     """Map each task ID to the task counts on its node when it was placed: (tasks of this service, all tasks)."""
     counts: dict[str, tuple[int, int]] = {}
     for event in facts.events:
-        if event.object == service_id and (had := event.data.get("had")):
-            counts.update(zip(event.data["tasks"], zip(had[::2], had[1::2], strict=True), strict=True))
+        if event.object != service_id:
+            continue
+        flat_counts = event.data.get("had")  # two numbers for each task
+        if flat_counts:
+            pairs = zip(flat_counts[::2], flat_counts[1::2], strict=True)
+            counts.update(zip(event.data["tasks"], pairs, strict=True))
     return counts
 
 
 def explain_service(service: Service, facts: Facts) -> Explanation:
-    name, tasks = service.name, list(facts.tasks.values())
+    name = service.name
+    tasks = list(facts.tasks.values())
     service_tasks = [task for task in tasks if task.service_id == service.id]
     halted = {node.id for node in facts.nodes.values() if node.name in facts.halted}
     running, desired = count_replicas(service, service_tasks, down_nodes(facts.nodes.values()), halted)
     slots = account_for_slots(service, service_tasks, facts.nodes.values(), halted)
-    answer = [f"{name} is stopped." if service.stopped else f"{name} runs {running} of {desired} tasks."]
-    if service.is_job and not service.stopped:
+    if service.stopped:
+        answer = [f"{name} is stopped."]
+    elif service.is_job:
         answer = [f"{name} is a job, whose tasks run until they are done; running now: {running}."]
+    else:
+        answer = [f"{name} runs {running} of {desired} tasks."]
     if not service.stopped:
         answer += _describe_outcome_and_failures(service, service_tasks, slots, running < desired, facts.now)
     if paused := [facts.task_name(task) for task in service_tasks if is_paused(task)]:
@@ -74,10 +82,12 @@ def explain_service(service: Service, facts: Facts) -> Explanation:
         answer.append(f"It is spread evenly by {', then by '.join(keys)} before nodes are compared.")
     if service.moves:
         answer.append("It is being rebalanced.")
-    elif not why_no_rebalance(service) and (moves := plan_moves(service, facts.nodes.values(), tasks, facts.now)):
-        answer.append(
-            f"Running tasks stay where they are; `swarmtui service rebalance {name}` would move {len(moves)}."
-        )
+    elif not why_no_rebalance(service):
+        moves = plan_moves(service, facts.nodes.values(), tasks, facts.now)
+        if moves:
+            answer.append(
+                f"Running tasks stay where they are; `swarmtui service rebalance {name}` would move {len(moves)}."
+            )
     legend = f"OWN counts a node's tasks of {name}, ALL those of every service."
     return Explanation(
         f"service {name}", [" ".join(answer), legend], [rules.PLACEMENT], HEADINGS, node_rows(service, facts)
@@ -93,10 +103,12 @@ def _describe_outcome_and_failures(
     failed = [task_exit for task_exit in list_exits(slots) if task_exit.failed]
     if service.is_job:
         run = run_progress(service, tasks)
-        sentences.append(f"Its run: {describe_job(service, run)}{f' ({run.error})' if run.error else ''}.")
+        error = f" ({run.error})" if run.error else ""
+        sentences.append(f"Its run: {describe_job(service, run)}{error}.")
     elif update is not None and (update.state.is_paused or update.state.is_rollback):
         sentences.append(f"Its last change: {update.message}.")
-    if not service.wants_none and (loop := find_crash_loop(slots, now)):
+    loop = None if service.wants_none else find_crash_loop(slots, now)
+    if loop:
         sentences.append(f"It is {loop.text(now)}.")
     elif given_up := [slot for slot in slots if slot.is_wanted and slot.failure and not service.is_job]:
         sentences.append(f"Its last failure: {given_up[-1].failure}.")
@@ -108,7 +120,8 @@ def _describe_outcome_and_failures(
 
 def node_rows(service: Service, facts: Facts) -> list[tuple[str, ...]]:
     """Return a row per node: why it was chosen, and whether it would get another task."""
-    sample, prior_counts = sample_task(service), placement_counts(facts, service.id)
+    sample = sample_task(service)
+    prior_counts = placement_counts(facts, service.id)
     usages = list(cluster_usage(facts.nodes.values(), facts.tasks.values()).nodes.values())
     best = best_node(sample, usages, facts.now)
     is_global = any(task.service_id == service.id and not task.slot for task in facts.tasks.values())
@@ -123,14 +136,17 @@ def node_rows(service: Service, facts: Facts) -> list[tuple[str, ...]]:
             for task in service_tasks:  # do not count the task's own reservation against it
                 usage.drop(task.id)
         refusal = _why_refused(usage, sample)
-        if is_global:
-            why = "chosen: eligible" if placed else f"not eligible: {refusal}" if refusal else "eligible"
+        if is_global and placed:
+            why = "chosen: eligible"
+        elif is_global:
+            why = f"not eligible: {refusal}" if refusal else "eligible"
         elif refusal or best is None:
             verdict = f"{_describe_placed_tasks(placed, prior_counts)}; no more" if placed else "not eligible"
             why = f"{verdict}: {refusal}"
         else:
             rank_text = _describe_rank(usage, best, sample, usages, facts.now)
-            why = f"{_describe_placed_tasks(placed, prior_counts) if placed else 'eligible'}; {rank_text}"
+            verdict = _describe_placed_tasks(placed, prior_counts) if placed else "eligible"
+            why = f"{verdict}; {rank_text}"
         rows.append((usage.node.name, *counts, why))
     return rows
 
@@ -147,10 +163,8 @@ def _describe_placed_tasks(tasks: Sequence[Task], prior_counts: PlacementCounts)
 
 def _describe_rank(usage: NodeUsage, best: NodeUsage, sample: Task, usages: Sequence[NodeUsage], now: float) -> str:
     """Describe the first scheduling criterion on which this node ranks below the best one."""
-    node_criteria, best_criteria = (
-        _ranking_criteria(usage, sample, usages, now),
-        _ranking_criteria(best, sample, usages, now),
-    )
+    node_criteria = _ranking_criteria(usage, sample, usages, now)
+    best_criteria = _ranking_criteria(best, sample, usages, now)
     for (count, criterion), (best_count, _) in zip(node_criteria, best_criteria, strict=True):
         if count > best_count:
             return f"after {best.node.name}: {count} {criterion} versus {best_count}"
@@ -158,6 +172,7 @@ def _describe_rank(usage: NodeUsage, best: NodeUsage, sample: Task, usages: Sequ
 
 
 def _ranking_criteria(usage: NodeUsage, sample: Task, usages: Sequence[NodeUsage], now: float) -> list[tuple[int, str]]:
+    """Return the counts by which the scheduler ranks a node, most important first, each with its description."""
     group_counts = []
     for key in spread_keys(sample):
         value = node_attribute(usage.node, key)
@@ -173,14 +188,17 @@ def _ranking_criteria(usage: NodeUsage, sample: Task, usages: Sequence[NodeUsage
 
 
 def _why_refused(usage: NodeUsage, task: Task) -> str:
-    refused, node = first_failed_filter(usage, task), usage.node
+    refused = first_failed_filter(usage, task)
+    node = usage.node
     if refused is None:
         return ""
     match refused.name:
         case "ready":
             return why_unavailable(node)
         case "resources":
-            wanted, free, total = task.spec.resources.reservations, usage.free, node.description.resources
+            wanted = task.spec.resources.reservations
+            free = usage.free
+            total = node.description.resources
             if wanted.nano_cpus > max(free.nano_cpus, 0):
                 needs, left, has = (f"{max(one.nano_cpus, 0) / 1e9:g}" for one in (wanted, free, total))
                 return f"a task reserves {needs} CPUs, and {left} of {has} are free"
@@ -210,17 +228,18 @@ def _describe_node_attribute(node: Node, text: str) -> str:
 
 def describe_failing_update(service: Service, slots: Sequence[SlotAccount], lacks_tasks: bool) -> list[str]:
     """Return paragraphs about the last update if it is paused or its tasks fail."""
-    before, status = service.previous_spec, service.update_status
+    before = service.previous_spec
+    status = service.update_status
     if before is None or service.stopped or service.is_job or service.restarted:
         return []
     if status is not None and status.state.is_rollback:
         return []
     has_paused = status is not None and status.state.is_paused
     has_new_tasks = before.task_template != service.spec.task_template
-    if not has_paused and not (
-        lacks_tasks and has_new_tasks and any(task_exit.failed for task_exit in list_exits(slots))
-    ):
-        return []
+    if not has_paused:
+        has_failing_tasks = lacks_tasks and has_new_tasks and any(task_exit.failed for task_exit in list_exits(slots))
+        if not has_failing_tasks:
+            return []
     changes = [_describe_change(key, before, service.spec) for key in differing_keys(before, service.spec)]
     if not changes and service.previous_image_id not in ("", service.image_id):
         changes = ["image (a newer one of the same name)"]
@@ -234,8 +253,15 @@ def describe_failing_update(service: Service, slots: Sequence[SlotAccount], lack
 
 def _describe_change(key: str, before: ServiceSpec, after: ServiceSpec) -> str:
     """Describe one changed key. Values are shown only for the command and the image, since others may be secret."""
-    old, new = (
-        {"image": container.image, "command": shlex.join((*container.command, *container.args))}.get(key)
-        for container in (before.task_template.container_spec, after.task_template.container_spec)
-    )
+    old = _shown_value(key, before)
+    new = _shown_value(key, after)
     return f"{key} (from `{old}` to `{new}`)" if old and new else key
+
+
+def _shown_value(key: str, spec: ServiceSpec) -> str:
+    container = spec.task_template.container_spec
+    if key == "image":
+        return container.image
+    if key == "command":
+        return shlex.join((*container.command, *container.args))
+    return ""

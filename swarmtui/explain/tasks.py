@@ -23,7 +23,7 @@ from swarmtui.placement.node_usage import has_failed
 
 
 def tasks_in_slot(task: Task, facts: Facts) -> list[Task]:
-    """Return the tasks in this task's slot, oldest first, but with those that should stop before the others."""
+    """Return the tasks in this task's slot: those that should stop, then the others, each oldest first."""
     in_slot = (
         other for other in facts.tasks.values() if (other.service_id, other.slot) == (task.service_id, task.slot)
     )
@@ -33,15 +33,17 @@ def tasks_in_slot(task: Task, facts: Facts) -> list[Task]:
 
 def why_not_replaced(old_task: Task, facts: Facts) -> str:
     """Return why a task on a lost or drained node has no running replacement, or "" if it has one."""
-    slot, node = tasks_in_slot(old_task, facts), facts.nodes.get(old_task.node_id)
+    slot = tasks_in_slot(old_task, facts)
+    node = facts.nodes.get(old_task.node_id)
     failed = [task for task in slot if task.spec_version > old_task.spec_version and has_failed(task)]
     if slot[-1].id != old_task.id:
         why = _why_waiting(slot[-1], slot, facts)
         if not why or not failed or slot[-1].status.state.is_terminal:
             return why
         count = "1 replacement has" if len(failed) == 1 else f"{len(failed)} replacements have"
-        last = failed[-1].status
-        return f"{count} failed ({last.error or f'exit {last.exit_code}'}), and {why}"
+        last_status = failed[-1].status
+        error = last_status.error or f"exit {last_status.exit_code}"
+        return f"{count} failed ({error}), and {why}"
     if not facts.leader:
         return "there is no leader"
     if old_task.desired_state > TaskState.RUNNING and old_task.spec.restart_policy.condition is RestartCondition.NONE:
@@ -91,13 +93,17 @@ def _why_waiting(task: Task, slot: Sequence[Task], facts: Facts) -> str:
     for old in slot:
         node = facts.nodes.get(old.node_id)
         is_up = node is not None and node.status.state is not NodeState.DOWN
-        if is_up and old.desired_state > TaskState.RUNNING >= old.status.state >= TaskState.ASSIGNED:
+        is_stopping = (
+            old.desired_state > TaskState.RUNNING and TaskState.ASSIGNED <= old.status.state <= TaskState.RUNNING
+        )
+        if is_up and is_stopping:
             return f"the old task on {facts.node_name(old.node_id)} has to stop first"
     return "the restart delay has not elapsed"
 
 
 def explain_task(task: Task, facts: Facts) -> Explanation:
-    slot, title = tasks_in_slot(task, facts), f"task {facts.task_name(task)}"
+    slot = tasks_in_slot(task, facts)
+    title = f"task {facts.task_name(task)}"
     status_text, rule = _describe_status(task, slot, facts)
     successor = _describe_successor(task, slot, facts)
     answer = [status_text, _describe_origin(task, slot, facts), _describe_placement(task, facts), successor]
@@ -108,8 +114,11 @@ def explain_task(task: Task, facts: Facts) -> Explanation:
 
 
 def _describe_status(task: Task, slot: Sequence[Task], facts: Facts) -> tuple[str, rules.CitedRule]:
-    name, node_name, status = facts.task_name(task), facts.node_name(task.node_id), task.status
-    node, since = facts.nodes.get(task.node_id), facts.format_time(status.timestamp)
+    name = facts.task_name(task)
+    node_name = facts.node_name(task.node_id)
+    status = task.status
+    node = facts.nodes.get(task.node_id)
+    since = facts.format_time(status.timestamp)
     error = f": {status.error}" if status.error else ""
     if status.state.is_terminal:
         place = f" on {node_name}" if task.node_id else ""
@@ -118,20 +127,17 @@ def _describe_status(task: Task, slot: Sequence[Task], facts: Facts) -> tuple[st
         why = why_not_replaced(task, facts) if task.slot else "it belongs to its node"
         replacement_note = f" It has no running replacement: {why}." if why else ""
         if node.status.state is not NodeState.READY or node_name not in facts.standings:
-            text = f"{name} was last seen {status.state.word.lower()} on {node_name}, which the managers cannot reach.{replacement_note}"
+            state = status.state.word.lower()
+            text = f"{name} was last seen {state} on {node_name}, which the managers cannot reach.{replacement_note}"
             return text, rules.NODE_DOWN if facts.leader else rules.MAJORITY
         if node.spec.availability is Availability.DRAIN and task.desired_state <= TaskState.RUNNING:
-            return (
-                f"{name} stays on {node_name}, which is drained, until its successor is healthy.{replacement_note}",
-                rules.DRAIN,
-            )
+            text = f"{name} stays on {node_name}, which is drained, until its successor is healthy.{replacement_note}"
+            return text, rules.DRAIN
     if task.desired_state > TaskState.RUNNING:
         return f"{name} is no longer needed and was told to stop.", rules.DESIRED_STATE
     if is_paused(task):
-        return (
-            f"{name} has been paused on {node_name} since {facts.format_time(status.paused_at)}.",
-            rules.DESIRED_STATE,
-        )
+        paused_at = facts.format_time(status.paused_at)
+        return f"{name} has been paused on {node_name} since {paused_at}.", rules.DESIRED_STATE
     if status.state is TaskState.RUNNING:
         return f"{name} has been running on {node_name} since {since}{error}.", rules.PLACEMENT
     rule = rules.DESIRED_STATE if facts.leader else rules.MAJORITY
@@ -149,8 +155,10 @@ def _describe_origin(task: Task, slot: Sequence[Task], facts: Facts) -> str:
     predecessors = [other for other in slot if other.spec_version < task.spec_version and other.node_id]
     if task.by_update:
         return f"{created}, in an update of {task.service_name}."
+    if not predecessors and task.slot:
+        return f"{created}, for slot {task.slot} of {task.service_name}."
     if not predecessors:
-        return f"{created}, for {f'slot {task.slot} of' if task.slot else 'the global service'} {task.service_name}."
+        return f"{created}, for the global service {task.service_name}."
     old = predecessors[-1]
     ended = f" ({old.status.error})" if old.status.error else ""
     return f"{created}, to replace a task on {facts.node_name(old.node_id)}{ended}.{_quote_decision(old, facts)}"
@@ -161,8 +169,9 @@ def _describe_placement(task: Task, facts: Facts) -> str:
     if not task.node_id or not task.slot:
         return ""
     best = _describe_best_node(task, facts)
-    if had := placement_counts(facts, task.service_id).get(task.id):
-        return f"{best}: it had {had[0]} of {task.service_name}'s tasks and {had[1]} in total."
+    if counts := placement_counts(facts, task.service_id).get(task.id):
+        of_service, in_total = counts
+        return f"{best}: it had {of_service} of {task.service_name}'s tasks and {in_total} in total."
     if task.node_hint == task.node_id:
         return f"{node_name} was chosen by a rebalance."
     return f"{best}; the task counts from that time are no longer kept."
