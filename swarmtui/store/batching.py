@@ -42,8 +42,8 @@ class Batcher:
 
     def add(self, encoded_bytes: int, objects: Collection[tuple[str, str]]) -> bool:
         """Add a transaction, or return False if it needs a new entry. An empty entry accepts any transaction."""
-        full = self._bytes + encoded_bytes > self._bytes_max or self._count >= ENTRY_TRANSACTIONS_MAX
-        if self._count and (full or not self._written.isdisjoint(objects)):
+        is_full = self._bytes + encoded_bytes > self._bytes_max or self._count >= ENTRY_TRANSACTIONS_MAX
+        if self._count and (is_full or not self._written.isdisjoint(objects)):
             return False
         self._bytes += encoded_bytes
         self._count += 1

@@ -28,7 +28,7 @@ def describe_entry(data: bytes, store: Store | None = None, without_effect: Sequ
     """Describe the data of a TRANSACTIONS entry, and mark the transactions at the positions `without_effect`."""
     try:
         _, encoded = decode_transactions(data)
-        lines = [describe_encoded(each, store) for each in encoded[:TRANSACTIONS_SHOWN]]
+        lines = [describe_encoded(transaction, store) for transaction in encoded[:TRANSACTIONS_SHOWN]]
     except Exception as error:
         return _printable_line(f"unreadable: {error}")
     marked = [position for position in without_effect if position < len(lines)]
@@ -43,8 +43,8 @@ def describe_entry(data: bytes, store: Store | None = None, without_effect: Sequ
 
 def describe_encoded(encoded: bytes, store: Store | None = None) -> str:
     try:
-        transaction, more = codec.decode_first_writes(encoded, OPERATIONS_SHOWN)
-        return describe(transaction, store, more)
+        transaction, omitted_count = codec.decode_first_writes(encoded, OPERATIONS_SHOWN)
+        return describe(transaction, store, omitted_count)
     except Exception as error:
         return _printable_line(f"unreadable: {error}")
 
@@ -57,12 +57,12 @@ def describe(transaction: Transaction, store: Store | None = None, omitted_opera
     writes: list[Operation] = [operation for operation in transaction.operations if not isinstance(operation, Require)]
     shown = writes or list(transaction.operations)
     try:
-        words = [_describe_operation(operation, store) for operation in shown[:OPERATIONS_SHOWN]]
+        phrases = [_describe_operation(operation, store) for operation in shown[:OPERATIONS_SHOWN]]
     except Exception as error:
         return _printable_line(f"cannot be described: {error}")
     if len(shown) + omitted_operations > OPERATIONS_SHOWN:
-        words.append(f"and {len(shown) + omitted_operations - OPERATIONS_SHOWN} more")
-    return _printable_line(", ".join(words)) if words else "nothing"
+        phrases.append(f"and {len(shown) + omitted_operations - OPERATIONS_SHOWN} more")
+    return _printable_line(", ".join(phrases)) if phrases else "nothing"
 
 
 def _describe_operation(operation: Operation, store: Store | None) -> str:

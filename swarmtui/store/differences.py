@@ -48,10 +48,10 @@ def _join_path(path: str, name: str) -> str:
 
 def differences_text(before: Any, after: Any) -> str:
     """Summarise the differences, such as `mode.replicas 3 -> 5, labels.tier - -> front`."""
-    found = list(differences(before, after))
-    shown = [f"{path} {_short_text(old)} -> {_short_text(new)}".strip() for path, old, new in found[:DIFFERENCES_MAX]]
-    if len(found) > DIFFERENCES_MAX:
-        shown.append(f"{len(found) - DIFFERENCES_MAX} more")
+    changes = list(differences(before, after))
+    shown = [f"{path} {_short_text(old)} -> {_short_text(new)}".strip() for path, old, new in changes[:DIFFERENCES_MAX]]
+    if len(changes) > DIFFERENCES_MAX:
+        shown.append(f"{len(changes) - DIFFERENCES_MAX} more")
     return ", ".join(shown)
 
 

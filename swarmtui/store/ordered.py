@@ -40,15 +40,15 @@ class SortedKeys:
         if self.sorts_last(key):
             self._append(key)
             return
-        at = bisect_left(self._last, key)
-        keys = list(self._blocks[at])
+        position = bisect_left(self._last, key)
+        keys = list(self._blocks[position])
         insort(keys, key)
         if len(keys) <= BLOCK_MAX:
-            self._replace(at, keys)
+            self._replace(position, keys)
         else:
             half = len(keys) // 2
-            self._replace(at, keys[half:])
-            self._insert(at, keys[:half])
+            self._replace(position, keys[half:])
+            self._insert(position, keys[:half])
 
     def _append(self, key: str) -> None:
         """Add a string that sorts last. A full block is not split; a new one is started."""
@@ -64,33 +64,33 @@ class SortedKeys:
 
     def extend(self, keys: Sequence[str]) -> None:
         """Add sorted, distinct strings that all sort after the existing ones."""
-        taken = 0
+        appended_count = 0
         if self._blocks and len(self._blocks[-1]) < BLOCK_MAX:
-            taken = min(BLOCK_MAX - len(self._blocks[-1]), len(keys))
-            self._writable_last_block().update(dict.fromkeys(keys[:taken]))
-            self._last[-1] = keys[taken - 1]
-        for start in range(taken, len(keys), BLOCK_MAX):
+            appended_count = min(BLOCK_MAX - len(self._blocks[-1]), len(keys))
+            self._writable_last_block().update(dict.fromkeys(keys[:appended_count]))
+            self._last[-1] = keys[appended_count - 1]
+        for start in range(appended_count, len(keys), BLOCK_MAX):
             self._insert(len(self._blocks), keys[start : start + BLOCK_MAX])
 
     def remove(self, key: str) -> None:
         """Remove a string, which must be in the set."""
-        at = bisect_left(self._last, key)
-        keys = list(self._blocks[at])
+        position = bisect_left(self._last, key)
+        keys = list(self._blocks[position])
         del keys[bisect_left(keys, key)]
         if keys:
-            self._replace(at, keys)
-            self._last[at] = keys[-1]
+            self._replace(position, keys)
+            self._last[position] = keys[-1]
         else:
-            del self._blocks[at], self._last[at], self._shared[at]
+            del self._blocks[position], self._last[position], self._shared[position]
 
-    def _replace(self, at: int, keys: Sequence[str]) -> None:
-        self._blocks[at] = dict.fromkeys(keys)
-        self._shared[at] = 0
+    def _replace(self, position: int, keys: Sequence[str]) -> None:
+        self._blocks[position] = dict.fromkeys(keys)
+        self._shared[position] = 0
 
-    def _insert(self, at: int, keys: Sequence[str]) -> None:
-        self._blocks.insert(at, dict.fromkeys(keys))
-        self._last.insert(at, keys[-1])
-        self._shared.insert(at, 0)
+    def _insert(self, position: int, keys: Sequence[str]) -> None:
+        self._blocks.insert(position, dict.fromkeys(keys))
+        self._last.insert(position, keys[-1])
+        self._shared.insert(position, 0)
 
     def _writable_last_block(self) -> Block:
         if self._shared[-1]:

@@ -86,9 +86,9 @@ class Sessions:
         if serial < session.lowest:
             text = f"request {serial} of session {id:x} was answered before, and its result is not kept any more"
             return Result(Verdict.EXPIRED, index, text)
-        kept = session.results.get(serial)
-        if kept is not None:
-            return Result(Verdict.DONE, kept) if type(kept) is int else kept  # type: ignore[return-value]
+        result = session.results.get(serial)
+        if result is not None:
+            return Result(Verdict.DONE, result) if type(result) is int else result  # type: ignore[return-value]
         if lowest > session.lowest:
             self._discard_results(session, min(lowest, serial))
         return session
@@ -127,18 +127,19 @@ class Sessions:
         results = session.results
         few = lowest - session.lowest <= len(results)
         for serial in range(session.lowest, lowest) if few else [known for known in results if known < lowest]:
-            gone = results.pop(serial, None)
-            if gone is not None:
+            discarded = results.pop(serial, None)
+            if discarded is not None:
                 self._results -= 1
-                if type(gone) is not int:
-                    session.text -= len(gone.text)  # type: ignore[union-attr]
+                if type(discarded) is not int:
+                    session.text -= len(discarded.text)  # type: ignore[union-attr]
         session.lowest = lowest
 
     # ---- snapshots
 
     def freeze(self) -> FrozenSessions:
         rows = tuple(
-            (each.id, each.since, each.used, each.lowest, each.results.copy()) for each in self._by_id.values()
+            (session.id, session.since, session.used, session.lowest, session.results.copy())
+            for session in self._by_id.values()
         )
         return FrozenSessions(self.clock, self.floor, rows)
 
@@ -146,8 +147,8 @@ class Sessions:
         """Fill this empty table from a frozen copy."""
         self.clock, self.floor = frozen.clock, frozen.floor
         for id, since, used, lowest, results in frozen.sessions:
-            text = sum([len(kept.text) for kept in results.values() if isinstance(kept, Result)])
-            self._by_id[id] = ClientSession(id, since, used, lowest, dict(results), text)
+            text_length = sum([len(result.text) for result in results.values() if isinstance(result, Result)])
+            self._by_id[id] = ClientSession(id, since, used, lowest, dict(results), text_length)
             self._results += len(results)
 
 
@@ -162,7 +163,7 @@ class FrozenSessions:
     def rows(self) -> Iterable[Row]:
         """Yield each session as plain values, for serialization."""
         for id, since, used, lowest, results in self.sessions:
-            yield id, since, used, lowest, [(serial, _encode_result(kept)) for serial, kept in results.items()]
+            yield id, since, used, lowest, [(serial, _encode_result(result)) for serial, result in results.items()]
 
 
 def decode_session_row(row: Any) -> tuple[int, int, float, int, dict[int, Kept]]:
@@ -170,23 +171,27 @@ def decode_session_row(row: Any) -> tuple[int, int, float, int, dict[int, Kept]]
     id, since, used, lowest, results = row
     if not all(type(number) is int for number in (id, since, lowest)):
         raise TypeError(f"session {id!r} has fields of the wrong type")
-    return id, since, float(used), lowest, {_check_serial(serial): _decode_result(kept) for serial, kept in results}
+    return id, since, float(used), lowest, {_check_serial(serial): _decode_result(result) for serial, result in results}
 
 
-def _encode_result(kept: Kept) -> Any:
-    if isinstance(kept, int):
-        return kept
-    return str(kept.verdict), kept.index, kept.text, kept.expected, kept.found, kept.skipped
+def _encode_result(result: Kept) -> Any:
+    if isinstance(result, int):
+        return result
+    return str(result.verdict), result.index, result.text, result.expected, result.found, result.skipped
 
 
 def _decode_result(plain: Any) -> Kept:
     if type(plain) is int:
         return plain
-    verdict, index, text, expected, found, skipped = plain
-    numbers = all(type(number) is int for number in (index, skipped))
-    if not numbers or type(text) is not str or any(type(each) not in (int, type(None)) for each in (expected, found)):
+    verdict, index, text, expected, actual, skipped = plain
+    has_numbers = all(type(number) is int for number in (index, skipped))
+    if (
+        not has_numbers
+        or type(text) is not str
+        or any(type(version) not in (int, type(None)) for version in (expected, actual))
+    ):
         raise TypeError(f"session result {plain!r} has fields of the wrong type")
-    return Result(Verdict(verdict), index, text, expected, found, skipped)
+    return Result(Verdict(verdict), index, text, expected, actual, skipped)
 
 
 def _check_serial(serial: Any) -> int:

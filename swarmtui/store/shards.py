@@ -85,12 +85,12 @@ class FrozenShards(Mapping[str, KeyValue]):
         self.is_released = True
         self.spare = None
         for parts in (self.preserved, self.parts):
-            rows = 0
+            freed_count = 0
             for number in range(PARTS):
-                rows += len(parts[number])
+                freed_count += len(parts[number])
                 parts[number] = {}
-                if rows >= ROWS_PER_STEP:
-                    rows = 0
+                if freed_count >= ROWS_PER_STEP:
+                    freed_count = 0
                     yield
         while self.order.blocks:
             del self.order.blocks[-BLOCKS_PER_STEP:], self.order.last[-BLOCKS_PER_STEP:]

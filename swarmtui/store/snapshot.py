@@ -115,8 +115,8 @@ def _record_blocks(rows: Mapping[str, Any]) -> Iterator[list[Any]]:
 def _key_blocks(rows: Mapping[str, KeyValue]) -> Iterator[list[KeyValue]]:
     body: list[KeyValue] = []
     size = 0
-    for some in rows.rows() if isinstance(rows, FrozenShards) else [[rows[key] for key in sorted(rows)]]:
-        for row in some:
+    for group in rows.rows() if isinstance(rows, FrozenShards) else [[rows[key] for key in sorted(rows)]]:
+        for row in group:
             body.append(row)
             size += len(row.value) + ROW_OVERHEAD_BYTES
             if size >= BLOCK_BYTES:
@@ -136,22 +136,22 @@ def read_snapshot(chunks: Iterable[bytes], reuse_from: Frozen | None = None) -> 
     head = _read_header(next(blocks, None))
     tables: dict[str, Any] = {name: {} for name in TABLES}
     keys = Shards()
-    known = reuse_from.tables[KV] if reuse_from is not None else None
+    reusable_rows = reuse_from.tables[KV] if reuse_from is not None else None
     leased: list[str] = []
     sessions: list[Any] = []
     count = 0
     for section, data in blocks:
         try:
             if section == KV:
-                count += _load_key_rows(keys, leased, _unpack_keys(data), head.index, known)
+                count += _load_key_rows(keys, leased, _unpack_keys(data), head.index, reusable_rows)
                 continue
             body = _unpack(data)
             if section == "end":
                 if body != count or next(blocks, None) is not None:
                     raise MalformedSnapshot(f"the snapshot's end block counts {body!r} objects, but {count} were read")
                 tables[KV] = keys.finish(head.index)
-                every = attrs.evolve(head.sessions, sessions=tuple(sessions))
-                return attrs.evolve(head, tables=tables, sessions=every, leased=tuple(leased))
+                all_sessions = attrs.evolve(head.sessions, sessions=tuple(sessions))
+                return attrs.evolve(head, tables=tables, sessions=all_sessions, leased=tuple(leased))
             if (section not in tables and section != SESSIONS) or not isinstance(body, list):
                 raise MalformedSnapshot(f"invalid block in section {section!r}")
             count += len(body)
@@ -176,8 +176,8 @@ def _read_header(block: tuple[str, msgspec.Raw] | None) -> Frozen:
         raise MalformedSnapshot("the first block is not a header")
     version = head.get("format")
     if type(version) is not int or not OLDEST_FORMAT <= version <= SNAPSHOT_FORMAT:
-        reads = f"{OLDEST_FORMAT} to {SNAPSHOT_FORMAT}"
-        raise MalformedSnapshot(f"snapshot format {version}, this version reads {reads}")
+        readable_formats = f"{OLDEST_FORMAT} to {SNAPSHOT_FORMAT}"
+        raise MalformedSnapshot(f"snapshot format {version}, this version reads {readable_formats}")
     try:
         index, term, level = (int(head[name]) for name in ("index", "term", "feature_level"))
         clock, floor = head[SESSIONS] if version > OLDEST_FORMAT else (0.0, 0)

@@ -114,9 +114,9 @@ class Store:
     def by_name(self, cls: type[R], name: str) -> R | None:
         """Find an object by its case-insensitive name. Node names need not be unique, so the first match wins."""
         if cls is Node:
-            wanted = name.lower()
+            lower_name = name.lower()
             nodes = self._tables.node.rows.values()
-            return cast("R | None", next((node for node in nodes if node.name.lower() == wanted), None))
+            return cast("R | None", next((node for node in nodes if node.name.lower() == lower_name), None))
         if cls not in (Service, Secret, Config):
             raise TypeError(f"objects in table {cls.TABLE} cannot be looked up by name")
         return cast("NamedTable[Any]", self._tables.by_name[cls.TABLE]).by_name(name)

@@ -76,10 +76,10 @@ class NamedTable(Table[R]):
             self._ids[_name(after).lower()] = after.id
 
     def uniqueness_error(self, record: R) -> str | None:
-        other = self._ids.get(_name(record).lower())
-        if other is None or other == record.id:
+        owner_id = self._ids.get(_name(record).lower())
+        if owner_id is None or owner_id == record.id:
             return None
-        return f"{record.TABLE} {_name(record)} already exists (id {other})"
+        return f"{record.TABLE} {_name(record)} already exists (id {owner_id})"
 
 
 def _name(record: Record) -> str:
@@ -90,10 +90,10 @@ class ValueTable(Table[V]):
     """Secrets or configs. Each name has one record per generation."""
 
     def _records_named(self, name: str) -> Iterator[V]:
-        return (one for one in self.rows.values() if one.name.lower() == name.lower())
+        return (record for record in self.rows.values() if record.name.lower() == name.lower())
 
     def by_name(self, name: str) -> V | None:
-        return max(self._records_named(name), key=lambda one: one.generation, default=None)
+        return max(self._records_named(name), key=lambda record: record.generation, default=None)
 
     def uniqueness_error(self, record: V) -> str | None:
         for other in self._records_named(record.name):
@@ -131,12 +131,10 @@ class ServiceTable(NamedTable[Service]):
 
     def uniqueness_error(self, record: Service) -> str | None:
         for port in record.spec.endpoint_spec.ports:
-            other = self._publishers.get((port.published_port, port.protocol))
-            if other is not None and other != record.id:
-                name = self.rows[other].name
-                return (
-                    f"port '{port.published_port}' is already in use by service '{name}' ({other}) as an ingress port"
-                )
+            owner_id = self._publishers.get((port.published_port, port.protocol))
+            if owner_id is not None and owner_id != record.id:
+                name = self.rows[owner_id].name
+                return f"port '{port.published_port}' is already in use by service '{name}' ({owner_id}) as an ingress port"
         return super().uniqueness_error(record)
 
 
@@ -285,7 +283,7 @@ class Tables:
         self.cluster: Table[Cluster] = Table(Cluster.TABLE)
         self.kv = KeyTable(KV)
         self.lease: Table[Lease] = Table(Lease.TABLE)
-        every: tuple[Table[Any], ...] = (
+        all_tables: tuple[Table[Any], ...] = (
             self.node,
             self.service,
             self.task,
@@ -295,7 +293,7 @@ class Tables:
             self.kv,
             self.lease,
         )
-        self.by_name: dict[str, Table[Any]] = {table.name: table for table in every}
+        self.by_name: dict[str, Table[Any]] = {table.name: table for table in all_tables}
 
     def load(self, frozen: Mapping[str, Mapping[str, Any]], leased: Iterable[str]) -> None:
         """Fill the empty tables from a frozen copy. `leased` are the keys that belong to leases."""

@@ -82,12 +82,12 @@ class Draft:
 
         An automatic rollback (recognized by its missing previous spec) is exempt, because no user would see the error.
         """
-        known = set()
+        referenced_ids = set()
         if isinstance(before, Service):
             specs = (before.spec, before.previous_spec if after.previous_spec is None else None)
-            known = {reference.id for spec in specs for _, reference in service_references(spec)}
+            referenced_ids = {reference.id for spec in specs for _, reference in service_references(spec)}
         for kind, reference in service_references(after.spec):
-            if reference.id not in known and self.table(kind).get(reference.id) is None:
+            if reference.id not in referenced_ids and self.table(kind).get(reference.id) is None:
                 raise TransactionRefused(
                     Verdict.ABSENT, f"service {after.name} needs {kind} {reference.name}, which was removed"
                 )
@@ -105,7 +105,7 @@ class Draft:
 
     def release_ports(self, transaction: Transaction) -> None:
         """Free the ports of every service that the transaction updates. Each update claims its ports again."""
-        updated = [one.record for one in transaction.operations if isinstance(one, Update)]
+        updated = [operation.record for operation in transaction.operations if isinstance(operation, Update)]
         stored = [self.tables.service.get(record.id) for record in updated if isinstance(record, Service)]
         self._vacated = [service for service in stored if service is not None]
         for service in self._vacated:
@@ -195,13 +195,13 @@ def _with_spec_from(stored: Any, record: Any) -> Any:
 
 
 def _check_states_increase(stored: Task, record: Task) -> None:
-    for what, before, after in (
+    for field, before, after in (
         ("status", stored.status.state, record.status.state),
         ("desired state", stored.desired_state, record.desired_state),
     ):
         if after < before:
             text = (
-                f"the {what} of {_title(stored)} only rises: {before.name.lower()} cannot become {after.name.lower()}"
+                f"the {field} of {_title(stored)} only rises: {before.name.lower()} cannot become {after.name.lower()}"
             )
             raise TransactionRefused(Verdict.INVALID, text)
 
@@ -271,10 +271,10 @@ def _put(draft: Draft, operation: Put) -> None:
     table = draft.tables.kv
     stored = table.get(operation.key)
     if operation.expected is not None:
-        found = 0 if stored is None else stored.version
-        if found != operation.expected:
-            text = _version_conflict_text(operation.key, operation.expected, found)
-            raise TransactionRefused(Verdict.CONFLICT, text, operation.expected, found)
+        actual = 0 if stored is None else stored.version
+        if actual != operation.expected:
+            text = _version_conflict_text(operation.key, operation.expected, actual)
+            raise TransactionRefused(Verdict.CONFLICT, text, operation.expected, actual)
     created_at = draft.time if stored is None else stored.created_at
     after = KeyValue(
         id=operation.key if stored is None else stored.id,  # reuse the stored string to save memory
@@ -313,15 +313,15 @@ def _check_versions(
 ) -> None:
     """Refuse with CONFLICT unless the record is at `version` or, if that is None, at `spec_version`."""
     if version is not None:
-        what, expected, found = "version", version, stored.version
+        kind, expected, actual = "version", version, stored.version
     elif spec_version is not None:
-        what, expected, found = "spec version", spec_version, stored.spec_version
+        kind, expected, actual = "spec version", spec_version, stored.spec_version
     else:
         return
-    if found != expected:
-        text = f"update out of sequence: {_title(stored)} is at {what} {found}, expected {expected}"
+    if actual != expected:
+        text = f"update out of sequence: {_title(stored)} is at {kind} {actual}, expected {expected}"
         raise TransactionRefused(
-            Verdict.CONFLICT, f"{text}: {describe_changes_since(stored, expected, proposed)}", expected, found
+            Verdict.CONFLICT, f"{text}: {describe_changes_since(stored, expected, proposed)}", expected, actual
         )
 
 

@@ -217,11 +217,11 @@ def _check_lease(lease: Lease) -> Faults:
         yield f"a lease holder's name can be at most {LEASE_HOLDER_LENGTH_MAX} characters, not {len(lease.holder)}"
 
 
-def _check_name(what: str, name: str, pattern: re.Pattern[str], length_max: int) -> Faults:
+def _check_name(subject: str, name: str, pattern: re.Pattern[str], length_max: int) -> Faults:
     if len(name) > length_max:
-        yield f"{what} can be at most {length_max} characters, not {len(name)}"
+        yield f"{subject} can be at most {length_max} characters, not {len(name)}"
     elif not pattern.fullmatch(name):
-        yield f"{what} must consist of letters, digits and inner dashes, not {name!r}"
+        yield f"{subject} must consist of letters, digits and inner dashes, not {name!r}"
 
 
 def _check_service(spec: ServiceSpec) -> Faults:
@@ -254,13 +254,13 @@ def _check_port(service: str, port: PortConfig) -> Faults:
 
 
 def _check_restart(service: str, policy: RestartPolicy) -> Faults:
-    for what, amount in (
+    for setting, amount in (
         ("restart delay", policy.delay_ns or 0),
         ("restart attempts", policy.max_attempts),
         ("restart window", policy.window_ns),
     ):
         if amount < 0:
-            yield f"the {what} of service {service} cannot be negative: {amount}"
+            yield f"the {setting} of service {service} cannot be negative: {amount}"
 
 
 def _check_task(task: Task) -> Faults:

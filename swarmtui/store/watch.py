@@ -38,8 +38,8 @@ class Change:
 
     @property
     def id(self) -> str:
-        known = self.after or self.before
-        return known.id if known is not None else ""
+        record = self.after or self.before
+        return record.id if record is not None else ""
 
 
 @attrs.frozen
@@ -86,10 +86,10 @@ class Watch:
         """Return and clear the queued changes, oldest first, or return a Resync if some were missed."""
         self._notified = False
         if self._resync is not None:
-            missed, self._resync = self._resync, None
-            return missed
-        waiting, self._waiting, self._bytes = self._waiting, [], 0
-        return waiting
+            resync, self._resync = self._resync, None
+            return resync
+        changes, self._waiting, self._bytes = self._waiting, [], 0
+        return changes
 
     def close(self) -> None:
         self._close(self)
@@ -149,9 +149,9 @@ class History:
         self._changes += len(changes)
         self._bytes += size
         while self._changes > HISTORY_CHANGES_MAX or self._bytes > HISTORY_BYTES_MAX:
-            self.begins_after, forgotten, size = self._entries.popleft()
+            self.begins_after, evicted, size = self._entries.popleft()
             self.without_effect.pop(self.begins_after, None)
-            self._changes -= len(forgotten)
+            self._changes -= len(evicted)
             self._bytes -= size
 
     def since(self, after: int) -> list[tuple[int, Sequence[Change]]] | None:
