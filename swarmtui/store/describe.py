@@ -90,10 +90,10 @@ def _describe_value(value: bytes) -> str:
         text = value[: VALUE_LENGTH_MAX * 4].decode()
     except UnicodeDecodeError:
         return f"{len(value)} bytes"
-    if not text.isprintable() or len(text) > VALUE_LENGTH_MAX:
-        return (
-            f"{len(value)} bytes" if not text.isprintable() else f"{text[: VALUE_LENGTH_MAX - 1]}… ({len(value)} bytes)"
-        )
+    if not text.isprintable():
+        return f"{len(value)} bytes"
+    if len(text) > VALUE_LENGTH_MAX:
+        return f"{text[: VALUE_LENGTH_MAX - 1]}… ({len(value)} bytes)"
     return text or '""'
 
 
@@ -111,8 +111,9 @@ def _describe_create(record: Record, store: Store | None) -> str:
 
 
 def _describe_mode(service: Service) -> str:
-    if (job := service.job_status) is not None and job.iteration:
-        return f"run {job.iteration}{'' if job.is_running else ' finished'}"
+    job = service.job_status
+    if job is not None and job.iteration:
+        return f"run {job.iteration}" if job.is_running else f"run {job.iteration} finished"
     return f"replicas {service.mode.replicas}" if isinstance(service.mode, ReplicatedMode) else service.mode.WORD
 
 
@@ -169,13 +170,13 @@ def _describe_advance(operation: Advance, store: Store | None) -> str:
     task = store.get(Task, operation.task_id) if store is not None else None
     name = _task_name(task, store) if task is not None else operation.task_id[:ID_SHOWN]
     lines = []
-    status, desired = operation.status, operation.desired_state
+    status = operation.status
+    desired = operation.desired_state
     if status is not None and operation.node_id and status.state is TaskState.ASSIGNED:
         lines.append(f"task {name} assigned to {_node_name(operation.node_id, store)}")
     elif status is not None:
-        lines.append(
-            f"task {name} {'paused' if status.paused_at else status.state.name.lower()}{_colon_suffix(status.error)}"
-        )
+        state = "paused" if status.paused_at else status.state.name.lower()
+        lines.append(f"task {name} {state}{_colon_suffix(status.error)}")
     if desired is not None:
         verb = _DESIRED_STATE_VERBS.get(desired)
         lines.append(f"{verb} task {name}" if verb else f"task {name} to be {desired.name.lower()}")

@@ -33,7 +33,7 @@ class SortedKeys:
     def __init__(self, frozen: FrozenKeys = FrozenKeys()) -> None:
         self._blocks = frozen.blocks.copy()
         self._last = frozen.last.copy()
-        self._shared = bytearray(b"\x01" * len(self._blocks))
+        self._shared = bytearray(b"\x01" * len(self._blocks))  # 1 for each block that a frozen copy may also hold
 
     def add(self, key: str) -> None:
         """Add a string that is not in the set yet. This is fastest if it sorts last."""

@@ -125,8 +125,13 @@ class Sessions:
     def _discard_results(self, session: ClientSession, lowest: int) -> None:
         """Discard the results with serials below `lowest`."""
         results = session.results
-        few = lowest - session.lowest <= len(results)
-        for serial in range(session.lowest, lowest) if few else [known for known in results if known < lowest]:
+        # Go through whichever is shorter: the range of serials, or the stored results.
+        serials: Iterable[int]
+        if lowest - session.lowest <= len(results):
+            serials = range(session.lowest, lowest)
+        else:
+            serials = [serial for serial in results if serial < lowest]
+        for serial in serials:
             discarded = results.pop(serial, None)
             if discarded is not None:
                 self._results -= 1
@@ -145,7 +150,8 @@ class Sessions:
 
     def load(self, frozen: FrozenSessions) -> None:
         """Fill this empty table from a frozen copy."""
-        self.clock, self.floor = frozen.clock, frozen.floor
+        self.clock = frozen.clock
+        self.floor = frozen.floor
         for id, since, used, lowest, results in frozen.sessions:
             text_length = sum([len(result.text) for result in results.values() if isinstance(result, Result)])
             self._by_id[id] = ClientSession(id, since, used, lowest, dict(results), text_length)
@@ -185,11 +191,8 @@ def _decode_result(plain: Any) -> Kept:
         return plain
     verdict, index, text, expected, actual, skipped = plain
     has_numbers = all(type(number) is int for number in (index, skipped))
-    if (
-        not has_numbers
-        or type(text) is not str
-        or any(type(version) not in (int, type(None)) for version in (expected, actual))
-    ):
+    has_versions = all(version is None or type(version) is int for version in (expected, actual))
+    if not has_numbers or type(text) is not str or not has_versions:
         raise TypeError(f"session result {plain!r} has fields of the wrong type")
     return Result(Verdict(verdict), index, text, expected, actual, skipped)
 

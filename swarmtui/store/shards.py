@@ -62,14 +62,16 @@ class FrozenShards(Mapping[str, KeyValue]):
     def reuse_equal_rows(self, keys: Sequence[str], rows: Sequence[KeyValue]) -> list[KeyValue]:
         """Return `rows`, replacing each one with this view's equal row, if it has one, to share memory."""
         parts = self.parts
-        return [
-            known if (known := parts[hash(key) & _MASK].get(key)) == row else row
-            for key, row in zip(keys, rows, strict=True)
-        ]
+        shared_rows = []
+        for key, row in zip(keys, rows, strict=True):
+            existing = parts[hash(key) & _MASK].get(key)
+            shared_rows.append(existing if existing == row else row)
+        return shared_rows
 
     def thaw(self) -> Shards:
         """Return a mutable map of these rows: the original one if this view came from `finish`, or else a copy."""
-        spare, self.spare = self.spare, None
+        spare = self.spare
+        self.spare = None
         if spare is None:
             spare = Shards()
             for block, rows in zip(self.order.blocks, self.rows(), strict=True):
@@ -128,7 +130,12 @@ class Shards:
     def has_frozen_views(self) -> bool:
         """Whether any frozen view of these rows is still in use."""
         if self._views:
-            self._views = [view for view in self._views if (frozen := view()) is not None and not frozen.is_released]
+            live_views = []
+            for view in self._views:
+                frozen = view()
+                if frozen is not None and not frozen.is_released:
+                    live_views.append(view)
+            self._views = live_views
         return bool(self._views)
 
     def preserve_for_snapshots(self, row: KeyValue) -> None:

@@ -73,7 +73,8 @@ class Frozen:
             yield _encode_block(SESSIONS, body)
         for name, rows in self.tables.items():
             count += len(rows)
-            for body in _key_blocks(rows) if name == KV else _record_blocks(rows):
+            bodies = _key_blocks(rows) if name == KV else _record_blocks(rows)
+            for body in bodies:
                 yield _encode_block(name, body)
         yield _encode_block("end", count)
 
@@ -115,13 +116,15 @@ def _record_blocks(rows: Mapping[str, Any]) -> Iterator[list[Any]]:
 def _key_blocks(rows: Mapping[str, KeyValue]) -> Iterator[list[KeyValue]]:
     body: list[KeyValue] = []
     size = 0
-    for group in rows.rows() if isinstance(rows, FrozenShards) else [[rows[key] for key in sorted(rows)]]:
+    sorted_groups = rows.rows() if isinstance(rows, FrozenShards) else [[rows[key] for key in sorted(rows)]]
+    for group in sorted_groups:
         for row in group:
             body.append(row)
             size += len(row.value) + ROW_OVERHEAD_BYTES
             if size >= BLOCK_BYTES:
                 yield body
-                body, size = [], 0
+                body = []
+                size = 0
     if body:
         yield body
 
@@ -190,6 +193,7 @@ def _read_header(block: tuple[str, msgspec.Raw] | None) -> Frozen:
 def _load_key_rows(
     keys: Shards, leased: list[str], rows: list[KeyValue], index: int, reusable_rows: Mapping[str, KeyValue] | None
 ) -> int:
+    """Add one block of rows to `keys`, and the keys that belong to leases to `leased`. Return the number of rows."""
     newest = max(rows, key=_VERSION, default=None)
     if newest is not None and newest.version > index:
         raise MalformedSnapshot(f"key {newest.id!r} of index {newest.version} in a snapshot of index {index}")

@@ -160,7 +160,8 @@ class Store:
 
         Entries that are not applied yet or no longer in the history are left out.
         """
-        known_from, last = max(first, self._history.begins_after + 1), min(last, self.index)
+        known_from = max(first, self._history.begins_after + 1)
+        last = min(last, self.index)
         changed = {index for index, _ in self._history.since(known_from - 1) or ()}
         return frozenset(range(known_from, last + 1)) - changed
 
@@ -190,8 +191,11 @@ class Store:
         tables.load(frozen.tables, frozen.leased)
         sessions = Sessions()
         sessions.load(frozen.sessions)
-        self._tables, self._sessions = tables, sessions
-        self.index, self.term, self.feature_level = frozen.index, frozen.term, frozen.feature_level
+        self._tables = tables
+        self._sessions = sessions
+        self.index = frozen.index
+        self.term = frozen.term
+        self.feature_level = frozen.feature_level
         self._history.restart(self.index)
         for watch in tuple(self._watches):
             watch.force_resync(self.index, f"a snapshot of index {self.index} replaced the store")

@@ -134,7 +134,10 @@ class ServiceTable(NamedTable[Service]):
             owner_id = self._publishers.get((port.published_port, port.protocol))
             if owner_id is not None and owner_id != record.id:
                 name = self.rows[owner_id].name
-                return f"port '{port.published_port}' is already in use by service '{name}' ({owner_id}) as an ingress port"
+                return (
+                    f"port '{port.published_port}' is already in use by service '{name}' ({owner_id}) "
+                    "as an ingress port"
+                )
         return super().uniqueness_error(record)
 
 
@@ -195,10 +198,10 @@ class TaskTable(Table[Task]):
         """Return the tasks that match every argument that is not None, using the most selective index."""
         candidates: list[dict[str, Task]] = []
         if service_id is not None:
-            by_slot = slot is not None
-            candidates.append(
-                self._by_slot.group((service_id, slot)) if by_slot else self._by_service.group(service_id)
-            )
+            if slot is not None:
+                candidates.append(self._by_slot.group((service_id, slot)))
+            else:
+                candidates.append(self._by_service.group(service_id))
         if node_id is not None:
             candidates.append(self._by_node.group(node_id))
         if observed is not None:

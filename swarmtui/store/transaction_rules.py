@@ -53,8 +53,8 @@ class Draft:
         self.time = time
         self.skipped = 0
         self._written: list[tuple[Table[Any], Any, Any]] = []
-        self._own: set[tuple[str, str]] = set()
-        self._vacated: list[Service] = []
+        self._own: set[tuple[str, str]] = set()  # the (table, ID) of each object that this transaction has written
+        self._vacated: list[Service] = []  # the services whose ports `release_ports` has freed
 
     def table(self, name: str) -> Table[Any]:
         table = self.tables.by_name.get(name)
@@ -254,7 +254,9 @@ def _advance_task(draft: Draft, operation: Advance) -> None:
 
 
 def _apply_advance(task: Task, operation: Advance) -> Task:
-    status, desired, node_id = operation.status, operation.desired_state, operation.node_id
+    status = operation.status
+    desired = operation.desired_state
+    node_id = operation.node_id
     if node_id is not None and task.node_id and task.node_id != node_id:
         return task  # the task is already assigned to another node
     advanced = task
@@ -313,9 +315,13 @@ def _check_versions(
 ) -> None:
     """Refuse with CONFLICT unless the record is at `version` or, if that is None, at `spec_version`."""
     if version is not None:
-        kind, expected, actual = "version", version, stored.version
+        kind = "version"
+        expected = version
+        actual = stored.version
     elif spec_version is not None:
-        kind, expected, actual = "spec version", spec_version, stored.spec_version
+        kind = "spec version"
+        expected = spec_version
+        actual = stored.spec_version
     else:
         return
     if actual != expected:

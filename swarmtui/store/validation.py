@@ -96,7 +96,7 @@ def validate_encoded(encoded: bytes, find_service: FindService) -> tuple[str | N
 
 
 def adds_data(transaction: Transaction, find_service: FindService) -> bool:
-    """Whether the transaction stores a user's new data. Other writes remove some, or keep what exists working."""
+    """Whether the transaction stores new user data, as opposed to removing data or keeping the cluster running."""
     for operation in transaction.operations:
         record = operation.record if isinstance(operation, Create | Update) else None
         if isinstance(operation, Put) or isinstance(record, KeyValue | Secret | Config):
@@ -122,11 +122,12 @@ def _check_update(operation: Update) -> Faults:
 def _check_service_size(operation: Operation, find_service: FindService) -> Faults:
     """Check that a service can be changed again, which stores its spec a second time, for a rollback.
 
-    A service that does not grow passes, so that a larger one from an earlier release can be stopped and shrunk. So does
-    a rollback, which the leader must be able to make if the smaller version fails.
+    A service that does not grow passes, so that an oversized one from an earlier release can be stopped and shrunk. A
+    rollback passes too, because the leader must be able to make it if the smaller version fails.
     """
-    if not isinstance(operation, Create | Update) or not isinstance(service := operation.record, Service):
+    if not isinstance(operation, Create | Update) or not isinstance(operation.record, Service):
         return
+    service = operation.record
     size = len(codec.encode(attrs.evolve(service, previous_spec=service.spec)))
     if size > SERVICE_BYTES_MAX and _grows(service, find_service(service.id)):
         yield (
@@ -144,6 +145,7 @@ def _grows(service: Service, stored: Service | None) -> bool:
 
 
 def _settings_bytes(service: Service) -> int:
+    """Return the size of the service's specs. The spec counts twice, because the next update keeps it as a copy."""
     return sum(len(codec.encode(spec)) for spec in (service.spec, service.spec, service.file_spec) if spec is not None)
 
 
@@ -226,7 +228,8 @@ def _check_name(subject: str, name: str, pattern: re.Pattern[str], length_max: i
 
 def _check_service(spec: ServiceSpec) -> Faults:
     yield from _check_name("a service's name", spec.name, SERVICE_NAME, NAME_LENGTH_MAX)
-    if not 0 <= (replicas := replicas_of(spec.mode) or 0) <= REPLICAS_MAX:
+    replicas = replicas_of(spec.mode) or 0
+    if not 0 <= replicas <= REPLICAS_MAX:
         yield f"service {spec.name} must have 0 to {REPLICAS_MAX} replicas, not {replicas}"
     try:
         check_job(spec)

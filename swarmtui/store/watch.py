@@ -86,9 +86,12 @@ class Watch:
         """Return and clear the queued changes, oldest first, or return a Resync if some were missed."""
         self._notified = False
         if self._resync is not None:
-            resync, self._resync = self._resync, None
+            resync = self._resync
+            self._resync = None
             return resync
-        changes, self._waiting, self._bytes = self._waiting, [], 0
+        changes = self._waiting
+        self._waiting = []
+        self._bytes = 0
         return changes
 
     def close(self) -> None:
@@ -114,7 +117,8 @@ class Watch:
 
     def force_resync(self, index: int, reason: str) -> None:
         """Replace the queued changes with a Resync."""
-        self._waiting, self._bytes = [], 0
+        self._waiting = []
+        self._bytes = 0
         self._resync = Resync(index, reason)
         self._notify()
 
