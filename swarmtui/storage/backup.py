@@ -140,10 +140,10 @@ def check_backup(path: Path) -> Head:
     with _open_for_reading(path) as (file, size):
         head = _read_header(path, file)  # read before the checksum, so that a newer format is not called damaged
         file.seek(0)
-        sha, left = hashlib.sha256(), size - _DIGEST_BYTES
-        while left > 0 and (data := file.read(min(READ_BYTES, left))):
+        sha, remaining = hashlib.sha256(), size - _DIGEST_BYTES
+        while remaining > 0 and (data := file.read(min(READ_BYTES, remaining))):
             sha.update(data)
-            left -= len(data)
+            remaining -= len(data)
         if sha.digest() != file.read():
             raise BackupRefused(path, "is truncated or damaged: checksum mismatch")
         return head

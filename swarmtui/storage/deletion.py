@@ -58,8 +58,8 @@ class Discarded:
             except IndexError:
                 return
             try:
-                for left in range(size - FREED_BYTES_MAX, 0, -FREED_BYTES_MAX):
-                    file.truncate(left)
+                for new_size in range(size - FREED_BYTES_MAX, 0, -FREED_BYTES_MAX):
+                    file.truncate(new_size)
                     yield
             except OSError:
                 pass  # closing the file frees its remaining space

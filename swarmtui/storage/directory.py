@@ -37,9 +37,9 @@ class NodeDirectory:
 
     @property
     def node(self) -> NodeEntry:
-        found = self.birth.manifest.node(self.birth.node_id)
-        assert found is not None  # checked by `_read_identity`
-        return found
+        entry = self.birth.manifest.node(self.birth.node_id)
+        assert entry is not None  # checked by `_read_identity`
+        return entry
 
     @property
     def raft(self) -> Path:
@@ -48,9 +48,9 @@ class NodeDirectory:
 
     def obsolete_raft_directories(self) -> list[Path]:
         """Return the Raft directories of this node's former memberships."""
-        kept = self.raft if self.node.role is NodeRole.MANAGER else None
-        found = (path for path in self.path.glob("raft*") if path.is_dir() and path != kept)
-        return sorted(path for path in found if path.name.partition("-")[0] == "raft")
+        current = self.raft if self.node.role is NodeRole.MANAGER else None
+        others = (path for path in self.path.glob("raft*") if path.is_dir() and path != current)
+        return sorted(path for path in others if path.name.partition("-")[0] == "raft")
 
     def reload(self) -> None:
         """Reload `node.json` after the host has changed it. Raises ForeignDirectory or NewerFormat."""

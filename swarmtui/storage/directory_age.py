@@ -67,8 +67,8 @@ def check_not_restored(
     """
     inner = _read_marker(raft_dir / SEEN_FILE, recovered.member, files)
     outer = _read_marker(outer_marker_path(node_directory), recovered.member, files)
-    noted = _read_marker(progress_path(node_directory), recovered.member, files)
-    outer = attrs.evolve(outer, term=max(outer.term, noted.term), commit=max(outer.commit, noted.commit))
+    progress = _read_marker(progress_path(node_directory), recovered.member, files)
+    outer = attrs.evolve(outer, term=max(outer.term, progress.term), commit=max(outer.commit, progress.commit))
     _raise_if_rolled_back(node_directory, inner, outer, recovered, last_index)
     return max(inner.starts, outer.starts)
 
@@ -109,16 +109,16 @@ def record_progress(node_directory: Path, seen: Seen, files: FileOps = REAL) -> 
 
 def _read_marker(path: Path, member: str, files: FileOps) -> Seen:
     """Read a marker file. If it is missing, malformed or from another member, return zero progress."""
-    nothing = Seen(member=member)
+    no_progress = Seen(member=member)
     try:
         size = files.size(path)
         file = files.open(path)
     except FileNotFoundError:
-        return nothing
+        return no_progress
     try:
         seen = decode_json(file.read_at(0, size), Seen)
     except MalformedObject:
-        return nothing
+        return no_progress
     finally:
         file.close()
-    return seen if seen.member == member else nothing
+    return seen if seen.member == member else no_progress

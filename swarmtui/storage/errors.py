@@ -34,10 +34,11 @@ class StorageError(ErrorWithAdvice):
 class DiskFailure(StorageError):
     """A write or sync failed. This process must not write or acknowledge anything more."""
 
-    def __init__(self, what: str, path: Path, error: OSError) -> None:
+    def __init__(self, operation: str, path: Path, error: OSError) -> None:
         reason = error.strerror or str(error)
         super().__init__(
-            f"{what} of {path} failed: {reason}", advice="this node is stopping, start it again once the disk is fixed"
+            f"{operation} of {path} failed: {reason}",
+            advice="this node is stopping, start it again once the disk is fixed",
         )
         self.errno = error.errno
 
@@ -45,15 +46,17 @@ class DiskFailure(StorageError):
 class DiskRefuses(StorageError):
     """A disk operation lacked a resource or permission. No data is lost. Retry it before any other operation."""
 
-    def __init__(self, what: str, path: Path, error: OSError) -> None:
+    def __init__(self, operation: str, path: Path, error: OSError) -> None:
         reason = error.strerror or str(error)
-        super().__init__(f"{what} of {path} was refused: {reason}", advice=_ADVICE.get(error.errno or 0, "retrying"))
+        super().__init__(
+            f"{operation} of {path} was refused: {reason}", advice=_ADVICE.get(error.errno or 0, "retrying")
+        )
         self.errno = error.errno
 
 
-def wrap_os_error(what: str, path: Path, error: OSError) -> DiskFailure | DiskRefuses:
+def wrap_os_error(operation: str, path: Path, error: OSError) -> DiskFailure | DiskRefuses:
     """Wrap an OSError in DiskRefuses if it may be retried, or else in DiskFailure."""
-    return (DiskRefuses if error.errno in _ADVICE else DiskFailure)(what, path, error)
+    return (DiskRefuses if error.errno in _ADVICE else DiskFailure)(operation, path, error)
 
 
 class Damaged(StorageError):
@@ -79,8 +82,8 @@ class DamagedSnapshot(Damaged):
 class NewerFormat(StorageError):
     """A file was written by a newer version. It is left untouched."""
 
-    def __init__(self, file: Path, what: str, found: int, known: int) -> None:
-        super().__init__(f"{file} has {what} format {found}, this version reads {known}: use a newer swarmtui")
+    def __init__(self, file: Path, kind: str, found: int, known: int) -> None:
+        super().__init__(f"{file} has {kind} format {found}, this version reads {known}: use a newer swarmtui")
         self.found = found
         self.known = known
 

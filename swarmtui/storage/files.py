@@ -171,8 +171,8 @@ class RealFiles:
             os.close(descriptor)
 
     def free_bytes(self, directory: Path) -> int:
-        room = os.statvfs(directory)
-        return room.f_bavail * room.f_frsize
+        statistics = os.statvfs(directory)
+        return statistics.f_bavail * statistics.f_frsize
 
     def is_writable(self, directory: Path) -> bool:
         return os.access(directory, os.W_OK | os.X_OK)

@@ -93,7 +93,9 @@ def read_frame(data: bytes, offset: int, number: int, previous: int, seed: int) 
     """Read and verify the frame at `offset` of a segment, which must be frame `number`."""
     if len(data) - offset < HEAD_BYTES:
         return LogEnd(offset)
-    magic, version, length, found, before, checksum, mask, chain = _CHECKED_HEAD.unpack_from(data, offset)
+    magic, version, length, frame_number, frame_previous, checksum, mask, chain = _CHECKED_HEAD.unpack_from(
+        data, offset
+    )
     if magic != _MAGIC and not any(data[offset : offset + HEAD_BYTES]):
         return _classify_missing_header(data, offset, number, seed)
     if magic != _MAGIC or chain != crc32(data[offset : offset + HEAD_BYTES - 4], seed):
@@ -102,13 +104,13 @@ def read_frame(data: bytes, offset: int, number: int, previous: int, seed: int) 
         return Bad(offset, "frame header checksum mismatch")
     if version > FRAME_FORMAT:
         return Newer(offset, version)
-    if (found, before) != (number, previous):
-        return Bad(offset, f"frame {found} is out of sequence or from another log (expected frame {number})")
+    if (frame_number, frame_previous) != (number, previous):
+        return Bad(offset, f"frame {frame_number} is out of sequence or from another log (expected frame {number})")
     start = offset + HEAD_BYTES
     stop = start + length + 1
     if stop > len(data):
         return Bad(offset, f"a frame of {length} bytes extends past the end of its segment")
-    if crc32(data[start:stop], before) != checksum:
+    if crc32(data[start:stop], frame_previous) != checksum:
         return _classify_bad_checksum(data, offset, stop, number, seed)
     body = data[start : stop - 1]
     return LogFrame(offset, _apply_mask(body, mask) if mask else body, offset + frame_size(length), chain)
@@ -156,8 +158,8 @@ def _find_later_header(data: bytes, start: int, number: int, seed: int) -> int |
     position = data.find(_MAGIC, start)
     while position >= 0:
         if position % ALIGNMENT == 0 and len(data) - position >= HEAD_BYTES:
-            found, chain = _CHECKED_HEAD.unpack_from(data, position)[3:8:4]
-            if found > number and chain == crc32(data[position : position + HEAD_BYTES - 4], seed):
+            frame_number, chain = _CHECKED_HEAD.unpack_from(data, position)[3:8:4]
+            if frame_number > number and chain == crc32(data[position : position + HEAD_BYTES - 4], seed):
                 return position
         position = data.find(_MAGIC, position + 1)
     return None

@@ -170,9 +170,9 @@ class RaftStorage:
             reason = f"the log starts after index {image.base}, but the newest snapshot is at index {mark.index}"
             raise DamagedLog(path, 0, reason)
         self.snapshots.set_base(mark)
-        at = mark.index - image.base - 1
-        agrees = at < len(entries) and (at < 0 or entries[at].term == mark.term)
-        if not agrees:
+        position = mark.index - image.base - 1
+        log_has_snapshot_entry = position < len(entries) and (position < 0 or entries[position].term == mark.term)
+        if not log_has_snapshot_entry:
             # The process died after receiving a snapshot but before resetting the log, so finish that now.
             self._append([LogRecord(reset=mark.index)])
             self._drop_all_but_last_segment()
@@ -229,11 +229,11 @@ class RaftStorage:
         """
         self._raise_if_failed()
         self._head = max(self._head, min(index, self._last))
-        gone = 0
-        while gone < len(self._segments) - 1 and self._segments[gone].highest <= index:
-            gone += 1
-        if gone:
-            self._with_error_guard("compaction", lambda: self._drop_segments(gone))
+        obsolete_count = 0
+        while obsolete_count < len(self._segments) - 1 and self._segments[obsolete_count].highest <= index:
+            obsolete_count += 1
+        if obsolete_count:
+            self._with_error_guard("compaction", lambda: self._drop_segments(obsolete_count))
 
     def free_bytes(self) -> int:
         return self.files.free_bytes(self.path)
@@ -264,11 +264,11 @@ class RaftStorage:
         if self.failure is not None:
             raise self.failure
 
-    def _with_error_guard(self, what: str, action: Callable[[], None]) -> None:
+    def _with_error_guard(self, operation: str, action: Callable[[], None]) -> None:
         try:
             action()
         except OSError as error:
-            wrapped = wrap_os_error(what, self._segments[-1].path, error)
+            wrapped = wrap_os_error(operation, self._segments[-1].path, error)
             if isinstance(wrapped, DiskFailure):
                 self.failure = wrapped
             raise wrapped from error
@@ -285,9 +285,9 @@ class RaftStorage:
         tail = self._tail
         assert tail is not None
         if tail.offset + space > tail.size or tail.frames >= SEGMENT_FRAMES_MAX:
-            full = tail
-            tail = self._open_segment(self._segments[-1].number + 1, full.chain, space)
-            full.file.close()
+            full_tail = tail
+            tail = self._open_segment(self._segments[-1].number + 1, full_tail.chain, space)
+            full_tail.file.close()
         self._write_frame(tail, parts, tail.file.write_durably_at)
         self._head_written = head
         for record in records:
@@ -349,8 +349,8 @@ class RaftStorage:
         """Return twice what the newest segment and the next frame need, so that small writes get small files."""
         if self._tail is None:
             return self.segment_bytes
-        wanted = 2 * (self._tail.offset + space)
-        return min(self.segment_bytes, max(SEGMENT_BYTES_MIN, wanted))
+        doubled = 2 * (self._tail.offset + space)
+        return min(self.segment_bytes, max(SEGMENT_BYTES_MIN, doubled))
 
     def _drop_all_but_last_segment(self) -> None:
         self._drop_segments(len(self._segments) - 1)

@@ -75,11 +75,11 @@ def encode_record(record: LogRecord) -> list[bytes]:
         if index is not None:
             flags |= flag
             fields.append(_INDEX.pack(index))
-    hard = record.hard_state
-    if hard is not None:
+    hard_state = record.hard_state
+    if hard_state is not None:
         flags |= Flag.HARD_STATE
-        vote = hard.vote.encode()
-        fields.append(_HARD_STATE.pack(hard.term, hard.commit, len(vote)) + vote)
+        vote = hard_state.vote.encode()
+        fields.append(_HARD_STATE.pack(hard_state.term, hard_state.commit, len(vote)) + vote)
     entries = encode_entries(record.entries)
     return [_START.pack(flags, len(entries)), *fields, entries]
 
@@ -179,7 +179,7 @@ class Image:
 
     def drop_compacted(self) -> None:
         """Drop the compacted entries. Call this after replaying all records."""
-        gone = min(self.head, self.last) - self.base
-        if gone > 0:
-            del self.entries[:gone]
-            self.base += gone
+        compacted_count = min(self.head, self.last) - self.base
+        if compacted_count > 0:
+            del self.entries[:compacted_count]
+            self.base += compacted_count

@@ -72,12 +72,12 @@ class LogSummary:
 
 def summarize_log(restored: Restored) -> LogSummary:
     snapshot = restored.snapshot
-    known = {member.id for member in restored.configuration.members}
+    member_ids = {member.id for member in restored.configuration.members}
     configuration = restored.configuration
     for entry in restored.entries:
         if entry.kind is EntryKind.CONFIGURATION and (snapshot is None or entry.index > snapshot.index):
             configuration = decode_configuration(entry.data)
-            known |= {member.id for member in configuration.members}
+            member_ids |= {member.id for member in configuration.members}
     last = restored.entries[-1] if restored.entries else snapshot
     assert last is not None  # a log has its first entry or a snapshot
     return LogSummary(
@@ -87,7 +87,7 @@ def summarize_log(restored: Restored) -> LogSummary:
         term=max(restored.hard_state.term, last.term),
         snapshot=snapshot.index if snapshot is not None else 0,
         configuration=configuration,
-        known=tuple(sorted(known)),
+        known=tuple(sorted(member_ids)),
     )
 
 
@@ -98,8 +98,8 @@ def plan_new_epoch(summary: LogSummary, member: Member) -> tuple[int, int, Confi
         raise NoSurvivor(f"{member.name} was removed from the cluster and cannot be used to recover it")
     if before.member(member.id) is None:
         raise NoSurvivor(f"{member.name} is not a member of the configuration in its own log: {before}")
-    out = (set(summary.known) | set(before.removed)) - {member.id}
-    configuration = Configuration(voters=(member,), removed=tuple(sorted(out)))
+    removed_ids = (set(summary.known) | set(before.removed)) - {member.id}
+    configuration = Configuration(voters=(member,), removed=tuple(sorted(removed_ids)))
     return summary.last_index + INDEXES_SKIPPED, summary.term + TERMS_SKIPPED, configuration
 
 

@@ -84,32 +84,32 @@ def read_segment(path: Path, data: bytes, node_id: str, number: int) -> ReadSegm
     """Parse and verify a segment. Raises DamagedLog or NewerFormat."""
     if len(data) < FILE_HEAD_BYTES:
         raise DamagedLog(path, 0, f"it has {len(data)} bytes and no header")
-    magic, version, _, named, previous, _ = _HEAD.unpack_from(data)
+    magic, version, _, header_number, previous, _ = _HEAD.unpack_from(data)
     checksum = int.from_bytes(data[_HEAD.size : FILE_HEAD_BYTES], "big")
     if magic != _MAGIC or checksum != crc32(data[: _HEAD.size]):
         raise DamagedLog(path, 0, "header checksum mismatch")
     if version > SEGMENT_FORMAT:
         raise NewerFormat(path, "segment", version, SEGMENT_FORMAT)
-    if named != number:
-        raise DamagedLog(path, 0, f"it contains segment {named} but is named as segment {number}")
+    if header_number != number:
+        raise DamagedLog(path, 0, f"it contains segment {header_number} but is named as segment {number}")
     seed = segment_seed(node_id, number, previous)
     frames: list[tuple[int, bytes]] = []
     offset, chain = FILE_HEAD_BYTES, seed
     while True:
-        found = read_frame(data, offset, len(frames), chain, seed)
-        if isinstance(found, LogEnd):
+        frame = read_frame(data, offset, len(frames), chain, seed)
+        if isinstance(frame, LogEnd):
             break
-        if isinstance(found, Bad):
-            whose = f" (or it belongs to a node other than {node_id})" if not frames else ""
-            raise DamagedLog(path, found.offset, found.reason + whose)
-        if isinstance(found, Newer):
-            raise NewerFormat(path, "frame", found.format, FRAME_FORMAT)
-        frames.append((found.offset, found.body))
-        offset, chain = found.next_offset, found.chain
+        if isinstance(frame, Bad):
+            hint = f" (or it belongs to a node other than {node_id})" if not frames else ""
+            raise DamagedLog(path, frame.offset, frame.reason + hint)
+        if isinstance(frame, Newer):
+            raise NewerFormat(path, "frame", frame.format, FRAME_FORMAT)
+        frames.append((frame.offset, frame.body))
+        offset, chain = frame.next_offset, frame.chain
     if not frames:
         raise DamagedLog(path, offset, f"its opening frame is missing, or belongs to a node other than {node_id}")
-    dirty_end = len(data.rstrip(b"\0")) if found.torn is not None else 0
-    return ReadSegment(number, previous, seed, tuple(frames), offset, chain, found.torn, dirty_end)
+    dirty_end = len(data.rstrip(b"\0")) if frame.torn is not None else 0
+    return ReadSegment(number, previous, seed, tuple(frames), offset, chain, frame.torn, dirty_end)
 
 
 def read_log(files: FileOps, directory: Path, node_id: str) -> tuple[Image, list[Segment], ReadSegment]:
@@ -128,7 +128,7 @@ def read_log(files: FileOps, directory: Path, node_id: str) -> tuple[Image, list
     if not numbers:
         raise DirectoryMissing(directory)
     image, segments = Image(), list[Segment]()
-    read: ReadSegment | None = None
+    newest: ReadSegment | None = None
     for position, number in enumerate(numbers):
         path = directory / segment_name(number)
         if number != numbers[0] + position:
@@ -136,14 +136,14 @@ def read_log(files: FileOps, directory: Path, node_id: str) -> tuple[Image, list
         # Only the newest segment can have cached data that never reached the disk.
         data = _read_file(files, path, from_disk=number == numbers[-1])
         following = read_segment(path, data, node_id, number)
-        if read is not None and (read.torn is not None or read.chain != following.previous):
-            before = directory / segment_name(read.number)
-            raise DamagedLog(before, read.end, f"frames are missing at its end, but {path.name} follows it")
-        read = following
-        highest = _replay_segment(image, read, path, is_oldest=position == 0)
+        if newest is not None and (newest.torn is not None or newest.chain != following.previous):
+            previous_path = directory / segment_name(newest.number)
+            raise DamagedLog(previous_path, newest.end, f"frames are missing at its end, but {path.name} follows it")
+        newest = following
+        highest = _replay_segment(image, newest, path, is_oldest=position == 0)
         segments.append(Segment(number, path, files.size(path), highest))
-    assert read is not None
-    return image, segments, read
+    assert newest is not None
+    return image, segments, newest
 
 
 def _read_file(files: FileOps, path: Path, *, from_disk: bool) -> bytes:

@@ -161,10 +161,10 @@ class SnapshotFiles:
         with _ErrorGuard(self, "deletion", self.path):
             parts = [name for name in self.files.names(self.path) if _PART.fullmatch(name) and name != arriving]
             older = [name for name in self._snapshot_names() if _index_in_name(name) < self.base_index]
-            gone = [name for name in older if not self._is_being_sent(name)]
-            gone += [name for name in parts if _index_in_name(name) <= self.base_index]
-            if gone:
-                self.discarded.unlink_all(self.path, gone)
+            obsolete = [name for name in older if not self._is_being_sent(name)]
+            obsolete += [name for name in parts if _index_in_name(name) <= self.base_index]
+            if obsolete:
+                self.discarded.unlink_all(self.path, obsolete)
 
     def _is_being_sent(self, name: str) -> bool:
         return _index_in_name(name) in self._sending
@@ -233,13 +233,13 @@ class SnapshotFiles:
         for name in names:
             if name != path.name:
                 self.files.unlink(self.path / name)
-        known = path.name in names
-        file = self.files.open(path) if known else self.files.create(path, 0)
+        is_resumed = path.name in names
+        file = self.files.open(path) if is_resumed else self.files.create(path, 0)
         sha = hashlib.sha256()
         try:
-            if known:
+            if is_resumed:
                 file.drop_cache()
-            size = min(self.files.size(path), mark.size_bytes) if known else 0
+            size = min(self.files.size(path), mark.size_bytes) if is_resumed else 0
             for start in range(0, size, READ_BYTES):
                 sha.update(file.read_at(start, min(READ_BYTES, size - start)))
         except OSError:
@@ -305,8 +305,8 @@ def _index_in_name(name: str) -> int:
 class _ErrorGuard:
     """Converts an OSError into DiskRefuses or DiskFailure. After a DiskFailure, entering it raises that again."""
 
-    def __init__(self, owner: SnapshotFiles, what: str, path: Path) -> None:
-        self._owner, self._what, self._path = owner, what, path
+    def __init__(self, owner: SnapshotFiles, operation: str, path: Path) -> None:
+        self._owner, self._what, self._path = owner, operation, path
 
     def __enter__(self) -> None:
         if self._owner.failure is not None:
