@@ -82,7 +82,8 @@ class BackupWriter:
 
     def __init__(self, path: Path, head: Head, *, replace: bool = False) -> None:
         with _wrap_write_errors(path):
-            exists, is_file = path.exists(), path.is_file()
+            exists = path.exists()
+            is_file = path.is_file()
         if exists and not is_file:  # the final rename must not replace a special file, such as a device
             raise BackupRefused(path, "is not a regular file; choose another name")
         if os.path.lexists(path) and not replace:
@@ -140,8 +141,12 @@ def check_backup(path: Path) -> Head:
     with _open_for_reading(path) as (file, size):
         head = _read_header(path, file)  # read before the checksum, so that a newer format is not called damaged
         file.seek(0)
-        sha, remaining = hashlib.sha256(), size - _DIGEST_BYTES
-        while remaining > 0 and (data := file.read(min(READ_BYTES, remaining))):
+        sha = hashlib.sha256()
+        remaining = size - _DIGEST_BYTES
+        while remaining > 0:
+            data = file.read(min(READ_BYTES, remaining))
+            if not data:
+                break
             sha.update(data)
             remaining -= len(data)
         if sha.digest() != file.read():

@@ -81,9 +81,8 @@ def accept_as_current(node_directory: Path) -> None:
 
 def record_start(node_directory: Path, raft_dir: Path, recovered: Seen, last_index: int, files: FileOps = REAL) -> Seen:
     """Run `check_not_restored`, then durably increment the start count: first inside the directory, then outside."""
-    seen = attrs.evolve(
-        recovered, starts=check_not_restored(node_directory, raft_dir, recovered, last_index, files) + 1
-    )
+    start_count = check_not_restored(node_directory, raft_dir, recovered, last_index, files)
+    seen = attrs.evolve(recovered, starts=start_count + 1)
     replace_file(raft_dir / SEEN_FILE, encode_json(seen).encode(), files)
     replace_file(outer_marker_path(node_directory), encode_json(seen).encode(), files)
     return seen

@@ -56,7 +56,9 @@ class DiskRefuses(StorageError):
 
 def wrap_os_error(operation: str, path: Path, error: OSError) -> DiskFailure | DiskRefuses:
     """Wrap an OSError in DiskRefuses if it may be retried, or else in DiskFailure."""
-    return (DiskRefuses if error.errno in _ADVICE else DiskFailure)(operation, path, error)
+    if error.errno in _ADVICE:
+        return DiskRefuses(operation, path, error)
+    return DiskFailure(operation, path, error)
 
 
 class Damaged(StorageError):

@@ -77,7 +77,7 @@ class FileOps(Protocol):
 
 
 SPARE_DESCRIPTORS = 2  # one for a file and one for its directory
-_spare: list[int] = []
+_spare: list[int] = []  # the reserved descriptors
 
 
 def _open(path: Path, flags: int) -> int:

@@ -67,7 +67,8 @@ class Newer(Struct, frozen=True):
 
 def frame_size(body_length: int) -> int:
     """Return the bytes that a frame with this body occupies, including padding."""
-    return -(-(HEAD_BYTES + body_length + 1) // ALIGNMENT) * ALIGNMENT
+    unpadded = HEAD_BYTES + body_length + 1  # with the end byte
+    return (unpadded + ALIGNMENT - 1) // ALIGNMENT * ALIGNMENT
 
 
 def encode_frame(parts: Sequence[bytes], number: int, previous: int, seed: int) -> tuple[bytes, int]:
@@ -158,7 +159,7 @@ def _find_later_header(data: bytes, start: int, number: int, seed: int) -> int |
     position = data.find(_MAGIC, start)
     while position >= 0:
         if position % ALIGNMENT == 0 and len(data) - position >= HEAD_BYTES:
-            frame_number, chain = _CHECKED_HEAD.unpack_from(data, position)[3:8:4]
+            _, _, _, frame_number, _, _, _, chain = _CHECKED_HEAD.unpack_from(data, position)
             if frame_number > number and chain == crc32(data[position : position + HEAD_BYTES - 4], seed):
                 return position
         position = data.find(_MAGIC, position + 1)

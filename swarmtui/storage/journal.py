@@ -16,7 +16,8 @@ from typing import BinaryIO
 from swarmtui.objects.events import KEPT_S
 from swarmtui.objects.timed_lines import encode_line
 
-NEWER, OLDER = "journal.jsonl", "journal.old.jsonl"
+NEWER = "journal.jsonl"
+OLDER = "journal.old.jsonl"
 JOURNAL_BYTES_MAX = 16_000_000  # for both files together
 PIECE_BYTES = 64 * 1024
 
@@ -56,7 +57,8 @@ class Journal:
             self.close()
 
     def close(self) -> None:
-        file, self._file = self._file, None
+        file = self._file
+        self._file = None
         if file is not None:
             with contextlib.suppress(OSError):
                 file.close()
@@ -71,7 +73,8 @@ class Journal:
         self._file = os.fdopen(descriptor, "ab", buffering=0)
         self._size = os.fstat(descriptor).st_size
         try:
-            self._began = float(os.pread(descriptor, 40, 0).lstrip(b"\n[").partition(b",")[0])
+            first_bytes = os.pread(descriptor, 40, 0)  # a line starts with `[TIME,`
+            self._began = float(first_bytes.lstrip(b"\n[").partition(b",")[0])
         except ValueError:
             self._began = now
 

@@ -69,9 +69,9 @@ class RaftStorage:
         self._segments: list[Segment] = []
         self._tail: Tail | None = None
         self._hard_state = HardState()
-        self._last = 0
-        self._head = 0
-        self._head_written = 0
+        self._last = 0  # the index of the last entry on disk
+        self._head = 0  # the entries up to this index are compacted
+        self._head_written = 0  # the last `_head` that was recorded on disk
         self._introduction: Configuration | None = None
         self.restored: Restored
 
@@ -138,7 +138,8 @@ class RaftStorage:
         image, self._segments, newest = read_log(self.files, self.path, self.node_id)
         self._open_tail(newest)
         image.drop_compacted()
-        self._hard_state, self._last = image.hard_state, image.last
+        self._hard_state = image.hard_state
+        self._last = image.last
         self._head = self._head_written = image.head
         self.restored = self._restore(image)
 
@@ -197,7 +198,8 @@ class RaftStorage:
         """Make several Writes durable with one frame and one sync. Raises DiskFailure or DiskRefuses."""
         self._raise_if_failed()
         records: list[LogRecord] = []
-        hard_state, last = self._hard_state, self._last
+        hard_state = self._hard_state
+        last = self._last
         for write in writes:
             if write.truncate_after is not None:
                 last = min(last, write.truncate_after)
@@ -301,7 +303,8 @@ class RaftStorage:
         time. Writing zeros ahead pays that cost once for many frames.
         """
         frame, chain = encode_frame(parts, tail.frames, tail.chain, tail.seed)
-        end, filled = tail.offset + len(frame), tail.filled
+        end = tail.offset + len(frame)
+        filled = tail.filled
         if end > filled:
             filled = min(tail.size, end + FILLED_AHEAD_BYTES)
             frame += bytes(filled - end)

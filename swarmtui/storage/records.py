@@ -156,7 +156,9 @@ class Image:
             elif record.opening != self.last:
                 raise MalformedRecord(f"a segment that was opened at index {record.opening} follows index {self.last}")
         if record.reset is not None:
-            self.entries, self.base, self.head = [], record.reset, record.reset
+            self.entries = []
+            self.base = record.reset
+            self.head = record.reset
         if record.head is not None:
             self.head = max(self.head, record.head)
         if record.truncate is not None:
@@ -175,7 +177,8 @@ class Image:
         if after >= self.base:
             del self.entries[after - self.base :]
         else:  # the index is in a segment that has since been deleted
-            self.entries, self.base = [], after
+            self.entries = []
+            self.base = after
 
     def drop_compacted(self) -> None:
         """Drop the compacted entries. Call this after replaying all records."""

@@ -107,7 +107,8 @@ def begin_epoch(storage: RaftStorage, member: Member, state: State, now: float =
     """Durably make this log's manager the only voter. Raises NoSurvivor, DiskRefuses or DiskFailure."""
     index, term, configuration = plan_new_epoch(summarize_log(storage.restored), member)
     index_by_now, term_by_now = index_and_term_bounds(now)
-    index, term = max(index, index_by_now), max(term, term_by_now)
+    index = max(index, index_by_now)
+    term = max(term, term_by_now)
     mark = storage.snapshots.save(index, term, configuration, state(index, term))
     # The recovery is now committed. If the process dies here, `open` does the remaining cleanup.
     storage.install(mark, ())

@@ -25,6 +25,7 @@ class SecretsKey:
 
     @classmethod
     def decode(cls, data: bytes) -> SecretsKey | None:
+        """Return the key that a file's bytes hold, or None if their checksum does not match."""
         key = cls(data[:KEY_BYTES])
         return key if key.encode() == data else None
 

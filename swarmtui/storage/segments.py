@@ -94,7 +94,8 @@ def read_segment(path: Path, data: bytes, node_id: str, number: int) -> ReadSegm
         raise DamagedLog(path, 0, f"it contains segment {header_number} but is named as segment {number}")
     seed = segment_seed(node_id, number, previous)
     frames: list[tuple[int, bytes]] = []
-    offset, chain = FILE_HEAD_BYTES, seed
+    offset = FILE_HEAD_BYTES
+    chain = seed
     while True:
         frame = read_frame(data, offset, len(frames), chain, seed)
         if isinstance(frame, LogEnd):
@@ -105,7 +106,8 @@ def read_segment(path: Path, data: bytes, node_id: str, number: int) -> ReadSegm
         if isinstance(frame, Newer):
             raise NewerFormat(path, "frame", frame.format, FRAME_FORMAT)
         frames.append((frame.offset, frame.body))
-        offset, chain = frame.next_offset, frame.chain
+        offset = frame.next_offset
+        chain = frame.chain
     if not frames:
         raise DamagedLog(path, offset, f"its opening frame is missing, or belongs to a node other than {node_id}")
     dirty_end = len(data.rstrip(b"\0")) if frame.torn is not None else 0
@@ -124,10 +126,12 @@ def read_log(files: FileOps, directory: Path, node_id: str) -> tuple[Image, list
     for name in names:
         if name.endswith(TEMPORARY):
             files.unlink(directory / name)
-    numbers = sorted(number for name in names if (number := segment_number(name)) is not None)
+    candidates = map(segment_number, names)
+    numbers = sorted(number for number in candidates if number is not None)
     if not numbers:
         raise DirectoryMissing(directory)
-    image, segments = Image(), list[Segment]()
+    image = Image()
+    segments: list[Segment] = []
     newest: ReadSegment | None = None
     for position, number in enumerate(numbers):
         path = directory / segment_name(number)

@@ -147,8 +147,10 @@ class SnapshotFiles:
                 data = file.read_at(offset, max(0, min(length, mark.size_bytes - offset)))
             finally:
                 file.close()
-        others = [index for index in self._sending if index != mark.index]
-        self._sending = others if offset + len(data) >= mark.size_bytes else [*others, mark.index][-SENDING_MAX:]
+        sending = [index for index in self._sending if index != mark.index]
+        if offset + len(data) < mark.size_bytes:  # more chunks follow
+            sending = [*sending, mark.index][-SENDING_MAX:]
+        self._sending = sending
         return data
 
     def discard_older(self) -> None:
@@ -306,7 +308,9 @@ class _ErrorGuard:
     """Converts an OSError into DiskRefuses or DiskFailure. After a DiskFailure, entering it raises that again."""
 
     def __init__(self, owner: SnapshotFiles, operation: str, path: Path) -> None:
-        self._owner, self._what, self._path = owner, operation, path
+        self._owner = owner
+        self._what = operation
+        self._path = path
 
     def __enter__(self) -> None:
         if self._owner.failure is not None:
