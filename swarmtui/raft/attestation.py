@@ -61,9 +61,9 @@ def is_read_linearizable(read_index: int, attestations: Collection[Attestation])
     The value must be read atomically with its member's attestation, and all attestations must be given after the read
     began.
     """
-    leaders = [one for one in attestations if one.quorum]
+    leaders = [attestation for attestation in attestations if attestation.quorum]
     if not leaders:
         return False
-    leader = max(leaders, key=lambda one: one.term)
-    vouching = {one.member for one in attestations if one.term <= leader.term}
+    leader = max(leaders, key=lambda attestation: attestation.term)
+    vouching = {attestation.member for attestation in attestations if attestation.term <= leader.term}
     return vouching.issuperset(leader.quorum) and read_index >= leader.commit

@@ -194,7 +194,7 @@ class _Draft:
 
     def _cancel_replacement(self, id: str) -> None:
         """Cancel any pending replacement of `id`, which is no longer a voter."""
-        for promotion in [one for one in self.promotions.values() if one.instead_of == id]:
+        for promotion in [pending for pending in self.promotions.values() if pending.instead_of == id]:
             self.promotions[promotion.id] = Promotion(promotion.id)
 
     def _update_name_and_address(self, member: Member) -> None:
@@ -241,8 +241,8 @@ def why_unsafe_step(current: Configuration, wanted: Configuration) -> str:
     """
     voters, outgoing = _ids(current.voters), _ids(current.outgoing)
     wanted_voters, wanted_outgoing = _ids(wanted.voters), _ids(wanted.outgoing)
-    if back := set(current.removed) - set(wanted.removed):
-        return f"{' '.join(sorted(back))} was removed permanently"
+    if readmitted := set(current.removed) - set(wanted.removed):
+        return f"{' '.join(sorted(readmitted))} was removed permanently"
     if outgoing:
         if wanted_voters == voters and wanted_outgoing in (outgoing, frozenset()):
             return ""

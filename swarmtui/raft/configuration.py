@@ -66,10 +66,10 @@ class Configuration:
     promotions: tuple[Promotion, ...] = ()
 
     def __attrs_post_init__(self) -> None:
-        for what, members in (("voters", self.voters), ("outgoing", self.outgoing), ("learners", self.learners)):
+        for field, members in (("voters", self.voters), ("outgoing", self.outgoing), ("learners", self.learners)):
             ids = [member.id for member in members]
             if len(set(ids)) != len(ids):
-                raise InvalidConfiguration(f"{what} lists an id twice: {ids}")
+                raise InvalidConfiguration(f"{field} lists an id twice: {ids}")
         if not self.voters:
             raise InvalidConfiguration("a configuration needs at least one voter")
         staying = {member.id for member in self.voters}

@@ -205,8 +205,8 @@ class Follower:
         core, log = self.core, self.core.log
         at = max(log.commit, log.last_possible_match(message.previous_index, message.previous_term))
         index, asked = message.previous_index, message.previous_term
-        if here := log.term_at(index):
-            why = Why("conflict", index=index, asked=asked, here=here, go_on_at=at)
+        if local_term := log.term_at(index):
+            why = Why("conflict", index=index, asked=asked, here=local_term, go_on_at=at)
         else:
             why = Why("conflict/missing", index=index, asked=asked, here=0, go_on_at=at)
         core.narrate("append refused", why, to=core.name(message.source))

@@ -317,8 +317,8 @@ class Leader:
     def quorum_among(self, queried_ids: Collection[str]) -> tuple[str, ...]:
         """Return the voters among `queried_ids` and this node, or () if they cannot confirm a read (`attestation`)."""
         members, id = self.core.members, self.core.node_id
-        found = tuple([voter for voter in members.voters if voter in queried_ids or voter == id])
-        return found if self.may_read and members.quorum.is_reached_by(found) else ()
+        queried_voters = tuple([voter for voter in members.voters if voter in queried_ids or voter == id])
+        return queried_voters if self.may_read and members.quorum.is_reached_by(queried_voters) else ()
 
     def _confirm_reads(self) -> None:
         if not self.reads.asked:

@@ -38,11 +38,13 @@ class Members:
 
     def append(self, entries: Iterable[Entry]) -> bool:
         """Push the configurations among `entries` and return whether there were any. Raises InvalidConfiguration."""
-        found = [(entry.index, decode_configuration(entry.data)) for entry in entries if entry.kind is _CONFIGURATION]
-        if found:
-            self._stack.extend(found)
+        configurations = [
+            (entry.index, decode_configuration(entry.data)) for entry in entries if entry.kind is _CONFIGURATION
+        ]
+        if configurations:
+            self._stack.extend(configurations)
             self._refresh_cache()
-        return bool(found)
+        return bool(configurations)
 
     def truncate(self, after: int) -> bool:
         """Revert the configurations after index `after`. Return whether there were any."""
@@ -71,12 +73,12 @@ class Members:
 
     def entry_at(self, index: int) -> tuple[int, Configuration]:
         """Return (entry index, configuration) for the configuration in effect at `index`."""
-        known = self._stack[0]
-        for one in self._stack:
-            if one[0] > index:
+        in_effect = self._stack[0]
+        for candidate in self._stack:
+            if candidate[0] > index:
                 break
-            known = one
-        return known
+            in_effect = candidate
+        return in_effect
 
 
 _CONFIGURATION = EntryKind.CONFIGURATION

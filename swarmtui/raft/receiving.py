@@ -35,10 +35,10 @@ def receive(core: RaftState, message: AnyMessage) -> None:
     if apart is not None:
         apart(core, message)
     else:
-        mine = core.ballot.term
-        if message.term > mine:
+        current_term = core.ballot.term
+        if message.term > current_term:
             _adopt_term(core, message)
-        elif message.term < mine:
+        elif message.term < current_term:
             _answer_stale_leader(core, message)
             return
         if not isinstance(core.role, Follower) and isinstance(message, _LEADER_MESSAGES):
