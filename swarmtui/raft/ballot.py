@@ -23,9 +23,11 @@ class Ballot:
 
     def __init__(self, known: HardState, log_term: int) -> None:
         """Restore from the stored hard state. `log_term` is the term of the last entry or of the snapshot."""
-        self.term, self.vote = known.term, known.vote
+        self.term = known.term
+        self.vote = known.vote
         if log_term > self.term:  # a snapshot was installed before its term was persisted
-            self.term, self.vote = log_term, ""
+            self.term = log_term
+            self.vote = ""
         self.voted_at: float | None = None
         self.owed: VoteReply | None = None
         self.changed = False
@@ -39,7 +41,8 @@ class Ballot:
     def change(self, term: int, vote: str, sequence: int) -> None:
         """Enter a new term, or vote in the current one. `sequence` is the Write that will persist the change."""
         require(term > self.term or (term == self.term and not self.vote), "one vote in a term", term=term, vote=vote)
-        self.term, self.vote = term, vote
+        self.term = term
+        self.vote = vote
         self.owed = None
         self.changed = True
         self._sequence = sequence
@@ -52,5 +55,6 @@ class Ballot:
         """Return the hard state for the next Write, or None if it has not changed."""
         if not self.changed and commit <= self._commit_taken:
             return None
-        self.changed, self._commit_taken = False, commit
+        self.changed = False
+        self._commit_taken = commit
         return HardState(self.term, self.vote, commit)

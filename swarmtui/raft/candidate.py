@@ -74,7 +74,8 @@ class Candidate:
 
     def _request_votes(self) -> None:
         core = self.core
-        self.asked, self.asked_at = True, core.now
+        self.asked = True
+        self.asked_at = core.now
         for peer in core.members.voters:
             if peer != core.node_id:
                 self._request_vote(peer)

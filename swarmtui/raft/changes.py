@@ -239,8 +239,10 @@ def why_unsafe_step(current: Configuration, wanted: Configuration) -> str:
 
     The leader runs this as an independent check before it appends a configuration.
     """
-    voters, outgoing = _ids(current.voters), _ids(current.outgoing)
-    wanted_voters, wanted_outgoing = _ids(wanted.voters), _ids(wanted.outgoing)
+    voters = _ids(current.voters)
+    outgoing = _ids(current.outgoing)
+    wanted_voters = _ids(wanted.voters)
+    wanted_outgoing = _ids(wanted.outgoing)
     if readmitted := set(current.removed) - set(wanted.removed):
         return f"{' '.join(sorted(readmitted))} was removed permanently"
     if outgoing:

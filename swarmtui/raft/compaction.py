@@ -27,7 +27,8 @@ def on_snapshot_taken(core: RaftState, mark: SnapshotMark, is_disk_full: bool) -
 
 def _last_discardable_index(core: RaftState, index: int) -> int:
     """Return the last index that can be discarded after a snapshot at `index`."""
-    log, options = core.log, core.options
+    log = core.log
+    options = core.options
     keep_after = index - options.keep_entries
     if isinstance(core.role, Leader):
         keep_after = min(keep_after, core.role.lowest_peer_index())

@@ -81,7 +81,8 @@ class RaftCore(RaftState):
         self.write_now()
         self._emit_apply()
         check(self, self.progress)
-        effects, self._effects = self._effects, []
+        effects = self._effects
+        self._effects = []
         return effects
 
     @property
@@ -225,7 +226,8 @@ class RaftCore(RaftState):
         self._campaign(Candidate(self, self.new_timer(), cause, pre=False, transfer=transfer))
 
     def _campaign(self, candidate: Candidate) -> None:
-        before, self.role = self.role, candidate
+        before = self.role
+        self.role = candidate
         before.end()
         if before.kind is candidate.kind:
             self.narrate("pre-vote asked again", candidate.cause)

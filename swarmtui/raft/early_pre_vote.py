@@ -50,7 +50,8 @@ def _position_among_voters(core: RaftState, leader: str) -> int:
 
 def pre_vote_early(core: RaftState) -> None:
     """Start a pre-vote without waiting for the election timeout, if one is scheduled and due."""
-    early, role = core.early_pre_vote, core.role
+    early = core.early_pre_vote
+    role = core.role
     if early is None or core.now < early.due_at:
         return
     if not early.schedule_next_attempt(core.options, core.now):

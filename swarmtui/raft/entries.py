@@ -57,7 +57,8 @@ def encode_entries(entries: Iterable[Entry]) -> bytes:
 def decode_entries(records: bytes) -> tuple[Entry, ...]:
     """Decode concatenated records. Raises MalformedEntry."""
     entries: list[Entry] = []
-    position, end = 0, len(records)
+    position = 0
+    end = len(records)
     while position < end:
         if end - position < _HEAD.size:
             raise MalformedEntry(f"{end - position} bytes left over at {position}, an entry header needs {_HEAD.size}")

@@ -102,7 +102,8 @@ class Follower:
 
     def forget_leader(self) -> None:
         """Forget the leader after a LeaderLost hint. If it is still alive, its next message restores it."""
-        self.leader, self.heard_at = "", None
+        self.leader = ""
+        self.heard_at = None
         self.abandon_reads(Why("leader-gone"))
 
     # ---- messages in the current term ----
@@ -130,12 +131,15 @@ class Follower:
         self.refused_pre_votes.clear()
         self.heard_at = self.timer.started_at = core.now
         if session != self.session:
-            self.session, self.acknowledged = session, NOTHING_YET
+            self.session = session
+            self.acknowledged = NOTHING_YET
         self.round = max(self.round, round_number)
 
     def on_append(self, message: Append) -> None:
         """Handle AppendEntries (Figure 2, receiver steps 2 to 5). `receiving` has already checked the term."""
-        core, log, entries = self.core, self.core.log, message.entries
+        core = self.core
+        log = self.core.log
+        entries = message.entries
         self._record_contact(message.source, message.session, message.round)
         if core.incoming.is_installing:
             # Installing a snapshot can take seconds, so keep replying or the leader may lose its quorum. Earlier
@@ -146,11 +150,12 @@ class Follower:
         if entries and not _is_well_formed(message):
             core.drop(message, Why("malformed/entries", previous=message.previous_index, first=entries[0].index))
             return
-        if entries and (waiting := log.bytes_between(core.applied, log.commit)) > core.options.uncommitted_bytes_max:
-            core.drop(
-                message, Why("overload/apply", waiting_bytes=waiting, limit_bytes=core.options.uncommitted_bytes_max)
-            )
-            return  # treat it as lost: the leader retries after the next heartbeat
+        if entries:
+            waiting_bytes = log.bytes_between(core.applied, log.commit)
+            limit_bytes = core.options.uncommitted_bytes_max
+            if waiting_bytes > limit_bytes:
+                core.drop(message, Why("overload/apply", waiting_bytes=waiting_bytes, limit_bytes=limit_bytes))
+                return  # treat it as lost: the leader retries after the next heartbeat
         if previous > log.commit and log.term_at(previous) != message.previous_term:
             self._reject(message)
             return
@@ -186,7 +191,8 @@ class Follower:
 
         Without a conflict nothing is truncated, so a delayed AppendEntries cannot remove later entries.
         """
-        core, log = self.core, self.core.log
+        core = self.core
+        log = self.core.log
         if previous != log.last:
             skip = 0
             for entry in entries:
@@ -202,9 +208,11 @@ class Follower:
 
     def _reject(self, message: Append) -> None:
         """Reject AppendEntries, with a hint of the last index at which the logs may match (section 5.3)."""
-        core, log = self.core, self.core.log
+        core = self.core
+        log = self.core.log
         at = max(log.commit, log.last_possible_match(message.previous_index, message.previous_term))
-        index, asked = message.previous_index, message.previous_term
+        index = message.previous_index
+        asked = message.previous_term
         if local_term := log.term_at(index):
             why = Why("conflict", index=index, asked=asked, here=local_term, go_on_at=at)
         else:
@@ -297,7 +305,8 @@ class Follower:
 
 def _is_well_formed(message: Append) -> bool:
     """Return whether the entries directly follow prevLogIndex, with terms from prevLogTerm to the leader's term."""
-    entries, previous = message.entries, message.previous_index
+    entries = message.entries
+    previous = message.previous_index
     return (
         entries[0].index == previous + 1
         and entries[-1].index == previous + len(entries)

@@ -15,7 +15,9 @@ from swarmtui.raft.state import RaftState
 def check(core: RaftState, peers: Mapping[str, Progress]) -> None:
     """Check the ordering of this node's log indexes, and of each peer's matchIndex and nextIndex."""
     log = core.log
-    last, durable, commit = log.last, log.durable, log.commit
+    last = log.last
+    durable = log.durable
+    commit = log.commit
     if not core.applied <= core.handed <= commit <= last:
         raise InvariantViolation(
             "applied <= handed <= commit <= last", applied=core.applied, handed=core.handed, commit=commit, last=last

@@ -73,7 +73,8 @@ class Leader:
 
     def tick(self) -> None:
         """Check the quorum and the disk, then send the heartbeats and commit notices that are due."""
-        core, now = self.core, self.core.now
+        core = self.core
+        now = self.core.now
         if now >= self.contact_check_at and not self._still_has_quorum():
             return
         if core.disk_is_stuck():
@@ -116,7 +117,8 @@ class Leader:
 
     def _still_has_quorum(self) -> bool:
         """Step down and return False if no quorum has replied within an election timeout (etcd's CheckQuorum)."""
-        core, patience_s = self.core, self.core.options.election_timeout_s
+        core = self.core
+        patience_s = self.core.options.election_timeout_s
         heard_at = self.quorum_heard_at()
         if core.now < heard_at + patience_s:  # computed as in `deadline`, so that both round the same way
             self._report_contact(heard_at)
@@ -126,7 +128,8 @@ class Leader:
 
     def _report_contact(self, heard_at: float) -> None:
         """Report when contact with a majority is lost or regained, and schedule the next check."""
-        core, options = self.core, self.core.options
+        core = self.core
+        options = self.core.options
         is_unheard = core.now >= heard_at + options.silence_s
         if is_unheard and not self.is_unheard:
             core.narrate("hears no majority", self._lost_quorum_reason(options.silence_s))
@@ -138,7 +141,9 @@ class Leader:
         self.contact_check_at = heard_at + (options.election_timeout_s if is_unheard else options.silence_s)
 
     def _lost_quorum_reason(self, patience_s: float) -> Why:
-        core, heard, quorum = self.core, self.replication.responsive_voters(patience_s), self.core.members.quorum
+        core = self.core
+        heard = self.replication.responsive_voters(patience_s)
+        quorum = self.core.members.quorum
         return Why(
             "contact-lost",
             heard=quorum.count_text(heard),
@@ -166,7 +171,9 @@ class Leader:
         if why is not None:
             core.emit(Refused(proposal.ticket, why))
             return
-        first, term, kind = core.log.last + 1, core.ballot.term, proposal.kind
+        first = core.log.last + 1
+        term = core.ballot.term
+        kind = proposal.kind
         log_changes.append(core, [Entry(first + i, term, kind, payload) for i, payload in enumerate(proposal.payloads)])
         core.emit(Accepted(proposal.ticket, term, first))
 
@@ -215,7 +222,8 @@ class Leader:
 
     def advance_commit(self) -> None:
         """Advance commitIndex to the highest index durable on a quorum, if its entry is from this term (Figure 8)."""
-        core, log = self.core, self.core.log
+        core = self.core
+        log = self.core.log
         held = {peer: progress.match for peer, progress in self.progress.items()}
         held[core.node_id] = log.durable
         index = core.members.quorum.majority_value(held, 0)
@@ -316,7 +324,8 @@ class Leader:
 
     def quorum_among(self, queried_ids: Collection[str]) -> tuple[str, ...]:
         """Return the voters among `queried_ids` and this node, or () if they cannot confirm a read (`attestation`)."""
-        members, id = self.core.members, self.core.node_id
+        members = self.core.members
+        id = self.core.node_id
         queried_voters = tuple([voter for voter in members.voters if voter in queried_ids or voter == id])
         return queried_voters if self.may_read and members.quorum.is_reached_by(queried_voters) else ()
 

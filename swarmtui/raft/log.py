@@ -161,7 +161,8 @@ class Log:
     # ---- changing ----
 
     def append(self, entries: Sequence[Entry]) -> None:
-        first, last_term = entries[0], self.last_term
+        first = entries[0]
+        last_term = self.last_term
         if first.index != self.last + 1 or first.term < last_term:
             raise InvariantViolation("appended entries continue the log", last=f"{self.last}/t{last_term}", entry=first)
         self._entries.extend(entries)
@@ -203,16 +204,22 @@ class Log:
         assert term is not None
         dropped = index - self.base
         self._dropped_bytes = self._ends[dropped - 1]
-        before, self._entries = self._entries, self._entries[dropped:]
+        before = self._entries
+        self._entries = self._entries[dropped:]
         del self._ends[:dropped]
-        self.base, self.base_term = index, term
+        self.base = index
+        self.base_term = term
         return before
 
     def restart_at(self, index: int, term: int, kept: Sequence[Entry]) -> None:
         """Reset the log to a snapshot at (index, term) followed by `kept`. Both are already durable."""
         require(index >= self.commit, "a snapshot never takes back the commit index", index=index, commit=self.commit)
-        self.base, self.base_term, self.commit = index, term, index
-        self._entries, self._ends, self._dropped_bytes = list(kept), array("Q"), 0
+        self.base = index
+        self.base_term = term
+        self.commit = index
+        self._entries = list(kept)
+        self._ends = array("Q")
+        self._dropped_bytes = 0
         self._record_sizes(self._entries)
         self.last = self.durable = self.written = index + len(self._entries)
         self._truncate_after = None
@@ -240,7 +247,8 @@ class Log:
         self.sequence += 1
         entries = tuple(self._entries[self.written - self.base :]) if self.written < self.last else ()
         write = Write(self.sequence, hard_state, self._truncate_after, entries)
-        self.written, self._truncate_after = self.last, None
+        self.written = self.last
+        self._truncate_after = None
         self._outstanding.append(Outstanding(self.sequence, self.last, now))
         return write
 

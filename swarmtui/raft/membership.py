@@ -44,8 +44,11 @@ class CatchUp:
 
     def restart(self, target: int, now: float) -> None:
         """Restart from round 1."""
-        self.number, self.target, self.began_at = 1, target, now
-        self.ready, self.pause_until = False, None
+        self.number = 1
+        self.target = target
+        self.began_at = now
+        self.ready = False
+        self.pause_until = None
 
 
 class LeaderMembership:
@@ -97,7 +100,8 @@ class LeaderMembership:
         core.emit(Refused(asked.ticket, why))
 
     def _why_change_must_wait(self, asked: MembersAsked) -> Why | None:
-        core, members = self.core, self.core.members
+        core = self.core
+        members = self.core.members
         if asked.term != core.ballot.term:
             return Why("wrong-term", asked=asked.term, mine=core.ballot.term)
         if self.transfer.target:
@@ -116,7 +120,8 @@ class LeaderMembership:
         If the leader would lose its vote, this also starts a leadership transfer, which avoids waiting for an election
         timeout.
         """
-        core, transfer = self.core, self.transfer
+        core = self.core
+        transfer = self.transfer
         if why := self.why_no_quorum(wanted):
             return why
         staying = {member.id for member in wanted.voters}
@@ -157,7 +162,8 @@ class LeaderMembership:
     def on_commit(self) -> None:
         """Take the next step once the current configuration and an entry from this term are committed."""
         self.due_at = NEVER
-        core, members = self.core, self.core.members
+        core = self.core
+        members = self.core.members
         for peer in members.previous.members:
             if peer.id in members.removed and peer.id != core.node_id:
                 own_membership.send_removed_notice(core, peer.id)  # a removed peer no longer receives AppendEntries
@@ -229,7 +235,8 @@ class LeaderMembership:
             self.advance()
         elif catch_up.number < core.options.catch_up_rounds_max:
             catch_up.number += 1
-            catch_up.target, catch_up.began_at = core.log.last, core.now
+            catch_up.target = core.log.last
+            catch_up.began_at = core.now
         else:
             why = Why("catch-up/slow", rounds=catch_up.number, took_ms=round(catch_up.last_s * 1000))
             self._pause_catch_up(peer, catch_up, why)
@@ -241,7 +248,8 @@ class LeaderMembership:
 
     def tick(self) -> None:
         """Pause learners that stopped replying and retry paused ones. Called on every heartbeat."""
-        now, patience_s = self.core.now, self.core.options.catch_up_pause_s
+        now = self.core.now
+        patience_s = self.core.options.catch_up_pause_s
         for peer, catch_up in self.catching_up.items():
             progress = self.replication.progress[peer]
             if catch_up.pause_until is not None:

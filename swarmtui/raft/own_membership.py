@@ -58,7 +58,8 @@ def on_committed(core: RaftState) -> None:
 
 def enforce_removals(core: RaftState) -> None:
     """Bar the members whose removal is committed, so their messages are ignored. Expel this node if it is barred."""
-    members, commit = core.members, core.log.commit
+    members = core.members
+    commit = core.log.commit
     index, configuration = members.entry_at(commit)
     core.own_membership.settles_at = next((at for at in (members.previous_index, members.index) if at > commit), NEVER)
     core.own_membership.barred = configuration.departed_ids
@@ -68,8 +69,10 @@ def enforce_removals(core: RaftState) -> None:
 
 def _announce_role(core: RaftState) -> None:
     """Emit RoleChanged if this node changed between follower and learner."""
-    own, index = core.own_membership, core.members.index
-    before, own.votes = own.votes, core.is_voter
+    own = core.own_membership
+    index = core.members.index
+    before = own.votes
+    own.votes = core.is_voter
     if before != own.votes and core.role.kind in FOLLOWING:
         core.emit_role_changed(Why("made-voter", index=index) if own.votes else Why("voter-no-more", index=index))
 

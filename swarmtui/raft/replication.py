@@ -14,7 +14,9 @@ from swarmtui.raft.progress import Progress, ProgressState
 from swarmtui.raft.reasons import Why
 from swarmtui.raft.state import RaftState
 
-PROBE, REPLICATE, SNAPSHOT = ProgressState.PROBE, ProgressState.REPLICATE, ProgressState.SNAPSHOT
+PROBE = ProgressState.PROBE
+REPLICATE = ProgressState.REPLICATE
+SNAPSHOT = ProgressState.SNAPSHOT
 
 
 class Replication:
@@ -43,7 +45,8 @@ class Replication:
 
     def is_responsive(self, id: str, within_s: float | None = None) -> bool:
         """Return whether a member is connected and replied within `within_s`. Always true for the leader."""
-        core, peer = self.core, self.progress.get(id)
+        core = self.core
+        peer = self.progress.get(id)
         if peer is None or not peer.connected or peer.heard_at is None:
             return id == core.node_id
         return peer.heard_at > core.now - (core.options.election_timeout_s if within_s is None else within_s)
@@ -53,7 +56,8 @@ class Replication:
     def send_pending(self, round_number: int) -> bool:
         """Send each peer as many entries as its window allows. Return whether anything was sent."""
         self._round = round_number
-        last, options = self.core.log.last, self.core.options
+        last = self.core.log.last
+        options = self.core.options
         has_sent = False
         for peer, progress in self.progress.items():
             while (progress.next <= last or progress.state is PROBE) and progress.may_send(options):
@@ -68,7 +72,8 @@ class Replication:
 
     def _send_entries(self, peer: str, progress: Progress) -> bool:
         """Send one batch starting at nextIndex. If it has been compacted, try a snapshot and return False."""
-        core, log = self.core, self.core.log
+        core = self.core
+        log = self.core.log
         previous_term = log.term_at(progress.next - 1)
         if previous_term is None:
             return self._begin_snapshot(peer, progress)
@@ -102,13 +107,15 @@ class Replication:
         previous = progress.match if progress.state is SNAPSHOT else progress.next - 1
         term = log.term_at(previous)
         if term is None:
-            previous, term = 0, 0  # every log matches at index 0, so the peer accepts this but confirms no entry
+            previous = 0  # every log matches at index 0, so the peer accepts this but confirms no entry
+            term = 0
         self._send_append(peer, progress, previous, term, ())
 
     def heartbeat(self, round_number: int) -> None:
         """Send every peer a heartbeat with the latest read round, regardless of flow control."""
         self._round = round_number
-        now, patience = self.core.now, self.core.options.election_timeout_s / 2
+        now = self.core.now
+        patience = self.core.options.election_timeout_s / 2
         log = self.core.log
         for peer, progress in self.progress.items():
             if progress.state is REPLICATE and log.term_at(progress.next - 1) is None:
@@ -149,7 +156,8 @@ class Replication:
 
     def _on_rejection(self, progress: Progress, message: AppendReply) -> None:
         """Lower nextIndex to where the logs may match, skipping whole terms (section 5.3). Ignore stale replies."""
-        log, at = self.core.log, message.previous_index
+        log = self.core.log
+        at = message.previous_index
         is_late = at != progress.next - 1 if progress.state is PROBE else at <= progress.match
         if progress.state is SNAPSHOT or is_late:
             return
@@ -166,7 +174,8 @@ class Replication:
         This happens if its disk was restored from an older copy. A delayed reply can look the same, which only costs a
         probe.
         """
-        core, peer = self.core, message.source
+        core = self.core
+        peer = message.source
         kept = core.log.last_possible_match(min(message.conflict_index, message.previous_index), message.conflict_term)
         why = Why("entries-gone", acknowledged=progress.match, kept=kept)
         core.narrate("acknowledged entries are gone", why, of=core.name(peer))
@@ -220,7 +229,8 @@ class Replication:
         self.core.emit(ReadChunk(peer, outgoing.mark, outgoing.offset, self.core.options.snapshot_chunk_bytes))
 
     def on_chunk_read(self, event: ChunkRead) -> None:
-        core, progress = self.core, self.progress.get(event.peer)
+        core = self.core
+        progress = self.progress.get(event.peer)
         outgoing = progress.outgoing if progress is not None else None
         if progress is None or outgoing is None or outgoing.mark != event.mark or outgoing.offset != event.offset:
             return

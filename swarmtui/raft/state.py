@@ -151,7 +151,8 @@ class RaftState(ABC):
         return self.members.names.get(id, id)
 
     def why_not_leading(self) -> Why:
-        node, leader = self.name(self.node_id), self.role.leader
+        node = self.name(self.node_id)
+        leader = self.role.leader
         return (
             Why("not-leader", node=node, leader=self.name(leader)) if leader else Why("not-leader/unknown", node=node)
         )
@@ -184,7 +185,8 @@ class RaftState(ABC):
 
     def write_now(self) -> None:
         """Emit one Write with all pending changes, if there are any. It also carries the latest commitIndex."""
-        ballot, log = self.ballot, self.log
+        ballot = self.ballot
+        log = self.log
         if ballot.changed or log.is_dirty:
             self.emit(log.take_write(ballot.take_hard_state(log.commit), self.now))
 

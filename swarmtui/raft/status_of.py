@@ -12,7 +12,8 @@ from swarmtui.raft.status import CatchUpStatus, PeerStatus, Status
 
 def status_of(core: RaftState, now: float) -> Status:
     """Return the node's status at `now`, which may be later than its last input."""
-    role, log = core.role, core.log
+    role = core.role
+    log = core.log
     core.now = now
     leads = isinstance(role, Leader)
     heard = _voters_in_contact(core)

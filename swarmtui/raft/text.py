@@ -143,6 +143,11 @@ def _format_role_changed(effect: effects.RoleChanged) -> str:
     return line + f": {effect.cause}"
 
 
+def _format_members_changed(effect: effects.MembersChanged) -> str:
+    state = "committed" if effect.committed else "in force"
+    return f"members {state} {effect.index}: {effect.configuration}"
+
+
 _EFFECTS: dict[type, Callable[[Any], str]] = {
     effects.Send: lambda e: f"send {message_line(e.message)}",
     effects.Write: _format_write,
@@ -152,9 +157,7 @@ _EFFECTS: dict[type, Callable[[Any], str]] = {
     effects.ReadReady: lambda e: f"read ready {e.ticket} at {e.index}",
     effects.ReadRefused: lambda e: f"read refused {e.ticket}: {e.reason}",
     effects.RoleChanged: _format_role_changed,
-    effects.MembersChanged: lambda e: (
-        f"members {'committed' if e.committed else 'in force'} {e.index}: {e.configuration}"
-    ),
+    effects.MembersChanged: _format_members_changed,
     effects.Expelled: lambda e: f"expelled: {e.reason}",
     effects.ReadChunk: lambda e: f"read piece for {e.peer} of {_format_mark(e.mark)} at {e.offset}",
     effects.WriteChunk: lambda e: f"write piece of {_format_mark(e.mark)} at {e.offset} +{len(e.data)}B",

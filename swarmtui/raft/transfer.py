@@ -41,7 +41,8 @@ class Transfer:
 
     def begin(self, target: str) -> None:
         core = self.core
-        self.target, self.asked = target, False
+        self.target = target
+        self.asked = False
         self.gives_up_at = core.now + core.options.transfer_timeout_s
         core.narrate("transfer begun", target=core.name(target))
         self.advance()
@@ -73,6 +74,7 @@ class Transfer:
 
     def tick(self) -> None:
         if self.target and self.core.now >= self.gives_up_at:
-            name, patience_ms = self.core.name(self.target), round(self.core.options.transfer_timeout_s * 1000)
+            name = self.core.name(self.target)
+            patience_ms = round(self.core.options.transfer_timeout_s * 1000)
             self.core.narrate("transfer given up", Why("transfer/late", heir=name, patience_ms=patience_ms))
             self.target = ""

@@ -17,7 +17,9 @@ from swarmtui.raft.state import RaftState
 def answer_vote_request(core: RaftState, request: VoteRequest) -> None:
     age = core.role.contact_age()
     if age is not None and not request.transfer:
-        voter, leader, age_ms = core.name(core.node_id), core.role.leader, round(age * 1000)
+        voter = core.name(core.node_id)
+        leader = core.role.leader
+        age_ms = round(age * 1000)
         if leader == core.node_id:
             _refuse(core, request, Why("living-leader/itself", voter=voter, age_ms=age_ms))
         else:
@@ -78,7 +80,8 @@ def _answer_vote(core: RaftState, request: VoteRequest) -> None:
 
 def vote_for(core: RaftState, grant: VoteReply) -> None:
     """Record the vote, reset the election timer, and send `grant` once the vote is durable."""
-    ballot, candidate = core.ballot, grant.target
+    ballot = core.ballot
+    candidate = grant.target
     if ballot.vote != candidate:
         ballot.change(ballot.term, candidate, core.log.next_sequence)
         core.narrate("vote granted", to=core.name(candidate))
@@ -93,7 +96,8 @@ def vote_for(core: RaftState, grant: VoteReply) -> None:
 
 
 def _log_behind_reason(core: RaftState, request: VoteRequest) -> Why:
-    its_last, its_term = request.last_index, request.last_term
+    its_last = request.last_index
+    its_term = request.last_term
     return Why("log-behind", its_last=its_last, its_term=its_term, my_last=core.log.last, my_term=core.log.last_term)
 
 
