@@ -64,7 +64,8 @@ class LeaseKeeper(Reconciler):
         return min(times, default=None)
 
     def decide(self, key: str, moment: Moment) -> Decision | None:
-        lease, silent_s = self.store.get(Lease, key), self._expired.get(key)
+        lease = self.store.get(Lease, key)
+        silent_s = self._expired.get(key)
         if lease is None or silent_s is None:
             return None
         text = f"lease of {lease.name} expired: not renewed for {silent_s:.1f} s"

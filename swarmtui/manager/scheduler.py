@@ -267,7 +267,10 @@ def _narrate_assignment(placed: Sequence[tuple[Task, NodeUsage]], task_counts: T
     data = {"name": task.service_name, "tasks": ids, "had": [count for id in ids for count in task_counts[id]]}
     if len(placed) == 1:
         of_service, in_total = task_counts[task.id]
-        text = f"{task.name} assigned to {usage.node.name} (tasks there: {of_service} of {task.service_name}, {in_total} in total)"
+        text = (
+            f"{task.name} assigned to {usage.node.name} "
+            f"(tasks there: {of_service} of {task.service_name}, {in_total} in total)"
+        )
     else:
         counts = Counter(usage.node.name for _, usage in placed)
         spread = ", ".join(f"{count} on {name}" for name, count in sorted(counts.items()))
