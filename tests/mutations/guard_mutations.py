@@ -12,7 +12,7 @@ MUTATIONS = (
         name="term-below-that-of-the-log",
         rule="a node's term is never below that of its log, whatever its disk says of the term",
         file="swarmtui/raft/ballot.py",
-        old='            self.term, self.vote = log_term, ""\n',
+        old='            self.term = log_term\n            self.vote = ""\n',
         new="            pass\n",
         tests=GUARDS,
     ),

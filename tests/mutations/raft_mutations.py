@@ -244,8 +244,8 @@ MUTATIONS = (
         name="attested-whatever-the-term",
         rule="an attestation with a later term confirms no earlier leader",
         file="swarmtui/raft/attestation.py",
-        old=" for one in attestations if one.term <= leader.term}",
-        new=" for one in attestations}",
+        old=" for attestation in attestations if attestation.term <= leader.term}",
+        new=" for attestation in attestations}",
         tests=ATTESTED,
     ),
     Mutation(
@@ -268,8 +268,8 @@ MUTATIONS = (
         name="attested-without-quorum",
         rule="a leader names a majority of its configuration, or none",
         file="swarmtui/raft/leader.py",
-        old="members.quorum.is_reached_by(found)",
-        new="found",
+        old="members.quorum.is_reached_by(queried_voters)",
+        new="queried_voters",
         tests=ATTESTED,
     ),
     Mutation(

@@ -16,8 +16,8 @@ MUTATIONS = (
         name="create-without-uniqueness",
         rule="a name that is unique in its table exists once",
         file="swarmtui/store/tables.py",
-        old="other = self._ids.get(_name(record).lower())",
-        new="other = None",
+        old="owner_id = self._ids.get(_name(record).lower())",
+        new="owner_id = None",
         tests=OPERATIONS,
     ),
     Mutation(
@@ -36,16 +36,16 @@ MUTATIONS = (
         name="compare-and-swap-ignored",
         rule="a put with an expected version fails at any other",
         file="swarmtui/store/transaction_rules.py",
-        old="if found != operation.expected:",
-        new="if found < operation.expected:",
+        old="if actual != operation.expected:",
+        new="if actual < operation.expected:",
         tests=(*OPERATIONS, *APPLY),
     ),
     Mutation(
         name="update-without-version-check",
         rule="update, remove and require hold at the version they name only",
         file="swarmtui/store/transaction_rules.py",
-        old='    if found != expected:\n        text = f"update out of sequence: {_title(stored)} is',
-        new='    if found < expected:\n        text = f"update out of sequence: {_title(stored)} is',
+        old='    if actual != expected:\n        text = f"update out of sequence: {_title(stored)} is',
+        new='    if actual < expected:\n        text = f"update out of sequence: {_title(stored)} is',
         tests=OPERATIONS,
     ),
     Mutation(
@@ -116,8 +116,8 @@ MUTATIONS = (
         name="batch-with-two-writes-of-one-object",
         rule="the next transaction that writes an object begins a new entry",
         file="swarmtui/store/batching.py",
-        old="if self._count and (full or not self._written.isdisjoint(objects)):",
-        new="if self._count and full:",
+        old="if self._count and (is_full or not self._written.isdisjoint(objects)):",
+        new="if self._count and is_full:",
         tests=(*APPLY, *BATCHING),
     ),
     Mutation(
@@ -140,7 +140,7 @@ MUTATIONS = (
         name="port-published-twice",
         rule="a port is published by one service",
         file="swarmtui/store/tables.py",
-        old="            if other is not None and other != record.id:\n                name",
+        old="            if owner_id is not None and owner_id != record.id:\n                name",
         new="            if False:\n                name",
         tests=OPERATIONS,
     ),
@@ -230,10 +230,10 @@ MUTATIONS = (
         rule="a view can be released during writes",
         file="swarmtui/store/shards.py",
         old="""            for number in range(PARTS):
-                rows += len(parts[number])
+                freed_count += len(parts[number])
                 parts[number] = {}""",
         new="""            while parts:
-                rows += len(parts.pop())""",
+                freed_count += len(parts.pop())""",
         tests=("tests/store/test_shards.py",),
     ),
     Mutation(
@@ -282,8 +282,8 @@ MUTATIONS = (
         name="sessions-forgotten-at-a-snapshot",
         rule="a request is applied once, across snapshots",
         file="swarmtui/store/snapshot.py",
-        old="every = attrs.evolve(head.sessions, sessions=tuple(sessions))",
-        new="every = head.sessions",
+        old="all_sessions = attrs.evolve(head.sessions, sessions=tuple(sessions))",
+        new="all_sessions = head.sessions",
         tests=SESSIONS,
     ),
     Mutation(
