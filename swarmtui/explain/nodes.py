@@ -8,9 +8,9 @@ from swarmtui.explain import elections, rules
 from swarmtui.explain.entries import describe_truncations, is_truncation
 from swarmtui.explain.explanation import Explanation, join_names
 from swarmtui.explain.facts import Facts, ReportedRaftState
-from swarmtui.explain.services import why_unavailable
 from swarmtui.objects.events import Event
 from swarmtui.objects.states import Availability, NodeState
+from swarmtui.placement.filters import why_unavailable
 from swarmtui.placement.node_usage import is_active
 
 STEPS_SHOWN = 6

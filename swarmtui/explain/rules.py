@@ -10,6 +10,8 @@ from collections.abc import Mapping
 
 import attrs
 
+from swarmtui.placement.filters import describe_requirements
+
 
 @attrs.frozen
 class CitedRule:
@@ -131,8 +133,7 @@ ADMISSION = CitedRule(
     "and ignores assignments older than the ones it has."
 )
 PLACEMENT = CitedRule(
-    "A task needs a node that is ready and active, has room for its reservations, meets its constraints and is below "
-    "its maximum per node. A spread preference narrows those to the group with the fewest tasks of the service. "
+    f"{describe_requirements()} A spread preference narrows those to the group with the fewest tasks of the service. "
     "Then the node with the fewest tasks of the service is chosen, and then the one with the fewest in total."
 )
 DESIRED_STATE = CitedRule(

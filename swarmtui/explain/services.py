@@ -9,24 +9,23 @@ from collections.abc import Mapping, Sequence
 from swarmtui.explain import rules
 from swarmtui.explain.explanation import Explanation
 from swarmtui.explain.facts import Facts
-from swarmtui.objects.constraints import meets_placement, node_attribute, parse_constraint
+from swarmtui.objects.constraints import node_attribute
 from swarmtui.objects.counting import count_replicas, down_nodes
 from swarmtui.objects.health import is_paused
 from swarmtui.objects.jobs import describe_job, run_progress
-from swarmtui.objects.records import Node, Service, Task
+from swarmtui.objects.records import Service, Task
 from swarmtui.objects.slots.account import SlotAccount, account_for_slots
 from swarmtui.objects.slots.crash_loops import find_crash_loop, list_exits
 from swarmtui.objects.spec_merging import differing_keys
-from swarmtui.objects.specs import GlobalMode, Placement, ServiceSpec
-from swarmtui.objects.states import Availability, NodeState, TaskState
+from swarmtui.objects.specs import GlobalMode, ServiceSpec
+from swarmtui.objects.states import TaskState
 from swarmtui.placement.choice import best_node, spread_keys
-from swarmtui.placement.filters import first_failed_filter
+from swarmtui.placement.filters import why_refused
 from swarmtui.placement.node_usage import NodeUsage, cluster_usage, is_active, service_version
 from swarmtui.placement.rebalance import plan_moves, sample_task, why_no_rebalance
 
 HEADINGS = ("NODE", "OWN", "ALL", "WHY")
 TASKS_NAMED = 2  # the most tasks that are named in one node's row
-MIB = 1024 * 1024
 
 PlacementCounts = Mapping[str, tuple[int, int]]
 
@@ -135,7 +134,7 @@ def node_rows(service: Service, facts: Facts) -> list[tuple[str, ...]]:
         if is_global:
             for task in service_tasks:  # do not count the task's own reservation against it
                 usage.drop(task.id)
-        refusal = _why_refused(usage, sample)
+        refusal = why_refused(usage, sample)
         if is_global and placed:
             why = "chosen: eligible"
         elif is_global:
@@ -185,45 +184,6 @@ def _ranking_criteria(usage: NodeUsage, sample: Task, usages: Sequence[NodeUsage
         (usage.active_task_count(sample.service_id), "own"),
         (usage.active, "in total"),
     ]
-
-
-def _why_refused(usage: NodeUsage, task: Task) -> str:
-    refused = first_failed_filter(usage, task)
-    node = usage.node
-    if refused is None:
-        return ""
-    match refused.name:
-        case "ready":
-            return why_unavailable(node)
-        case "resources":
-            wanted = task.spec.resources.reservations
-            free = usage.free
-            total = node.description.resources
-            if wanted.nano_cpus > max(free.nano_cpus, 0):
-                needs, left, has = (f"{max(one.nano_cpus, 0) / 1e9:g}" for one in (wanted, free, total))
-                return f"a task reserves {needs} CPUs, and {left} of {has} are free"
-            needs, left, has = (f"{max(one.memory_bytes, 0) / MIB:.0f}" for one in (wanted, free, total))
-            return f"a task reserves {needs} MiB, and {left} of {has} MiB are free"
-        case "constraints":
-            unmet = [text for text in task.spec.placement.constraints if not meets_placement(node, Placement((text,)))]
-            return "; ".join(f"needs {text}, {_describe_node_attribute(node, text)}" for text in unmet)
-        case "max replicas":
-            return f"at most {task.spec.placement.max_replicas} per node"
-    return refused.one
-
-
-def why_unavailable(node: Node) -> str:
-    if node.status.state is not NodeState.READY:
-        return f"it is marked {node.status.state}" + (f" ({node.status.message})" if node.status.message else "")
-    words = {Availability.DRAIN: "it is drained", Availability.PAUSE: "its availability is pause"}
-    return words.get(node.spec.availability, "")
-
-
-def _describe_node_attribute(node: Node, text: str) -> str:
-    constraint = parse_constraint(text)
-    key = constraint.key if constraint is not None else text
-    value = node.status.address.rpartition(":")[0] if key.lower() == "node.ip" else node_attribute(node, key)
-    return f"which no node can meet: {key} is unknown" if value is None else f"and it has {value or 'none'}"
 
 
 def describe_failing_update(service: Service, slots: Sequence[SlotAccount], lacks_tasks: bool) -> list[str]:

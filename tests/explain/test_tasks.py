@@ -10,6 +10,7 @@ from swarmtui.explain.services import explain_service
 from swarmtui.explain.tasks import explain_task, why_not_replaced
 from swarmtui.objects.records import Cluster, Node, Service, Task, UpdateStatus
 from swarmtui.objects.states import TaskState, UpdateOrder, UpdateState
+from swarmtui.placement import filters
 from tests.manager.minicluster import MiniCluster, Program
 
 
@@ -44,6 +45,22 @@ def test_each_node_has_its_reason_with_numbers():
     pending = explain_task(cluster.tasks()[-1], facts_of(cluster))
     assert pending.answer[0].startswith("web.2 is not running yet: no suitable node")
     assert len(pending.rows) == 3
+
+
+def test_a_new_filter_is_explained_in_its_own_words(monkeypatch):
+    not_on_n2 = filters.Filter(
+        passes=lambda usage, task: usage.node.name != "n2",
+        why_fails=lambda usage, task: f"{task.service_name} avoids {usage.node.name}",
+        requirement="is not n2",
+        singular="1 node is n2",
+        plural="{} nodes are n2",
+    )
+    monkeypatch.setattr(filters, "FILTERS", (*filters.FILTERS, not_on_n2))
+    cluster = started(2, 2, cpus=3)
+    assert reasons(cluster)["n2"] == "not eligible: web avoids n2"
+    errors = {task.status.error for task in cluster.tasks()}
+    assert errors == {"", "no suitable node (1 node has insufficient CPU or memory; 1 node is n2)"}
+    assert filters.describe_requirements().endswith("is below its maximum per node and is not n2.")
 
 
 def test_a_global_tasks_own_reservation_does_not_make_its_node_ineligible():
