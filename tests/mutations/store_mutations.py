@@ -256,7 +256,8 @@ MUTATIONS = (
         name="two-stores-take-the-same-rows",
         rule="rows that are read are taken over by one store",
         file="swarmtui/store/shards.py",
-        old="""        spare, self.spare = self.spare, None
+        old="""        spare = self.spare
+        self.spare = None
         if spare""",
         new="""        spare = self.spare
         if spare""",
