@@ -33,12 +33,12 @@ class NodeAgentSession:
         self._send = send
         self._inbox: deque[DispatchMessage] = deque()
         self._arrived = trio.lowlevel.ParkingLot()
-        self._ended = False
+        self._has_ended = False
 
     async def send(self, message: DispatchMessage) -> None:
         """Send a message to the leader. Raises SessionLost."""
         await trio.lowlevel.checkpoint()
-        if self._ended or not self._send(message):
+        if self._has_ended or not self._send(message):
             raise SessionLost("the connection to the manager was closed")
 
     def push(self, message: DispatchMessage) -> None:
@@ -51,7 +51,7 @@ class NodeAgentSession:
 
     def end(self) -> None:
         """End the session. The agent still receives the queued messages."""
-        self._ended = True
+        self._has_ended = True
         self._arrived.unpark_all()
 
     def __aiter__(self) -> NodeAgentSession:
@@ -60,7 +60,7 @@ class NodeAgentSession:
     async def __anext__(self) -> DispatchMessage:
         await trio.lowlevel.checkpoint_if_cancelled()
         while not self._inbox:
-            if self._ended:
+            if self._has_ended:
                 raise StopAsyncIteration
             await self._arrived.park()
         return self._inbox.popleft()
@@ -80,25 +80,25 @@ class ManagerSearch:
     def __init__(self, send: Callable[[str, DispatchMessage], bool]) -> None:
         self._send = send
         self._probed_all_at = -math.inf
-        self._found = ""  # the first manager that returned the leader's answer
+        self._chosen_manager = ""  # the first manager that returned the leader's answer
         self._silent: set[str] = set()  # the managers that have not answered their last probe
         self._refusal = "no manager is reachable"
         self._answered = trio.lowlevel.ParkingLot()
 
     async def find(self, managers: list[str], is_urgent: bool) -> str:
         """Probe among these managers and return one. Raises SessionLost, and may then be called again."""
-        if self._found in managers:
-            return self._found
-        self._found = ""
+        if self._chosen_manager in managers:
+            return self._chosen_manager
+        self._chosen_manager = ""
         managers = self._managers_to_probe(managers, is_urgent)
         probed = {manager for manager in managers if self._send(manager, Beat(PROBE_SESSION))}
         self._silent |= probed
         with trio.move_on_after(PROBE_WAIT_S):
-            while probed & self._silent and not self._found:
+            while probed & self._silent and not self._chosen_manager:
                 await self._answered.park()
-        if not self._found:
+        if not self._chosen_manager:
             raise SessionLost(self._refusal)
-        return self._found
+        return self._chosen_manager
 
     def _managers_to_probe(self, managers: list[str], is_urgent: bool) -> list[str]:
         if not managers:
@@ -114,7 +114,7 @@ class ManagerSearch:
         """Record a manager's answer to a probe. Only the leader answers that the probe's session is unknown."""
         self._silent.discard(manager)
         if answer.is_unknown_to_leader or older_wording.is_unknown_to_leader(answer.reason):
-            self._found = self._found or manager
+            self._chosen_manager = self._chosen_manager or manager
         else:
             self._refusal = answer.reason
         self._answered.unpark_all()

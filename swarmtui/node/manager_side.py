@@ -180,7 +180,7 @@ class ManagerSide:
         self._peers = peers
         self._sessions = sessions
         self._membership_callbacks = callbacks
-        self.lost = LostNodes(self.store, callbacks.members_changed)
+        self.lost_nodes = LostNodes(self.store, callbacks.members_changed)
         self.members = ConsensusMembers(self.consensus, self.node.id, peers.is_manager)
         timeout_s = self.manifest.raft.election_timeout_s
         writes = WriteRouter(self.node.id, self.consensus, forward, reachable, timeout_s)
@@ -365,7 +365,7 @@ class ManagerSide:
                 await self.consensus.proposals.wait_until_all_decided()
             async with trio.open_nursery() as nursery:
                 nursery.start_soon(report_store_changes, self.store, self.events, leadership.term)
-                nursery.start_soon(self.lost.watch)
+                nursery.start_soon(self.lost_nodes.watch)
                 nursery.start_soon(
                     partial(
                         run_manager,

@@ -229,7 +229,7 @@ class RunningNode:
 
     def _update_wanted_peers(self) -> None:
         """Update the peers to stay connected to: the known managers and, on the leader, the nodes that are down."""
-        lost_addresses = {} if self._manager_side is None else self._manager_side.lost.addresses
+        lost_addresses = {} if self._manager_side is None else self._manager_side.lost_nodes.addresses
         self.peers.set_peers_to_dial(
             {**lost_addresses, **self._manager_addresses.addresses_to_dial(self._manager_side)}
         )

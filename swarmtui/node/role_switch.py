@@ -42,7 +42,7 @@ class RoleSwitch:
         self._open_worker = open_worker
         self._on_promoted = on_promoted
         self._on_demoted = on_demoted
-        self._expelled = ""  # the ID of this node's expelled member, which must not be restarted
+        self._expelled_member_id = ""  # the ID of this node's expelled member, which must not be restarted
         self._wakeup = Wakeup()
         self._role_applied = trio.Event()
         self.side: ManagerSide | None = None
@@ -69,17 +69,19 @@ class RoleSwitch:
     def expel(self, reason: str) -> None:
         """Stop the manager because its member was permanently removed from Raft."""
         if self.side is not None:
-            self._expelled = self.side.node.member_id
+            self._expelled_member_id = self.side.node.member_id
             text = (
                 f"{self.side.node.name} is no longer a manager: {reason}; it is now a worker and its tasks keep running"
             )
-            self._events.emit("node", text, object=self.side.node.id, data={"member": self._expelled, "reason": reason})
+            self._events.emit(
+                "node", text, object=self.side.node.id, data={"member": self._expelled_member_id, "reason": reason}
+            )
             self._wakeup.set()
 
     def _wanted_member_id(self) -> str:
         """Return the ID of the member that this node should run, or "" if it should be a worker."""
         entry = self._directory.node
-        is_manager = entry.role is NodeRole.MANAGER and entry.member_id != self._expelled
+        is_manager = entry.role is NodeRole.MANAGER and entry.member_id != self._expelled_member_id
         return entry.member_id if is_manager else ""
 
     def _report_role_applied(self, task_status: trio.TaskStatus[None]) -> None:

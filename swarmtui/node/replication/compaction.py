@@ -59,7 +59,7 @@ class Compaction:
         self._margin = 1.0
         self._wakes_at = math.inf  # when `run` wakes up by itself
         self._wakeup = Wakeup()
-        self._requested = False
+        self._is_requested = False
 
     def on_snapshot_installed(self, mark: SnapshotMark) -> None:
         """Restart the count towards the next snapshot, after installing one from the leader."""
@@ -96,7 +96,7 @@ class Compaction:
 
     def request_snapshot(self) -> None:
         """Request a snapshot even if none is due."""
-        self._requested = True
+        self._is_requested = True
         self._wakeup.set()
 
     def release(self, frozen: Frozen) -> None:
@@ -117,9 +117,9 @@ class Compaction:
             self._wakes_at = self._due_at(store.index)
             with trio.move_on_at(self._wakes_at):
                 await self._wakeup.wait()
-            is_wanted = self._requested or self._due_at(store.index) <= trio.current_time()
-            self._requested = False  # a request made from now on triggers another snapshot
-            if is_wanted and store.index > self._last_index:
+            is_due = self._is_requested or self._due_at(store.index) <= trio.current_time()
+            self._is_requested = False  # a request made from now on triggers another snapshot
+            if is_due and store.index > self._last_index:
                 await self._take_snapshot()
 
     async def _take_snapshot(self) -> None:

@@ -62,16 +62,16 @@ class Disk:
     ) -> None:
         self.refusal = ""
         self._on_refusal = on_refusal
-        self._refused: list[Write] = []  # writes that failed temporarily; they are retried first
+        self._refused_writes: list[Write] = []  # writes that failed temporarily; they are retried first
         self._storage = storage
         self._snapshots = snapshots
         self._worker = worker
         self._feed = feed
         self._on_written = written
-        self._installed = installed
-        self._discarded = discarded
+        self._on_installed = installed
+        self._on_discarded = discarded
         self._queue: deque[DiskEffect] = deque()
-        self._busy = False
+        self._is_busy = False
         self._no_block_until = float("-inf")
         self._failure: Exception | None = None
         self._wakeup = Wakeup()  # wakes the task of `run`
@@ -109,9 +109,9 @@ class Disk:
     def _take_writes(self) -> list[Write]:
         """Take the Writes at the head of the queue. If another kind of effect is first, wake `run` for it."""
         writes: list[Write] = []
-        if self._busy or not self._queue or self._failure is not None:
+        if self._is_busy or not self._queue or self._failure is not None:
             return writes
-        self._busy = True
+        self._is_busy = True
         if not isinstance(self._queue[0], Write):
             self._wakeup.set()
         while self._queue and isinstance(self._queue[0], Write):
@@ -128,11 +128,11 @@ class Disk:
         try:
             result.unwrap()
         except DiskRefuses as refusal:
-            self._refused = writes
+            self._refused_writes = writes
             self._set_temporary_error(str(refusal))
             self._wakeup.set()
             return False
-        self._busy = False
+        self._is_busy = False
         return True
 
     def _on_write_done(self, writes: list[Write], result: outcome.Outcome[None]) -> None:
@@ -153,14 +153,14 @@ class Disk:
             await self._wakeup.wait()
             if self._failure is not None:
                 raise self._failure
-            if self._refused:
-                writes = self._refused
-                self._refused = []
+            if self._refused_writes:
+                writes = self._refused_writes
+                self._refused_writes = []
                 await self.run_with_retries(self._storage.write_many, writes)
                 self._feed(Written(writes[-1].sequence))
             else:
                 await self._carry_out(self._queue.popleft())
-            self._busy = False
+            self._is_busy = False
             self._start_queued_writes()
 
     async def run_with_retries(self, work: Callable[[*Arguments], T], *arguments: *Arguments) -> T:
@@ -179,7 +179,7 @@ class Disk:
 
     def clear_temporary_error(self) -> None:
         """Forget the last temporary error, which may be out of date. It is reported again if it recurs."""
-        if not self._busy:
+        if not self._is_busy:
             self.refusal = ""
 
     def _set_temporary_error(self, refusal: str) -> None:
@@ -198,7 +198,7 @@ class Disk:
                     self._set_temporary_error(str(refusal))
                 else:
                     self._set_temporary_error("")
-                self._discarded(effect.forgotten)
+                self._on_discarded(effect.forgotten)
             case ReadChunk():
                 try:
                     data = await self._worker.run(self._snapshots.read, effect.mark, effect.offset, effect.bytes_max)
@@ -219,5 +219,5 @@ class Disk:
                 self._feed(ChunkWritten(effect.mark, next_offset, chunk_outcome))
             case InstallSnapshot():
                 await self.run_with_retries(self._storage.install, effect.mark, effect.kept)
-                await self._installed(effect)
-                self._discarded([])
+                await self._on_installed(effect)
+                self._on_discarded([])

@@ -88,8 +88,8 @@ class Peers:
         self._serve = serve
         self._events = events
         self._peers: dict[str, _Peer] = {}
-        self._wanted: dict[str, str] = {}
-        self._wants_changed = Wakeup()
+        self._addresses_to_dial: dict[str, str] = {}
+        self._addresses_changed = Wakeup()
         self.outgoing = UnflushedConnections()
 
     # ---- sending ----
@@ -168,9 +168,9 @@ class Peers:
     def set_peers_to_dial(self, members: Mapping[str, str]) -> None:
         """Set the peers to keep dialling. `members` maps their node IDs to their addresses."""
         addresses = {node_id: address for node_id, address in members.items() if node_id != self._node_id}
-        if addresses != self._wanted:
-            self._wanted = addresses
-            self._wants_changed.set()
+        if addresses != self._addresses_to_dial:
+            self._addresses_to_dial = addresses
+            self._addresses_changed.set()
 
     def close_all(self) -> None:
         """Close every connection, so that the new ones use this node's current certificate."""
@@ -182,7 +182,7 @@ class Peers:
         """Run a dialling task for each wanted peer, until cancelled."""
         async with trio.open_nursery() as nursery:
             while True:
-                for node_id, address in self._wanted.items():
+                for node_id, address in self._addresses_to_dial.items():
                     peer = self._peers.setdefault(node_id, _Peer(node_id, address))
                     if peer.address != address:
                         peer.address = address
@@ -190,7 +190,7 @@ class Peers:
                     if not peer.has_dial_task:
                         peer.has_dial_task = True
                         nursery.start_soon(self._keep_dialling, peer)
-                await self._wants_changed.wait()
+                await self._addresses_changed.wait()
 
     async def _keep_dialling(self, peer: _Peer) -> None:
         """Redial a peer with exponential backoff whenever it is disconnected, until it is no longer wanted."""
@@ -200,7 +200,7 @@ class Peers:
                 await peer.redial.wait()
                 pause_s = REDIAL_FIRST_S
                 continue
-            if peer.node_id not in self._wanted:
+            if peer.node_id not in self._addresses_to_dial:
                 peer.has_dial_task = False
                 return
             try:
