@@ -50,7 +50,7 @@ class _RefusalHistory:
     """The recent refusals of requests about one node."""
 
     reason: str
-    times: int = 0
+    lasting_count: int = 0  # how many refusals in a row were not for a temporary condition
     handovers: int = 0  # how often this leader has tried to transfer its leadership
 
 
@@ -119,8 +119,8 @@ class RoleManager(Reconciler):
             postponed = f"postponed: {request}: {refusal.reason}; {retry_note}"
             self._narrate(postponed, request.membership, rule=refusal.rule, reason=refusal.reason)
             history.reason = refusal.reason
-        history.times = 0 if refusal.rule in TRANSIENT_RULES else history.times + 1
-        self._retry_after(key, min(RETRY_FIRST_S * 2 ** min(history.times, 10), RETRY_MAX_S), moment)
+        history.lasting_count = 0 if refusal.rule in TRANSIENT_RULES else history.lasting_count + 1
+        self._retry_after(key, min(RETRY_FIRST_S * 2 ** min(history.lasting_count, 10), RETRY_MAX_S), moment)
 
     def _postpone_transfer(
         self, key: str, request: MembershipRequest, refusal: MembershipRefusal, moment: Moment

@@ -122,7 +122,7 @@ class Dispatcher:
         for key in keys:
             session = self._sessions.get(key.node_id)
             if session is not None and session.key == key:
-                session.confirmed = True
+                session.is_confirmed = True
                 self._dirty_nodes[key.node_id] = None
 
     def on_change(self, change: Change) -> None:
@@ -133,7 +133,7 @@ class Dispatcher:
         if isinstance(change.after, Node):
             if _session_address(change.before) != _session_address(change.after):
                 for node_id, other_session in self._sessions.items():
-                    other_session.managers_due = True
+                    other_session.needs_managers = True
                     self._dirty_nodes[node_id] = None
             return
         before = change.before if isinstance(change.before, Task) else None
@@ -150,7 +150,7 @@ class Dispatcher:
     def rescan(self) -> None:
         """Resend the complete set of tasks to every agent, because store changes were missed."""
         for node_id, session in self._sessions.items():
-            session.complete_due = True
+            session.needs_all_tasks = True
             self._dirty_nodes[node_id] = None
 
     def may_have_ended(self, task: Task) -> bool:

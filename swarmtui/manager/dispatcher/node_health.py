@@ -43,7 +43,7 @@ class _MissingNode:
     trusted_from: float  # a connection refused before this time is not evidence of death
     probe_at: float | None  # the time of the next probe, or None if there is none
     pause_s: float = PROBE_FIRST_S
-    probing: bool = False
+    is_probing: bool = False
 
 
 class NodeHealthMonitor(Reconciler):
@@ -95,7 +95,7 @@ class NodeHealthMonitor(Reconciler):
         missing = self._missing.get(node_id)
         if missing is None:
             return
-        missing.probing = False
+        missing.is_probing = False
         if refused and moment.now >= missing.trusted_from and self._refused_connection_means_down():
             if missing.reason:
                 why = f"its session ended ({missing.reason}) and it refuses connections"
@@ -135,12 +135,12 @@ class NodeHealthMonitor(Reconciler):
             return due
         for node_id, missing in self._missing.items():
             node = self.store.get(Node, node_id)
-            if missing.probing or missing.probe_at is None or missing.probe_at > now:
+            if missing.is_probing or missing.probe_at is None or missing.probe_at > now:
                 continue
             if node is None or not node.status.address:
                 missing.probe_at = None
                 continue
-            missing.probing = True
+            missing.is_probing = True
             due.append((node_id, node.status.address))
         return due
 
@@ -164,7 +164,7 @@ class NodeHealthMonitor(Reconciler):
     def deadline(self) -> float | None:
         deadlines = [super().deadline, self.silence.deadline]
         if self._refused_connection_means_down():
-            deadlines += [missing.probe_at for missing in self._missing.values() if not missing.probing]
+            deadlines += [missing.probe_at for missing in self._missing.values() if not missing.is_probing]
         return min((when for when in deadlines if when is not None), default=None)
 
     def on_change(self, change: Change, moment: Moment) -> None:

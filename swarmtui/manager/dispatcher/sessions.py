@@ -33,16 +33,16 @@ class DispatcherSession:
     key: SessionKey
     register: Register
     live_task_ids: set[str] = attrs.field(factory=set)  # IDs of the tasks reported as alive in this session
-    confirmed: bool = False  # a quorum has confirmed this leader since the session was opened
+    is_confirmed: bool = False  # a quorum has confirmed this leader since the session was opened
     has_sent_heartbeat: bool = False  # if so, the agent has already reported the current status of its tasks
-    complete_due: bool = True  # the next assignment must be the complete set of tasks
-    managers_due: bool = False  # the managers' addresses have changed since they were sent
+    needs_all_tasks: bool = True  # the next assignment must be the complete set of tasks
+    needs_managers: bool = False  # the managers' addresses have changed since they were sent
     _changed: dict[str, Task] = attrs.field(factory=dict)
     _removed: dict[str, None] = attrs.field(factory=dict)
 
     def on_task_change(self, before: Task | None, after: Task | None) -> None:
         """Queue a change to one of this node's tasks, if the agent needs to know of it."""
-        if self.complete_due:
+        if self.needs_all_tasks:
             return
         if after is None:
             if before is not None and was_assigned(before):
@@ -56,14 +56,14 @@ class DispatcherSession:
 
     def next_assignment(self, store: Store, term: int) -> Assignment | None:
         """Return the next assignment to send, if any, and clear the queued changes."""
-        if self.complete_due:
-            if not self.confirmed:
+        if self.needs_all_tasks:
+            if not self.is_confirmed:
                 return None
-            self.complete_due = self.managers_due = False
+            self.needs_all_tasks = self.needs_managers = False
             tasks = tuple(task for task in store.tasks(node_id=self.key.node_id) if was_assigned(task))
             return self._build_assignment(store, term, tasks, (), manager_addresses(store), complete=True)
-        managers = manager_addresses(store) if self.managers_due else {}
-        self.managers_due = False
+        managers = manager_addresses(store) if self.needs_managers else {}
+        self.needs_managers = False
         if not self._changed and not self._removed and not managers:
             return None
         tasks = tuple(self._changed.values())

@@ -76,7 +76,7 @@ def step_for_node(slots: Slots, slot: Slot, node: Node) -> SlotStep | None:
         return slots.vacate(slot)
     if is_paused(node):
         return SlotStep(set_all_desired([task for task in slot.runnable if has_ended(task)], TaskState.SHUTDOWN))
-    if not slot.occupied:
+    if not slot.is_occupied:
         return SlotStep((Create(slots.next_task(slot)),))
     return None
 

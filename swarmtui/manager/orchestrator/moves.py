@@ -95,18 +95,18 @@ def _begin_move(
 
 @attrs.frozen
 class Rebalance:
-    """The next steps of a rebalance, keyed by slot number. Once it is over, `ends` says why."""
+    """The next steps of a rebalance, keyed by slot number. Once it is over, `end_reason` says why."""
 
     steps: Mapping[int, SlotStep] = {}
-    ends: str = ""
+    end_reason: str = ""
 
     def merge_into(self, plan: UpdatePlan, slots: Slots) -> UpdatePlan:
         """If the rebalance is over, record that in `plan`, because a transaction can write the service only once."""
-        if not self.ends:
+        if not self.end_reason:
             return plan
         service = attrs.evolve(plan.service or slots.service, moves=())
         data = {"name": service.name, "cause": REBALANCED}
-        narration = Narration("service", f"rebalance of {service.name} {self.ends}", object=service.id, data=data)
+        narration = Narration("service", f"rebalance of {service.name} {self.end_reason}", object=service.id, data=data)
         return attrs.evolve(plan, service=service, steps=(*plan.steps, SlotStep(narrations=(narration,))))
 
 
@@ -122,7 +122,7 @@ def rebalance(slots: Slots, occupied: Iterable[Slot]) -> Rebalance:
         if (slot := by_number.get(move.slot)) is None:
             continue
         if reason := _abort_reason(slots, slot):
-            return Rebalance(ends=f"aborted: {reason}")
+            return Rebalance(end_reason=f"aborted: {reason}")
         old = slot.runnable[0]
         new = slot.runnable[-1]
         if new.id == move.task_id:

@@ -200,12 +200,12 @@ class ReplicatedOrchestrator(Orchestrator):
             return self.stop_all(service)
         slots = self.slots(service, moment)
         grouped = yield from slots.group(self.store.tasks(service_id=key))
-        occupied = [slot for slot in grouped.values() if slot.occupied]
+        occupied = [slot for slot in grouped.values() if slot.is_occupied]
         remaining, surplus = yield from _split_surplus(occupied, service.mode.replicas, slots)
         steps = [slots.remove(slot) for slot in surplus[:OPERATIONS_MAX]]
         to_fill = _slots_to_fill(grouped, service.mode.replicas - len(remaining))
         steps += [SlotStep((Create(slots.next_task(slot)),)) for slot in to_fill.values()]
-        vacant = (slot for slot in grouped.values() if slot.tasks and not slot.occupied)
+        vacant = (slot for slot in grouped.values() if slot.tasks and not slot.is_occupied)
         steps += [slots.remove(slot) for slot in vacant if slot.number not in to_fill]
         moves = rebalance(slots, remaining)
         idle: list[Slot] = []  # slots that need no step so far; the rolling update may change only these
@@ -240,12 +240,12 @@ class ReplicatedOrchestrator(Orchestrator):
 def _slots_to_fill(grouped: dict[tuple[int, str], Slot], missing_count: int) -> dict[int, Slot]:
     """Return up to `missing_count` unoccupied slots. Stopped slots come first, because they have the volumes."""
     free: dict[int, Slot] = {}
-    stopped = sorted(slot.number for slot in grouped.values() if slot.number and slot.tasks and not slot.occupied)
+    stopped = sorted(slot.number for slot in grouped.values() if slot.number and slot.tasks and not slot.is_occupied)
     numbers = chain(stopped, count(1))
     while len(free) < min(missing_count, OPERATIONS_MAX):
         number = next(numbers)
         slot = grouped.get((number, "")) or Slot(number, "", (), (), (), None)
-        if not slot.occupied:
+        if not slot.is_occupied:
             free[number] = slot
     return free
 

@@ -55,7 +55,7 @@ class Slot:
     finished: Task | None
 
     @property
-    def occupied(self) -> bool:
+    def is_occupied(self) -> bool:
         return bool(self.runnable) or self.finished is not None
 
     @property
@@ -296,7 +296,7 @@ class Slots:
         return (
             has_open_update(self.service)
             or awaits_update(self.service)
-            or any(slot.occupied and not self.matches_spec(slot.tasks[-1]) for slot in self._grouped)
+            or any(slot.is_occupied and not self.matches_spec(slot.tasks[-1]) for slot in self._grouped)
         )
 
     @cached_property

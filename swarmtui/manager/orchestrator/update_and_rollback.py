@@ -125,30 +125,30 @@ class _Rollout:
         self.status = current_update(slots.service)
         self.config = active_update_config(slots.service)
         self._slots = slots
-        self._present = idle
+        self._idle_slots = idle
         self._restarting = restarting
         self._finished_at = finished_at
-        self._wanted = (*idle, *restarting)
+        self._all_slots = (*idle, *restarting)
         stages = [(slot, slot_stage(slots, slot)) for slot in idle]
         # Slots without a node come first. Otherwise their outdated tasks would take the room that other slots free up.
-        self._next = sorted((slot for slot, stage in stages if stage is Stage.NEXT), key=has_node)
-        self._replaced = [slot for slot in restarting if is_outdated(slots, slot)]
+        self._next_slots = sorted((slot for slot, stage in stages if stage is Stage.NEXT), key=has_node)
+        self._outdated_restarting = [slot for slot in restarting if is_outdated(slots, slot)]
         begun = [(slot, stage) for slot, stage in stages if stage in (Stage.STARTING, Stage.HANDING_OVER)]
-        self._is_mixed = bool(self._replaced) or any(has_old_task(slots, slot) for slot, _ in begun)
-        self.is_all_new = not self._next and not self._is_mixed
+        self._is_mixed = bool(self._outdated_restarting) or any(has_old_task(slots, slot) for slot, _ in begun)
+        self.is_all_new = not self._next_slots and not self._is_mixed
         self._finished = [
             (task, self._finish_time(task)) for task in self._tasks_created_by_update() if _has_started_or_ended(task)
         ]
-        self._is_proven = any(self._is_healthy_new_task(task) for task, _ in self._finished)
+        self._is_new_version_proven = any(self._is_healthy_new_task(task) for task, _ in self._finished)
         self._steps: list[SlotStep] = []
-        self._busy: list[Slot] = []  # the slots that count against `parallelism`
+        self._busy_slots: list[Slot] = []  # the slots that count against `parallelism`
         for slot, stage in begun:
             is_on_trial = self._keeps_old_task_for_trial(slot)
             step = NO_STEP if is_on_trial else self._shut_down_old_tasks(slot)
             if step is not NO_STEP:
                 self._steps.append(step)
             if (stage is Stage.STARTING or is_on_trial) and slot.runnable and is_first_attempt(slots, slot):
-                self._busy.append(slot)
+                self._busy_slots.append(slot)
 
     # ---- plans
 
@@ -156,7 +156,7 @@ class _Rollout:
         """Plan a paused update: finish the replacements under way, and complete it if every slot has recovered."""
         if not self.is_all_new or self._restarting or self._steps:
             return UpdatePlan(tuple(self._steps))
-        has_recovered = all(_has_recovered(self._slots, slot) for slot in self._present)
+        has_recovered = all(_has_recovered(self._slots, slot) for slot in self._idle_slots)
         return UpdatePlan(service=complete_update(self._slots) if has_recovered else None)
 
     def plan_restart(self) -> UpdatePlan:
@@ -164,27 +164,27 @@ class _Rollout:
         if self.is_all_new:
             return UpdatePlan(tuple(self._steps))
         slots = self._slots
-        busy = {slot for slot in self._busy if has_or_had_node(slots, slot)}
+        busy = {slot for slot in self._busy_slots if has_or_had_node(slots, slot)}
         if self._are_old_tasks_at_risk:
-            busy |= {slot for slot in self._wanted if is_failing(slots, slot)}
+            busy |= {slot for slot in self._all_slots if is_failing(slots, slot)}
         busy |= {slot for slot in self._restarting if any(map(slots.matches_spec, slot.runnable))}
         steps, deadline = self._start_replacements(len(busy))
-        is_first = not any(slots.matches_spec(task) for slot in self._wanted for task in slot.tasks[-1:])
+        is_first = not any(slots.matches_spec(task) for slot in self._all_slots for task in slot.tasks[-1:])
         return UpdatePlan(steps, deadline=deadline, begins=is_first)
 
     def plan_update(self, outcomes: Outcomes) -> UpdatePlan:
         """Plan an update or a rollback that has not failed: begin it, replace more slots, or complete it."""
         slots = self._slots
-        placed_count = _count_placed_slots(slots.service, self._wanted)
-        unplaced_max = max(0, len(self._wanted) - placed_count)
-        busy_count = len(self._busy) - min(sum(map(fits_no_node, self._busy)), unplaced_max)
+        placed_count = _count_placed_slots(slots.service, self._all_slots)
+        unplaced_max = max(0, len(self._all_slots) - placed_count)
+        busy_count = len(self._busy_slots) - min(sum(map(fits_no_node, self._busy_slots)), unplaced_max)
         busy_count += sum(_is_interrupted(slots, slot) for slot in self._restarting)
-        outdated_count = len(self._next) + len(self._replaced)
+        outdated_count = len(self._next_slots) + len(self._outdated_restarting)
         # An update that supersedes another may have no tasks to replace, but may still have tasks to monitor.
         affected_count = outdated_count or len(outcomes.pending) + len(outcomes.failed)
         begun_service = begin_update(slots, self.status, affected_count, placed_count) if affected_count else None
         is_in_progress = bool(not self.is_all_new or busy_count or self._steps or begun_service)
-        if not is_in_progress and not _must_wait_for_slots(outcomes.pending, unplaced_max, len(self._wanted)):
+        if not is_in_progress and not _must_wait_for_slots(outcomes.pending, unplaced_max, len(self._all_slots)):
             return UpdatePlan(service=complete_update(slots))
         steps, deadline = self._start_replacements(busy_count)
         return UpdatePlan(steps, begun_service, deadline, begins=begun_service is not None and outdated_count > 0)
@@ -195,13 +195,17 @@ class _Rollout:
         is_monitored = has_open_update(service) and self.config.failure_action is not FailureAction.CONTINUE
         if not is_monitored:
             return Outcomes()
-        return collect_outcomes(self._slots, self._wanted, update_start_version(service))
+        return collect_outcomes(self._slots, self._all_slots, update_start_version(service))
 
     # ---- steps
 
     def _keeps_old_task_for_trial(self, slot: Slot) -> bool:
         """Whether the slot's new task runs beside the old one, and the new version has yet to prove healthy."""
-        if self.config.order is not UpdateOrder.START_FIRST or self._is_proven or not has_old_task(self._slots, slot):
+        if (
+            self.config.order is not UpdateOrder.START_FIRST
+            or self._is_new_version_proven
+            or not has_old_task(self._slots, slot)
+        ):
             return False
         new = find_new_task(self._slots, slot)
         return new is not None and _is_on_trial(new)
@@ -218,16 +222,16 @@ class _Rollout:
         """Start as many replacements as `parallelism` allows. Return all steps and the time to start more, if any."""
         delay_end_times = self._update_delay_end_times()
         busy_count += self._count_overdue_trials()
-        start_count = len(self._next)
+        start_count = len(self._next_slots)
         if self.config.parallelism:
             start_count = max(0, self.config.parallelism - busy_count - len(delay_end_times))
         steps = list(self._steps)
-        for position, slot in enumerate(self._next):
+        for position, slot in enumerate(self._next_slots):
             # Tasks that wait for a dependency are replaced at once, regardless of `parallelism`. They are not running
             # yet, and would otherwise start with the old version.
             if position < start_count or waits_for_dependency(self._slots, slot):
                 steps.append(replace_outdated(self._slots, slot, self.config))
-        deadline = min(delay_end_times, default=None) if len(self._next) > start_count else None
+        deadline = min(delay_end_times, default=None) if len(self._next_slots) > start_count else None
         return tuple(steps), deadline
 
     # ---- pace
@@ -235,7 +239,7 @@ class _Rollout:
     @property
     def _are_old_tasks_at_risk(self) -> bool:
         """Whether working tasks need protection from a bad version: some still run, and failures are not ignored."""
-        is_risky = any(not has_ended(task) for slot in self._next for task in slot.runnable)
+        is_risky = any(not has_ended(task) for slot in self._next_slots for task in slot.runnable)
         return is_risky and self.config.failure_action is not FailureAction.CONTINUE
 
     def _update_delay_end_times(self) -> list[float]:
@@ -245,13 +249,13 @@ class _Rollout:
         at once would replace every slot before its failure is noticed.
         """
         delay_s = self.config.delay_ns / SECOND_NS
-        if self._are_old_tasks_at_risk and not self._is_proven:
+        if self._are_old_tasks_at_risk and not self._is_new_version_proven:
             delay_s = max(delay_s, HEALTHY_AFTER_S)
         return [when + delay_s for _, when in self._finished if when + delay_s > self._slots.moment.now]
 
     def _count_overdue_trials(self) -> int:
         """Count the new tasks whose update delay is over, but whose node has not yet reported a passed trial."""
-        if self._is_proven or not self._are_old_tasks_at_risk:
+        if self._is_new_version_proven or not self._are_old_tasks_at_risk:
             return 0
         delay_s = max(self.config.delay_ns / SECOND_NS, HEALTHY_AFTER_S)
         now = self._slots.moment.now
@@ -261,7 +265,7 @@ class _Rollout:
         """Return the tasks that this update or restart has created to replace outdated ones."""
         service = self._slots.service
         since = update_start_version(self._slots.service)
-        tasks = (task for slot in self._wanted for task in slot.tasks)
+        tasks = (task for slot in self._all_slots for task in slot.tasks)
         if is_under_way(service):
             return [task for task in tasks if task.by_update and task.spec_version > since]
         if self._slots.should_skip_monitoring and not self.is_all_new:

@@ -58,7 +58,7 @@ def collect_outcomes(slots: Slots, service_slots: Sequence[Slot], since: int) ->
                 failed.append(deciding_task)
         elif monitored and _is_lost_without_replacement(slots, slot, monitored[-1]):
             failed.append(monitored[-1])
-        elif monitored or not slot.occupied or any(map(has_ended, slot.runnable)):
+        elif monitored or not slot.is_occupied or any(map(has_ended, slot.runnable)):
             pending.append(slot)
     return Outcomes(pending, failed)
 
