@@ -89,7 +89,7 @@ class BackupWriter:
         if os.path.lexists(path) and not replace:
             raise BackupExists(path)
         self._path = path
-        self._read_header = head
+        self._head = head
         self._target = Path(os.path.realpath(path))  # the final rename must not replace a symbolic link
         self._temporary = self._target.with_name(f".{self._target.name}.{os.getpid()}.new")
         self._sha = hashlib.sha256()
@@ -119,7 +119,7 @@ class BackupWriter:
             os.fsync(self._file.fileno())
             os.replace(self._temporary, self._target)
             REAL.sync_directory(self._target.parent)
-        return Saved(self._read_header, self._size + _DIGEST_BYTES)
+        return Saved(self._head, self._size + _DIGEST_BYTES)
 
     def close(self) -> None:
         with contextlib.suppress(OSError):

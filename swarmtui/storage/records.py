@@ -33,7 +33,7 @@ class Flag(enum.IntEnum):  # not IntFlag, which creates an object for every `|` 
 _START = struct.Struct(">BI")
 _INDEX = struct.Struct(">Q")
 _HARD_STATE = struct.Struct(">QQB")
-_KNOWN = sum(Flag)
+_KNOWN_FLAGS = sum(Flag)
 _INDEXED = (Flag.OPENING, Flag.RESET, Flag.HEAD, Flag.TRUNCATE)  # in encoding order
 _ANY_INDEX = sum(_INDEXED)
 _HAS_HARD_STATE = int(Flag.HARD_STATE)
@@ -98,7 +98,7 @@ def decode_records(body: bytes) -> Iterator[LogRecord]:
 def _decode_record(body: bytes, position: int) -> tuple[LogRecord, int]:
     flags, length = _START.unpack_from(body, position)
     position += _START.size
-    if flags & ~_KNOWN:
+    if flags & ~_KNOWN_FLAGS:
         raise MalformedRecord(f"unknown flags {flags:#x}")
     indexes: dict[Flag, int] = {}
     if flags & _ANY_INDEX:  # most records have no index fields, so they skip the loop

@@ -309,7 +309,7 @@ class _ErrorGuard:
 
     def __init__(self, owner: SnapshotFiles, operation: str, path: Path) -> None:
         self._owner = owner
-        self._what = operation
+        self._operation = operation
         self._path = path
 
     def __enter__(self) -> None:
@@ -318,7 +318,7 @@ class _ErrorGuard:
 
     def __exit__(self, kind: object, error: BaseException | None, trace: object) -> None:
         if isinstance(error, OSError):
-            wrapped = wrap_os_error(self._what, self._path, error)
+            wrapped = wrap_os_error(self._operation, self._path, error)
             if isinstance(wrapped, DiskFailure):
                 self._owner.failure = wrapped
             raise wrapped from error

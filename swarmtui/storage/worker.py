@@ -91,8 +91,10 @@ class DiskWorker:
         self._jobs: SimpleQueue[DiskJob | None] = SimpleQueue()
         self._waiting = 0
         self._finished: deque[tuple[DiskJob, outcome.Outcome[Any]]] = deque()
-        self._woken, self._wake = os.pipe()  # the event loop reads the pipe, and the thread writes to it
-        os.set_blocking(self._woken, False)
+        self._wake_read_fd, self._wake_write_fd = (
+            os.pipe()
+        )  # the event loop reads the pipe, and the thread writes to it
+        os.set_blocking(self._wake_read_fd, False)
         self._name = name
 
     async def _start_thread(self) -> None:
@@ -107,7 +109,7 @@ class DiskWorker:
             try:
                 await trio.sleep(THREAD_RETRY_S)
             except BaseException:
-                os.close(self._wake)  # the thread never started, so close its end of the pipe here
+                os.close(self._wake_write_fd)  # the thread never started, so close its end of the pipe here
                 raise
 
     @property
@@ -166,15 +168,15 @@ class DiskWorker:
                 result = outcome.capture(job.work, *job.arguments)
                 if job.rendezvous is None or not job.rendezvous.deliver(result):
                     self._finished.append((job, result))
-                    os.write(self._wake, b"!")
+                    os.write(self._wake_write_fd, b"!")
         except BrokenPipeError:
             pass  # the event loop has stopped listening
         finally:
-            os.close(self._wake)
+            os.close(self._wake_write_fd)
 
     async def _collect_results(self, scope: trio.CancelScope) -> None:
         """Run the callbacks of all finished jobs each time the thread writes to the pipe."""
-        with scope, open(self._woken, "rb", buffering=0) as pipe:  # noqa: ASYNC230 - the pipe does not block
+        with scope, open(self._wake_read_fd, "rb", buffering=0) as pipe:  # noqa: ASYNC230 - the pipe does not block
             while True:
                 await trio.lowlevel.wait_readable(pipe)
                 pipe.read(JOBS_MAX)

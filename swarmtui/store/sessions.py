@@ -30,7 +30,7 @@ SESSION_IDLE_S = 3600.0  # measured by the log entries' timestamps
 SESSION_TEXT_MAX = 64 * 1024  # characters of result text per session
 RESULTS_MAX = 262_144  # in all sessions together
 
-Kept = int | Result
+StoredResult = int | Result
 """A stored result. A plain success is stored as just its index."""
 
 Row = tuple[int, int, float, int, list[tuple[int, Any]]]
@@ -45,7 +45,7 @@ class ClientSession:
     since: int
     used: float
     lowest: int = 1
-    results: dict[int, Kept] = attrs.field(factory=dict)
+    results: dict[int, StoredResult] = attrs.field(factory=dict)
     text: int = 0  # total length of the results' texts
 
 
@@ -164,7 +164,7 @@ class FrozenSessions:
 
     clock: float = 0.0
     floor: int = 0
-    sessions: tuple[tuple[int, int, float, int, dict[int, Kept]], ...] = ()
+    sessions: tuple[tuple[int, int, float, int, dict[int, StoredResult]], ...] = ()
 
     def rows(self) -> Iterable[Row]:
         """Yield each session as plain values, for serialization."""
@@ -172,7 +172,7 @@ class FrozenSessions:
             yield id, since, used, lowest, [(serial, _encode_result(result)) for serial, result in results.items()]
 
 
-def decode_session_row(row: Any) -> tuple[int, int, float, int, dict[int, Kept]]:
+def decode_session_row(row: Any) -> tuple[int, int, float, int, dict[int, StoredResult]]:
     """Decode one row from `FrozenSessions.rows`. Raises TypeError or ValueError."""
     id, since, used, lowest, results = row
     if not all(type(number) is int for number in (id, since, lowest)):
@@ -180,13 +180,13 @@ def decode_session_row(row: Any) -> tuple[int, int, float, int, dict[int, Kept]]
     return id, since, float(used), lowest, {_check_serial(serial): _decode_result(result) for serial, result in results}
 
 
-def _encode_result(result: Kept) -> Any:
+def _encode_result(result: StoredResult) -> Any:
     if isinstance(result, int):
         return result
     return str(result.verdict), result.index, result.text, result.expected, result.found, result.skipped
 
 
-def _decode_result(plain: Any) -> Kept:
+def _decode_result(plain: Any) -> StoredResult:
     if type(plain) is int:
         return plain
     verdict, index, text, expected, actual, skipped = plain

@@ -53,8 +53,10 @@ class Draft:
         self.time = time
         self.skipped = 0
         self._written: list[tuple[Table[Any], Any, Any]] = []
-        self._own: set[tuple[str, str]] = set()  # the (table, ID) of each object that this transaction has written
-        self._vacated: list[Service] = []  # the services whose ports `release_ports` has freed
+        self._written_ids: set[tuple[str, str]] = (
+            set()
+        )  # the (table, ID) of each object that this transaction has written
+        self._released_services: list[Service] = []  # the services whose ports `release_ports` has freed
 
     def table(self, name: str) -> Table[Any]:
         table = self.tables.by_name.get(name)
@@ -64,7 +66,7 @@ class Draft:
 
     def write(self, table: Table[Any], id: str, before: Record | None, after: Record | None) -> None:
         name = (table.name, id)
-        if before is not None and before.version == self.index and name not in self._own:
+        if before is not None and before.version == self.index and name not in self._written_ids:
             text = f"update out of sequence: another transaction of entry {self.index} wrote {table.name} {id}"
             raise TransactionRefused(Verdict.CONFLICT, text, found=self.index)
         if isinstance(after, Service):
@@ -74,7 +76,7 @@ class Draft:
             if (error := table.uniqueness_error(after)) is not None:
                 raise TransactionRefused(Verdict.EXISTS, error)
         table.write(before, after)
-        self._own.add(name)
+        self._written_ids.add(name)
         self._written.append((table, before, after))
 
     def _check_references(self, before: Record | None, after: Service) -> None:
@@ -107,14 +109,14 @@ class Draft:
         """Free the ports of every service that the transaction updates. Each update claims its ports again."""
         updated = [operation.record for operation in transaction.operations if isinstance(operation, Update)]
         stored = [self.tables.service.get(record.id) for record in updated if isinstance(record, Service)]
-        self._vacated = [service for service in stored if service is not None]
-        for service in self._vacated:
+        self._released_services = [service for service in stored if service is not None]
+        for service in self._released_services:
             self.tables.service.release_ports_of(service)
 
     def roll_back(self) -> None:
         for table, before, after in reversed(self._written):
             table.write(after, before)
-        for service in self._vacated:
+        for service in self._released_services:
             self.tables.service.claim_ports(service)
 
     def changes(self) -> list[Change]:

@@ -63,7 +63,7 @@ class Watch:
         self._waiting: list[Change] = []
         self._bytes = 0  # total size of the queued changes' entries
         self._resync: Resync | None = None
-        self._notified = False  # `on_changes` was called since the last `take`
+        self._is_notified = False  # `on_changes` was called since the last `take`
 
     def __len__(self) -> int:
         return len(self._waiting)
@@ -79,12 +79,12 @@ class Watch:
     @on_changes.setter
     def on_changes(self, callback: Callable[[], None]) -> None:
         self._wake = callback
-        if self._notified:
+        if self._is_notified:
             callback()
 
     def take(self) -> list[Change] | Resync:
         """Return and clear the queued changes, oldest first, or return a Resync if some were missed."""
-        self._notified = False
+        self._is_notified = False
         if self._resync is not None:
             resync = self._resync
             self._resync = None
@@ -123,8 +123,8 @@ class Watch:
         self._notify()
 
     def _notify(self) -> None:
-        if not self._notified:
-            self._notified = True
+        if not self._is_notified:
+            self._is_notified = True
             self._wake()
 
 

@@ -108,7 +108,7 @@ MUTATIONS = (
         name="one-version-for-two-writes",
         rule="two transactions of one entry never write the same object",
         file="swarmtui/store/transaction_rules.py",
-        old="if before is not None and before.version == self.index and name not in self._own:",
+        old="if before is not None and before.version == self.index and name not in self._written_ids:",
         new="if False:",
         tests=APPLY,
     ),
