@@ -91,7 +91,7 @@ def test_a_winner_is_not_called_first_when_another_was_refused_before():
         (Why("peer-says", said="{a newer reason}"), "{a newer reason}", "5.2"),
     ],
 )
-def test_a_refusal_reads_the_same_from_both_ends(why, text, section):
+def test_a_refusal_is_described_alike_by_the_voter_and_the_candidate(why, text, section):
     for event in (narrated("n4", "vote refused", why, to="n2"), narrated("n2", "vote refused", why, by="n4")):
         explanation = explain_event(event, facts([event]))
         assert explanation.answer == [f"n4 refused n2: {text}."]

@@ -33,7 +33,7 @@ def started(nodes: int, replicas: int | None, **options: object) -> MiniCluster:
     return cluster
 
 
-def test_each_node_has_its_reason_with_numbers():
+def test_each_nodes_row_says_why_it_gets_no_task_with_the_numbers():
     cluster = started(3, 2, cpus=3, constraints=("node.labels.zone != c",))
     cluster.drain("n2")
     cluster.run(1)

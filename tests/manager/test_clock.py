@@ -23,7 +23,7 @@ def failed(service: Service, number: int, at: float) -> Task:
 
 
 @pytest.mark.parametrize(("window_s", "counted"), [(60, 1), (0, 3)])
-def test_failures_of_before_the_clock_was_put_back_are_not_within_the_window(window_s: int, counted: int):
+def test_failures_before_the_clock_was_set_back_are_outside_the_restart_window(window_s: int, counted: int):
     """Their timestamps are now an hour in the future. Without a window, every attempt counts."""
     policy = RestartPolicy(max_attempts=3, window_ns=window_s * SECOND_NS)
     service = Service(id="s", spec=make_spec("web", 1, restart=policy))

@@ -253,7 +253,9 @@ class Chaos:
     start_first=True,
     steps=[("kill", "n4"), ("update", "web", 1, False), ("kill", "n3"), ("wait", 0.0), ("kill", "n1")],
 )
-def test_after_a_quiet_time_every_service_is_as_wanted(seed: int, start_first: bool, steps: list) -> None:  # type: ignore[type-arg]
+def test_every_service_converges_to_its_spec_after_random_changes_and_faults(
+    seed: int, start_first: bool, steps: list
+) -> None:  # type: ignore[type-arg]
     chaos = Chaos(seed, start_first)
     for name in SERVICES:
         chaos.do_create(name, 3)

@@ -198,7 +198,7 @@ def test_removing_a_label_evicts_the_tasks_that_need_it(cluster: MiniCluster) ->
     assert cluster.spread() == {"n1": 0, "n2": 2, "n3": 0}
 
 
-def test_shrunk_node_gives_up_its_youngest_tasks(cluster: MiniCluster) -> None:
+def test_a_node_with_fewer_resources_has_its_newest_tasks_evicted(cluster: MiniCluster) -> None:
     cluster.service("old", 1, cpus=2, constraints=("node.hostname == n1",))
     cluster.run(0.1)
     cluster.service("new", 1, cpus=2, constraints=("node.hostname == n1",))

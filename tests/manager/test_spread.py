@@ -96,7 +96,7 @@ def test_placement_matches_a_naive_oracle(spots: list[FakeNode], count: int, dep
 
 @pytest.mark.slow
 @given(st.lists(spot, min_size=1, max_size=8), st.integers(0, 40))
-def test_branches_with_room_end_up_level(spots: list[FakeNode], count: int) -> None:
+def test_branches_with_room_get_equal_shares_of_tasks(spots: list[FakeNode], count: int) -> None:
     """A branch that got a task has at most one more than any branch that still has room."""
     put_tasks(count, spots, 1)
     totals: dict[str, int] = {}

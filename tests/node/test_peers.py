@@ -59,7 +59,7 @@ async def test_a_peer_that_always_hangs_up_is_not_dialled_in_a_tight_loop(autoju
     assert len(dials) < 12
 
 
-async def test_a_node_that_can_spare_a_dead_peer_leaves_the_machine_to_the_election(autojump_clock):
+async def test_a_node_that_can_spare_a_dead_peer_does_not_redial_it_quickly(autojump_clock):
     dials, _ = await run_dials(HungUp("reset"), DialRefused("nobody"), can_spare=True)
     assert dials == [0]
 

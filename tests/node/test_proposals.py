@@ -138,7 +138,7 @@ async def test_two_writes_of_one_key_in_flight_get_versions_of_their_own(sole_le
     assert outcomes[0].result.index < outcomes[1].result.index
 
 
-async def test_of_eight_swaps_of_one_version_one_succeeds(sole_leader):
+async def test_only_one_of_eight_concurrent_compare_and_swaps_succeeds(sole_leader):
     consensus, _ = sole_leader
     term = consensus.status().term
     (first,) = await consensus.proposals.submit([put("k", b"0")], term, 5)
@@ -156,7 +156,7 @@ async def test_a_proposal_for_another_term_is_refused(sole_leader):
     assert outcome.rule in ("wrong-term", "not-leader")
 
 
-async def test_what_does_not_become_durable_in_time_is_unknown_and_not_refused(sole_leader):
+async def test_a_write_that_is_not_durable_in_time_is_unknown_and_not_refused(sole_leader):
     consensus, disk = sole_leader
     disk.held = True
     with trio.fail_after(60):
@@ -191,7 +191,7 @@ async def test_each_write_times_out_at_its_own_time_while_the_disk_hangs(nursery
 
 
 @pytest.mark.parametrize("timeout_s", [0, -1, math.nan])
-async def test_a_write_with_no_time_is_refused_and_not_appended(sole_leader, timeout_s):
+async def test_a_write_without_a_positive_timeout_is_refused_and_not_appended(sole_leader, timeout_s):
     consensus, _ = sole_leader
     (outcome,) = await consensus.proposals.submit([put("a", b"v")], consensus.core.term, timeout_s)
     assert (outcome.fate, outcome.rule) == (Fate.REFUSED, "timeout")

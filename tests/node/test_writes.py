@@ -77,7 +77,7 @@ async def test_a_follower_forwards_once(autojump_clock):
     assert call.forwarded
 
 
-async def test_what_was_forwarded_is_not_forwarded_again(autojump_clock):
+async def test_a_forwarded_write_is_not_forwarded_again(autojump_clock):
     peer = Peer()
     (outcome,) = (await writes(FakeConsensus(), peer).propose(Propose(CALL.bundle, 30.0, forwarded=True))).outcomes
     assert outcome.fate is Fate.REFUSED

@@ -172,7 +172,7 @@ def test_a_power_cut_at_every_step_loses_nothing_and_invents_nothing(
 
 
 @pytest.mark.parametrize("seed", range(4))
-def test_a_killed_process_leaves_what_the_next_one_makes_durable(make_node: type[Node], seed: int) -> None:
+def test_the_log_recovered_after_a_kill_survives_a_power_cut(make_node: type[Node], seed: int) -> None:
     for step, run in cuts(make_node, seed, steps=8):
         node = run.node
         node.disk.kill_process()
@@ -204,7 +204,7 @@ def test_a_second_cut_during_recovery_loses_nothing_either(make_node: type[Node]
 
 
 @pytest.mark.slow
-def test_a_write_cut_at_every_byte_is_there_whole_or_not_at_all(node: Node, make_node: type[Node]) -> None:
+def test_a_write_cut_at_any_byte_is_recovered_completely_or_not_at_all(node: Node, make_node: type[Node]) -> None:
     node.write(node.run(2, 4))
     path = node.directory / node.segments()[-1]
     start = len(node.disk.read(path).rstrip(b"\0")) + 31 & ~31

@@ -93,7 +93,7 @@ def test_a_segment_cut_at_any_byte_keeps_its_complete_frames() -> None:
 
 @given(st.lists(bodies, max_size=2), bodies, st.data())
 @settings(deadline=None)
-def test_a_frame_of_which_any_sectors_are_missing_is_torn(some: list[bytes], last: bytes, data: st.DataObject) -> None:
+def test_a_frame_with_missing_sectors_is_torn(some: list[bytes], last: bytes, data: st.DataObject) -> None:
     whole, offsets = segment([*some, last])
     stop = offsets[-2] + HEAD_BYTES + len(last) + 1
     missing = 0

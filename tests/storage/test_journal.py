@@ -22,7 +22,7 @@ def texts(directory: Path) -> list[str]:
     return [event.text for _, event in fetched]
 
 
-def test_ten_minutes_are_kept_and_older_ones_go_however_often_the_node_restarts(tmp_path: Path) -> None:
+def test_the_journal_keeps_ten_minutes_and_drops_older_events_across_restarts(tmp_path: Path) -> None:
     for now in range(0, 3000, 50):
         journal = Journal(tmp_path, 0)
         write(journal, now, str(now))

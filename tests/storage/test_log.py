@@ -47,7 +47,7 @@ def test_a_new_log_holds_the_configuration_as_its_committed_first_entry(node: No
     assert node.storage.notes == []
 
 
-def test_entries_and_hard_state_come_back(node: Node) -> None:
+def test_entries_and_hard_state_are_recovered(node: Node) -> None:
     node.write(node.run(2, 5), HardState(3, "n2", 1))
     node.write(hard_state=HardState(4, "", 5))
     restored = node.open().restored
@@ -124,7 +124,7 @@ def test_a_frame_larger_than_a_segment_has_one_of_its_own(node: Node) -> None:
     assert list(node.open().restored.entries[1:]) == [*large, *node.run(4, 4)]
 
 
-def test_values_of_zeros_come_back(node: Node) -> None:
+def test_entries_full_of_zeros_are_recovered(node: Node) -> None:
     entries = [node.entry(index, data=bytes(3000)) for index in range(2, 6)]
     for entry in entries:
         node.write([entry])
@@ -243,7 +243,7 @@ def test_a_received_snapshot_replaces_the_log(node: Node) -> None:
     assert restored.hard_state.term == 1
 
 
-def test_entries_behind_a_received_snapshot_that_agree_are_kept(node: Node) -> None:
+def test_matching_entries_after_a_received_snapshot_are_kept(node: Node) -> None:
     fill(node, 40)
     mark = node.storage.snapshots.save(30, 1, node.configuration, [b"state"])
     node.storage.install(mark, node.run(31, 40))
@@ -414,7 +414,7 @@ def test_a_failed_write_or_sync_is_final(node: Node, what: str) -> None:
         assert again.value is first.value
 
 
-def test_a_full_disk_never_stops_a_segment_in_its_middle(node: Node) -> None:
+def test_a_full_disk_refuses_a_write_and_leaves_the_log_intact(node: Node) -> None:
     node.disk.capacity_bytes = 4096 * 3
     with pytest.raises(DiskRefuses, match=os.strerror(errno.ENOSPC)):
         fill(node)

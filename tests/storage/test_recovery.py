@@ -105,7 +105,9 @@ def test_the_survivor_leads_alone_and_ignores_former_members(survivor: Node) -> 
     assert core.status(2.0).role is Role.LEADER
 
 
-def test_an_epoch_cut_at_every_step_is_the_old_state_or_the_new_one(survivor: Node, make_node: type[Node]) -> None:
+def test_a_power_cut_while_beginning_an_epoch_leaves_the_old_state_or_the_new_one(
+    survivor: Node, make_node: type[Node]
+) -> None:
     old = survivor.storage.restored
     new: Restored | None = None
     outcomes = set()

@@ -94,7 +94,7 @@ async def test_too_much_work_is_refused(monkeypatch: pytest.MonkeyPatch) -> None
         release.set()
 
 
-async def test_a_worker_leaves_nothing_open_and_may_outlive_the_loop_that_it_served() -> None:
+async def test_a_worker_leaks_no_descriptor_and_may_outlive_its_event_loop() -> None:
     release, began, ended = threading.Event(), threading.Event(), threading.Event()
 
     def hang() -> None:

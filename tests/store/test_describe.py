@@ -67,7 +67,7 @@ def test_each_operation_is_described_in_one_line(log: Log, operation: Operation,
     assert describe(Transaction((operation,)), log.store) == line
 
 
-def test_guards_are_left_out_where_something_is_written(log: Log) -> None:
+def test_preconditions_are_not_described_if_the_transaction_writes(log: Log) -> None:
     log.do(Create(TASK), Create(N3))
     assigned = Advance("t1", TaskStatus(TaskState.ASSIGNED), node_id=N3.id)
     assert describe(Transaction((Require("node", N3.id, 1), assigned)), log.store) == "task web.2 assigned to n3"
@@ -90,7 +90,7 @@ def test_any_transaction_has_one_printable_line(transaction: Transaction) -> Non
 
 
 @given(st.binary(max_size=60))
-def test_any_bytes_have_a_line(data: bytes) -> None:
+def test_arbitrary_bytes_are_described_in_one_line(data: bytes) -> None:
     for line in (describe_entry(data), describe_encoded(data), describe_entry(b"\x01" + bytes(8) + data)):
         assert line.isprintable()
         assert 0 < len(line) <= 200

@@ -62,7 +62,7 @@ def test_a_duplicate_id_is_refused(log: Log) -> None:
     ],
     ids=["service", "secret", "config"],
 )
-def test_names_are_unique_in_any_case_of_letters(log: Log, first: Service, second: Service) -> None:
+def test_names_are_unique_regardless_of_case(log: Log, first: Service, second: Service) -> None:
     log.do(Create(first))
     result = log.do(Create(second))
     assert result.verdict is Verdict.EXISTS
@@ -181,7 +181,7 @@ def test_the_spec_version_changes_with_the_spec_only(log: Log) -> None:
     assert (drained.version, drained.spec_version) == (3, 3)
 
 
-def test_an_update_by_spec_version_leaves_what_the_system_wrote(log: Log) -> None:
+def test_an_update_by_spec_version_keeps_the_fields_that_the_system_wrote(log: Log) -> None:
     log.do(Create(WEB))
     running = UpdateStatus(UpdateState.UPDATING, 5.0)
     log.do(Update(attrs.evolve(WEB, update_status=running), version=1))
@@ -360,7 +360,7 @@ def test_compare_and_swap_treats_an_absent_key_as_version_0(log: Log) -> None:
     assert log.do(Put("color", b"blue", expected=2)).verdict is Verdict.DONE
 
 
-def test_of_eight_that_expect_the_same_version_one_succeeds(log: Log) -> None:
+def test_only_one_of_eight_puts_that_expect_the_same_version_succeeds(log: Log) -> None:
     log.do(Put("color", b"green"))
     results = [log.do(Put("color", b"%d" % writer, expected=1)) for writer in range(8)]
     assert [result.verdict for result in results] == [Verdict.DONE] + [Verdict.CONFLICT] * 7
@@ -370,7 +370,7 @@ def test_of_eight_that_expect_the_same_version_one_succeeds(log: Log) -> None:
 # ---- transactions ----
 
 
-def test_a_transaction_happens_whole_or_not_at_all(log: Log) -> None:
+def test_a_transaction_is_atomic(log: Log) -> None:
     log.do(Create(WEB))
     log.do(Create(TASK))
     before = log.store.digest()
@@ -390,7 +390,7 @@ def test_a_transaction_happens_whole_or_not_at_all(log: Log) -> None:
     assert log.do(Create(with_ports("s9", "port", 8080))).verdict is Verdict.DONE
 
 
-def test_operations_see_what_those_before_them_did(log: Log) -> None:
+def test_an_operation_sees_the_effects_of_earlier_ones_in_its_transaction(log: Log) -> None:
     log.do(Create(WEB))
     assert log.do(Remove("service", "s1"), Create(Service(id="s2", spec=ServiceSpec("web")))).verdict is Verdict.DONE
     assert log.do(Put("a", b"1"), Put("a", b"2")).verdict is Verdict.DONE
@@ -425,7 +425,7 @@ def test_a_renewed_lease_is_not_removed_by_its_old_version(log: Log) -> None:
     assert log.do(Remove("lease", "l1", version=2)).verdict is Verdict.DONE
 
 
-def test_a_key_needs_a_lease_that_is_there(log: Log) -> None:
+def test_a_key_with_a_missing_lease_is_refused(log: Log) -> None:
     result = log.do(Put("a", b"1", lease="l1"))
     assert result.verdict is Verdict.ABSENT
     assert "lease l1 does not exist" in result.text

@@ -45,7 +45,7 @@ def test_a_duplicate_generation_or_an_unencrypted_secret_is_refused(log) -> None
     assert "not encrypted" in check(Transaction((Create(attrs.evolve(SECRET, data=b"plain")),)))
 
 
-def test_a_node_is_given_what_its_live_task_names_and_nothing_else(log, tmp_path) -> None:
+def test_a_node_gets_only_the_secrets_that_its_live_tasks_reference(log, tmp_path) -> None:
     def answer(node: str = "n1", task: str = "t1", id: str = "x1") -> ValueGiven | None:
         return provide_value(log.store, tmp_path, node, ValueWanted("session", task, id))
 

@@ -77,7 +77,7 @@ def test_any_operation_may_be_repeated(nonempty_log: Log) -> None:
     assert nonempty_log.store.count(Secret) == 0
 
 
-def test_both_copies_may_stand_in_one_entry(nonempty_log: Log) -> None:
+def test_a_request_and_its_duplicate_may_share_an_entry(nonempty_log: Log) -> None:
     assert nonempty_log.entry(request(1), request(1)) == [Result(Verdict.DONE, 2)] * 2
 
 
@@ -352,7 +352,7 @@ def small() -> Iterator[tuple[float, int, int, int]]:
 @pytest.mark.slow
 @given(histories, st.data())
 @settings(max_examples=300, deadline=None)
-def test_any_history_is_judged_as_the_oracle_does_and_nothing_is_applied_twice(
+def test_any_request_history_matches_the_oracle_and_nothing_is_applied_twice(
     small: tuple[float, int, int, int], history: list[list[Request]], data: st.DataObject
 ) -> None:
     """The store is restored from a snapshot at a random point. Each session keeps its `since`."""

@@ -144,7 +144,9 @@ def from_file(size: int) -> Service:
         (700_000, 600_000, True),
     ],
 )
-def test_a_service_cannot_grow_too_large_but_a_large_one_can_be_looked_after(before, after, is_accepted, guard):
+def test_a_service_cannot_grow_too_large_but_an_oversized_one_can_be_changed_or_removed(
+    before, after, is_accepted, guard
+):
     stored = from_file(before)
     fault = check(Transaction((Update(from_file(after), **guard),)), find_service={stored.id: stored}.get)
     assert fault is None if is_accepted else "service web is too large" in fault

@@ -53,7 +53,7 @@ def test_a_refused_transaction_is_not_seen(log: Log) -> None:
     assert taken(watch) == []
 
 
-def test_the_owner_is_woken_once_and_sees_a_store_that_agrees(log: Log) -> None:
+def test_a_watcher_is_woken_once_after_the_whole_entry_is_applied(log: Log) -> None:
     watch = log.store.watch()
     woken: list[int] = []
     watch.on_changes = lambda: woken.append(log.store.count(KeyValue))
@@ -100,9 +100,7 @@ def test_a_watch_from_a_forgotten_index_begins_with_a_resync(log: Log, monkeypat
     assert [change.id for change in taken(log.store.watch(after=2))] == ["c", "d"]
 
 
-def test_the_history_holds_a_bounded_number_of_changes_however_they_came(
-    log: Log, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_the_history_limit_counts_changes_and_not_entries(log: Log, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(watch_module, "HISTORY_CHANGES_MAX", 4)
     for keys in ("ab", "cd", "ef"):
         log.entry(*[Transaction((Put(key, b"1"),)) for key in keys])
@@ -137,7 +135,7 @@ def test_the_history_holds_a_bounded_number_of_bytes(log: Log, monkeypatch: pyte
     assert [change.id for change in taken(log.store.watch(after=3))] == ["d"]
 
 
-def test_a_reader_that_cannot_follow_takes_one_resync_and_goes_on(log: Log) -> None:
+def test_a_watcher_that_falls_behind_gets_one_resync_and_continues(log: Log) -> None:
     watch = log.store.watch(limit=3)
     woken: list[str] = []
     watch.on_changes = lambda: woken.append("now")

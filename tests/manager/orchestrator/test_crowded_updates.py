@@ -18,7 +18,7 @@ def test_slots_that_had_no_node_before_do_not_block_the_update(cluster: MiniClus
     assert cluster.store.get(Service, service.id).update_status.state is UpdateState.COMPLETED
 
 
-def test_versions_that_fit_nowhere_cost_one_running_task_altogether(cluster: MiniCluster) -> None:
+def test_repeated_updates_that_fit_no_node_stop_only_one_running_task(cluster: MiniCluster) -> None:
     cluster.service(replicas=5, cpus=3)
     cluster.run(1)
     for cpus in (100, 200):

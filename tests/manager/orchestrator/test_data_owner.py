@@ -18,7 +18,7 @@ from tests.manager.minicluster import MiniCluster, Program
         (1, UpdateOrder.START_FIRST, DataOwner.ANYONE),
     ],
 )
-def test_the_owner_follows_replicas_and_update_order(cluster: MiniCluster, replicas, order, owner) -> None:
+def test_a_tasks_data_owner_depends_on_replicas_and_update_order(cluster: MiniCluster, replicas, order, owner) -> None:
     cluster.service("web", replicas, update=UpdateConfig(order=order))
     cluster.run(5)
     cluster.pause(cluster.running()[0].node_id)

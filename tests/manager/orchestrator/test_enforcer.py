@@ -32,7 +32,7 @@ def test_the_old_tasks_of_a_waiting_update_keep_running(
     assert cluster.running() == []
 
 
-def test_a_task_that_an_update_kept_is_held_to_the_new_constraints(cluster: MiniCluster) -> None:
+def test_a_task_that_an_update_kept_is_evicted_when_it_fails_the_new_constraints(cluster: MiniCluster) -> None:
     cluster.service()
     cluster.run(2.0)
     (task,) = cluster.running()

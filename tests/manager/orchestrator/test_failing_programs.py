@@ -66,7 +66,7 @@ def test_a_published_port_makes_a_service_a_server(cluster):
 
 
 @pytest.mark.parametrize("update", [ROLL_BACK, START_FIRST])
-def test_a_migration_may_complete_in_place_of_one_that_still_ran(cluster, update):
+def test_an_update_succeeds_if_a_running_migration_is_replaced_by_one_that_completes(cluster, update):
     waits = (Dependency("web", DependencyCondition.COMPLETED),)
     cluster.apply(Create(Service(id="id-api", spec=attrs.evolve(make_spec("api", 0), depends_on=waits))))
     start_server(cluster, update=update)

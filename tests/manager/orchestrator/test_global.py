@@ -94,7 +94,7 @@ def test_restart_condition_holds_for_each_node(cluster: MiniCluster) -> None:
     assert not cluster.running("agent")
 
 
-def test_removed_node_takes_its_global_tasks_with_it(cluster: MiniCluster) -> None:
+def test_removing_a_node_removes_its_global_tasks(cluster: MiniCluster) -> None:
     cluster.service("agent", None)
     cluster.service("web", 3)
     cluster.run(0.1)
@@ -145,7 +145,7 @@ def test_scale_or_update_config_alone_replaces_nothing(cluster: MiniCluster) -> 
     assert state_of(cluster) == ""
 
 
-def test_force_replaces_everything(cluster: MiniCluster) -> None:
+def test_a_forced_update_replaces_every_task(cluster: MiniCluster) -> None:
     cluster.service(replicas=3)
     cluster.run(0.1)
     before = {task.id for task in cluster.running()}
@@ -155,7 +155,7 @@ def test_force_replaces_everything(cluster: MiniCluster) -> None:
     assert not before & {task.id for task in cluster.running()}
 
 
-def test_start_first_never_has_fewer_running(cluster: MiniCluster) -> None:
+def test_start_first_never_reduces_the_number_of_running_tasks(cluster: MiniCluster) -> None:
     cluster.overlap_allowed = True
     cluster.programs["web"] = Program(stop_s=1.0)
     cluster.service(replicas=3, update=START_FIRST)

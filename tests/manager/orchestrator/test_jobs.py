@@ -71,7 +71,7 @@ def test_only_unfinished_slots_of_a_lost_node_run_again():
 @pytest.mark.parametrize(
     ("policy", "tries"), [(RestartPolicy(RestartCondition.NONE), 1), (RestartPolicy(max_attempts=2), 3)]
 )
-def test_failures_are_tried_as_the_policy_says_in_each_run(mode, policy, tries):
+def test_failed_tasks_are_retried_by_the_restart_policy_in_each_run(mode, policy, tries):
     jobs = Jobs(mode, Program(ends=0.1, code=1), restart=policy)
     for run in (1, 2):
         jobs.run(10)

@@ -45,7 +45,7 @@ def all_on_n1(cluster: MiniCluster, replicas: int, **options: object) -> None:
 
 
 @pytest.mark.parametrize(("order", "fewest"), [(UpdateOrder.START_FIRST, 1), (UpdateOrder.STOP_FIRST, 0)])
-def test_a_drain_has_a_gap_unless_it_starts_first_also_across_a_change_of_leader(cluster, order, fewest):
+def test_only_a_start_first_drain_avoids_downtime_even_across_a_leader_change(cluster, order, fewest):
     cluster.programs["web"] = Program(starts_s=2.0)
     condition = RestartCondition.NONE if fewest else RestartCondition.ANY  # NONE is the default in Compose files
     old = one_task(cluster, health=True, restart=RestartPolicy(condition))
@@ -72,7 +72,7 @@ def test_the_old_task_keeps_running_until_a_successor_stops_crashing(cluster, at
 
 
 @pytest.mark.parametrize("way_out", ["activate", "drain", "kill"])
-def test_a_task_with_nowhere_to_go_runs_on_until_the_drain_is_called_off_or_forced(cluster, way_out):
+def test_a_task_that_fits_no_other_node_keeps_running_until_the_drain_is_cancelled_or_forced(cluster, way_out):
     old = one_task(cluster, constraints=("node.id == n1",))
     cluster.drain("n1", UpdateOrder.START_FIRST)
     cluster.run(10)
@@ -118,7 +118,7 @@ def test_a_program_with_a_fixed_port_stops_first(cluster):
 
 
 @pytest.mark.parametrize(("order", "fewest"), [(UpdateOrder.START_FIRST, 6), (UpdateOrder.STOP_FIRST, 4)])
-def test_a_rebalance_goes_by_the_update_config_and_is_carried_on_by_the_next_leader(cluster, order, fewest):
+def test_a_rebalance_follows_the_update_config_and_continues_under_a_new_leader(cluster, order, fewest):
     cluster.programs["web"] = Program(starts_s=0.5)
     cluster.overlap_allowed = order is UpdateOrder.START_FIRST
     all_on_n1(cluster, 6, health=True, update=UpdateConfig(parallelism=2, delay_ns=2 * 10**9, order=order))

@@ -18,7 +18,7 @@ def test_nodes_become_ready(cluster: MiniCluster) -> None:
     assert [node.status.state for node in cluster.store.all(Node)] == [NodeState.READY] * 3
 
 
-def test_creates_the_wanted_number_spread_over_nodes(cluster: MiniCluster) -> None:
+def test_the_desired_number_of_tasks_is_spread_over_the_nodes(cluster: MiniCluster) -> None:
     cluster.service(replicas=6)
     cluster.run(0.1)
     assert [task.slot for task in cluster.running()] == [1, 2, 3, 4, 5, 6]
@@ -65,7 +65,7 @@ def test_an_exit_during_cluster_shutdown_is_no_failure_when_reported_again(clust
     assert [task.status.state for task in cluster.tasks()] == [TaskState.SHUTDOWN, TaskState.RUNNING]
 
 
-def test_one_to_fifty_needs_few_transactions(cluster: MiniCluster) -> None:
+def test_scaling_from_one_to_fifty_needs_few_transactions(cluster: MiniCluster) -> None:
     cluster.service(replicas=1)
     cluster.run(0.1)
     before = len(cluster.transactions)
@@ -76,7 +76,7 @@ def test_one_to_fifty_needs_few_transactions(cluster: MiniCluster) -> None:
 
 
 @pytest.mark.slow
-def test_scale_of_a_thousand_is_cut_into_transactions(cluster: MiniCluster) -> None:
+def test_scaling_to_a_thousand_is_split_into_several_transactions(cluster: MiniCluster) -> None:
     cluster.service(replicas=1000)
     cluster.run(1.0)
     assert len(cluster.running()) == 1000
@@ -117,7 +117,7 @@ def test_at_most_one_transaction_is_pending_per_service(cluster: MiniCluster) ->
     assert sorted(cluster.spread().values()) == [2, 2, 2]
 
 
-def test_scale_down_prefers_what_does_not_run(cluster: MiniCluster) -> None:
+def test_scale_down_removes_slots_that_are_not_running_first(cluster: MiniCluster) -> None:
     cluster.service(replicas=3)
     cluster.run(0.1)
     cluster.edit_node("n1", availability=Availability.PAUSE)
@@ -453,7 +453,7 @@ def test_reconciling_again_without_changes_proposes_nothing(cluster: MiniCluster
 @pytest.mark.parametrize(
     ("policy", "tries"), [(RestartPolicy(RestartCondition.NONE), 1), (RestartPolicy(max_attempts=1), 2)]
 )
-def test_a_revived_slot_has_all_its_attempts_again_and_the_others_run_on(
+def test_a_revived_slot_regains_its_restart_attempts_and_the_others_keep_running(
     cluster: MiniCluster, policy: RestartPolicy, tries: int, replicas: int | None
 ) -> None:
     cluster.program_of = lambda task: (

@@ -85,7 +85,7 @@ def test_a_restart_stops_at_the_first_slot_that_loses_its_node(cluster: MiniClus
     assert versions(cluster) == ["old"] * 2
 
 
-def test_a_restart_keeps_the_pace_of_an_update(cluster: MiniCluster) -> None:
+def test_a_restart_respects_the_update_delay(cluster: MiniCluster) -> None:
     start_old_version(cluster, update=UpdateConfig(delay_ns=10 * SECOND_NS))
     before, left = ids(cluster), []
     change_service(cluster, apply_restart)
@@ -106,7 +106,7 @@ def test_a_crash_soon_after_a_restart_pauses_nothing(cluster: MiniCluster, order
     assert not any(task.monitor_s or task.by_update for task in cluster.tasks())
 
 
-def test_a_failing_forced_update_pauses_on_its_version(cluster: MiniCluster) -> None:
+def test_a_failing_forced_update_pauses_and_keeps_its_version(cluster: MiniCluster) -> None:
     updated(cluster)
     cluster.programs["web new"] = CRASHES
     change_service(cluster, lambda service: apply_force(service, with_forced_update(service.spec)), 20.0)
@@ -152,7 +152,7 @@ def test_a_node_that_missed_a_completed_update_does_not_roll_it_back(cluster: Mi
         ("good", FailureAction.ROLLBACK, UpdateState.COMPLETED, "good"),
     ],
 )
-def test_an_interrupted_update_gets_its_verdict(
+def test_an_interrupted_update_still_completes_or_fails(
     cluster: MiniCluster,
     pause: ServiceChange,
     resume: ServiceChange,

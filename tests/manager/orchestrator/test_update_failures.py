@@ -29,7 +29,7 @@ from tests.manager.orchestrator.update_helpers import (
 
 
 @pytest.mark.parametrize("replicas", [3, None])
-def test_a_failed_update_pauses_and_the_other_slots_run_on(cluster: MiniCluster, replicas: int | None) -> None:
+def test_a_failed_update_pauses_and_the_other_slots_keep_running(cluster: MiniCluster, replicas: int | None) -> None:
     start_old_version(cluster, replicas)
     deploy(cluster, "bad", replicas)
     cluster.run(30.0)
@@ -247,7 +247,7 @@ def test_an_update_is_not_judged_by_the_tasks_of_the_one_before(cluster: MiniClu
     assert len(renewed) == 1
 
 
-def test_versions_that_never_come_up_do_not_pile_up_beside_the_old_one(cluster: MiniCluster) -> None:
+def test_tasks_of_versions_that_never_start_do_not_accumulate_beside_the_old_task(cluster: MiniCluster) -> None:
     cluster.overlap_allowed = True
     start_old_version(cluster)
     for version in ("stuck1", "stuck2", "stuck3"):
@@ -270,7 +270,7 @@ def test_two_quick_changes_still_roll_back_to_the_running_version(cluster: MiniC
 
 
 @pytest.mark.parametrize("by_file", [True, False])
-def test_what_was_rolled_back_does_not_count_as_changed_by_hand(cluster: MiniCluster, by_file: bool) -> None:
+def test_a_rolled_back_spec_does_not_count_as_a_manual_change(cluster: MiniCluster, by_file: bool) -> None:
     """Otherwise the next `up` would keep the old command."""
     old, bad = (make_spec("web", 3, args=(version,), update=ROLL_BACK) for version in ("old", "bad"))
     cluster.apply(operation_for(decide(old)))
@@ -288,7 +288,7 @@ def test_what_was_rolled_back_does_not_count_as_changed_by_hand(cluster: MiniClu
 
 @pytest.mark.parametrize("order", list(UpdateOrder))
 @pytest.mark.parametrize("every_s", [0.3, 1.1])
-def test_a_rollback_keeps_its_pace_under_every_new_leader(
+def test_a_rollback_respects_its_delay_across_leader_changes(
     cluster: MiniCluster, order: UpdateOrder, every_s: float
 ) -> None:
     cluster.overlap_allowed = order is UpdateOrder.START_FIRST

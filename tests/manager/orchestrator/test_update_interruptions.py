@@ -157,7 +157,7 @@ def test_a_resumed_update_tries_its_failed_slot_again(cluster: MiniCluster, orde
     assert (status_of(cluster).state, versions(cluster)) == (UpdateState.COMPLETED, ["bad"] * 3)
 
 
-def test_a_slot_that_has_passed_stays_so_when_its_agent_forgets(cluster: MiniCluster) -> None:
+def test_a_slot_stays_passed_when_its_restarted_agent_omits_passed_monitor(cluster: MiniCluster) -> None:
     start_old_version(cluster)
     deploy(cluster, "good", restart=NEVER_RESTART, update=UpdateConfig(delay_ns=7 * SECOND_NS))
     cluster.run(6.0)
@@ -178,7 +178,7 @@ def test_old_tasks_count_as_serving_at_every_step_of_a_failing_start_first_updat
             assert compute_convergence(web(cluster), cluster.tasks(), cluster.store.all(Node)).serving_count == 3
 
 
-def test_a_task_lost_for_good_while_starting_does_not_hold_up_the_other_slots(cluster: MiniCluster) -> None:
+def test_a_task_permanently_lost_while_starting_does_not_block_the_other_slots(cluster: MiniCluster) -> None:
     cluster.add_node("n4")
     start_old_version(cluster)
     cluster.programs["web slow"] = Program(starts_s=2.0)
