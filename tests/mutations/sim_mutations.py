@@ -94,7 +94,8 @@ MUTATIONS = (
         name="simulated-worker-with-a-membership",
         rule="a member is removed before its node is recorded as a worker",
         file="swarmtui/manager/roles.py",
-        old="        if node_members:\n            self._remove_member(node.id, node_members, moment)\n            return None\n",
+        old="        if node_members:\n            self._remove_member(node.id, node_members, moment)\n"
+        "            return None\n",
         new="",
         tests=ROLE_CHANGES,
     ),
