@@ -118,11 +118,11 @@ def _describe_status(task: Task, slot: Sequence[Task], facts: Facts) -> tuple[st
     node_name = facts.node_name(task.node_id)
     status = task.status
     node = facts.nodes.get(task.node_id)
-    since = facts.format_time(status.timestamp)
+    changed_at = facts.format_time(status.timestamp)
     error = f": {status.error}" if status.error else ""
     if status.state.is_terminal:
         place = f" on {node_name}" if task.node_id else ""
-        return f"{name} ended{place} at {since} ({status.state.word.lower()}){error}.", rules.DESIRED_STATE
+        return f"{name} ended{place} at {changed_at} ({status.state.word.lower()}){error}.", rules.DESIRED_STATE
     if node is not None and status.state > TaskState.PENDING:
         why = why_not_replaced(task, facts) if task.slot else "it belongs to its node"
         replacement_note = f" It has no running replacement: {why}." if why else ""
@@ -139,7 +139,7 @@ def _describe_status(task: Task, slot: Sequence[Task], facts: Facts) -> tuple[st
         paused_at = facts.format_time(status.paused_at)
         return f"{name} has been paused on {node_name} since {paused_at}.", rules.DESIRED_STATE
     if status.state is TaskState.RUNNING:
-        return f"{name} has been running on {node_name} since {since}{error}.", rules.PLACEMENT
+        return f"{name} has been running on {node_name} since {changed_at}{error}.", rules.PLACEMENT
     rule = rules.DESIRED_STATE if facts.leader else rules.MAJORITY
     return f"{name} is not running yet: {_why_waiting(task, slot, facts)}.", rule
 

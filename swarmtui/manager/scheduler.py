@@ -89,8 +89,8 @@ class Scheduler(ControlLoop):
                 usage = self._usage.nodes.get(task.node_id)
                 if usage is not None:
                     usage.record_failure(service_version(task), moment.now)
-            if before.node_id and (is_tracked(before), is_active(before)) > (is_tracked(task), is_active(task)):
-                self._retry_unplaced()  # the task has ended or is being stopped, which frees room on its node
+            if before.node_id and _frees_room(before, task):
+                self._retry_unplaced()
         if _is_pending(task):
             if task.id not in self._unplaced:
                 self.mark_dirty([task.id])
@@ -228,6 +228,14 @@ def _set_statuses(tasks: Sequence[Task], status_of: Callable[[Task], TaskStatus]
         operations = tuple(Advance(task.id, status=status_of(task)) for task in batch)
         decisions.append(Decision(tuple(task.id for task in batch), operations))
     return decisions
+
+
+def _frees_room(before: Task, after: Task) -> bool:
+    """Whether a change to a task leaves more room on its node: the task has ended, or is being stopped."""
+    was_tracked = is_tracked(before)
+    if was_tracked != is_tracked(after):
+        return was_tracked
+    return is_active(before) and not is_active(after)
 
 
 def _is_pending(task: Task) -> bool:

@@ -107,7 +107,10 @@ def new_task(
 
 
 def _inherited_first_failure(last: Task, service: Service, wall: float) -> str:
-    """Return the ID of the task that began the slot's failures, or "". A new version does not inherit it."""
+    """Return the ID of the task that began the slot's failures, or "".
+
+    A new version of the service does not inherit it, because that version fails for its own reasons.
+    """
     first_id = first_failure_after(last, wall)
     if not first_id or version_label(last.spec) != version_label(service.spec.task_template):
         return ""

@@ -33,6 +33,7 @@ class Flag(enum.IntEnum):  # not IntFlag, which creates an object for every `|` 
 _START = struct.Struct(">BI")
 _INDEX = struct.Struct(">Q")
 _HARD_STATE = struct.Struct(">QQB")
+_ENTRY_FORMAT_OFFSET = 4  # of the format byte in an encoded entry
 _KNOWN_FLAGS = sum(Flag)
 _INDEXED = (Flag.OPENING, Flag.RESET, Flag.HEAD, Flag.TRUNCATE)  # in encoding order
 _ANY_INDEX = sum(_INDEXED)
@@ -127,8 +128,8 @@ def _decode_record(body: bytes, position: int) -> tuple[LogRecord, int]:
 
 
 def _decode_entries(records: bytes) -> tuple[Entry, ...]:
-    if len(records) > 4 and records[4] > ENTRY_FORMAT:
-        raise NewerRecord(records[4])
+    if len(records) > _ENTRY_FORMAT_OFFSET and records[_ENTRY_FORMAT_OFFSET] > ENTRY_FORMAT:
+        raise NewerRecord(records[_ENTRY_FORMAT_OFFSET])
     try:
         return decode_entries(records)
     except Exception as error:

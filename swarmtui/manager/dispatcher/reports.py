@@ -149,7 +149,8 @@ class ReportWriter(ControlLoop):
         """Acknowledge a stored batch, or requeue a failed one."""
         batch = self._in_flight.pop(decision.keys[0])
         if verdict is Verdict.DONE or (verdict is Verdict.INVALID and len(batch) == 1):
-            self._write_singly = self._write_singly and bool(self._waiting) and verdict is Verdict.INVALID
+            if verdict is Verdict.DONE or not self._waiting:
+                self._write_singly = False
             for waiting in batch.values():
                 self._mark_stored(waiting)  # this drops an invalid status, which would otherwise be retried forever
             return

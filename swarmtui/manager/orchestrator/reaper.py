@@ -113,9 +113,9 @@ class Reaper(Reconciler):
         ):
             # Keep the failed replacement tasks: a start-first drain counts them to know when to give up.
             replacements = [task for task in history if task.spec_version > oldest_runnable.spec_version]
-            counted_count = _max_attempts(service) + 1
-            counted_replacements = replacements[-counted_count:]
-            history = [task for task in history if task not in counted_replacements]
+            attempts_max = _max_attempts(service) + 1
+            latest_replacements = replacements[-attempts_max:]
+            history = [task for task in history if task not in latest_replacements]
         first_failure = _first_failure(by_age) if limit >= LIMIT_FOR_FIRST_FAILURE else None
         if first_failure is not None and first_failure in history:
             history.remove(first_failure)

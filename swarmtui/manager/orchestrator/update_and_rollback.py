@@ -117,7 +117,12 @@ class Updater:
 
 
 class _Rollout:
-    """Plans the next steps of one service's update. `finished_at` holds when each new task started or ended."""
+    """Plans the next steps of one service's update.
+
+    `idle` are the occupied slots that need no other step, and `restarting` those whose task is being created,
+    restarted or moved. `finished_at` holds when each new task started or ended. `is_all_new` means that no slot has
+    an outdated task left to replace.
+    """
 
     def __init__(
         self, slots: Slots, idle: Sequence[Slot], restarting: Sequence[Slot], finished_at: dict[str, float]
@@ -134,8 +139,8 @@ class _Rollout:
         self._next_slots = sorted((slot for slot, stage in stages if stage is Stage.NEXT), key=has_node)
         self._outdated_restarting = [slot for slot in restarting if is_outdated(slots, slot)]
         begun = [(slot, stage) for slot, stage in stages if stage in (Stage.STARTING, Stage.HANDING_OVER)]
-        self._is_mixed = bool(self._outdated_restarting) or any(has_old_task(slots, slot) for slot, _ in begun)
-        self.is_all_new = not self._next_slots and not self._is_mixed
+        has_outdated_tasks = bool(self._outdated_restarting) or any(has_old_task(slots, slot) for slot, _ in begun)
+        self.is_all_new = not self._next_slots and not has_outdated_tasks
         self._finished = [
             (task, self._finish_time(task)) for task in self._tasks_created_by_update() if _has_started_or_ended(task)
         ]

@@ -259,9 +259,8 @@ class Consensus:
                 self._wakeup.set()  # apply the rest after other tasks have run
         deadline = NODE_CLOCK.real(self._deadline())
         timer_at = self._sleep.deadline
-        if deadline < timer_at or (
-            deadline > timer_at and timer_at < NODE_CLOCK.real(self.core.now) + TIMER_IMMINENT_S
-        ):
+        should_postpone = deadline > timer_at and timer_at < NODE_CLOCK.real(self.core.now) + TIMER_IMMINENT_S
+        if deadline < timer_at or should_postpone:
             self._sleep.deadline = deadline
         if effects:
             wiring.status_changed()

@@ -57,14 +57,17 @@ class Observers:
         self._events = events
         self._status = status
         self._store = store
-        self._refuses_writes: Callable[[], bool] = bool
+        self._refuses_writes: Callable[[], bool] = lambda: False
         self._mark_listeners: set[Callable[[], None]] = set()
         self._watchers: set[Wakeup] = set()  # one per WatchRecords stream
         self._event_marks: dict[int, Mark] = {}  # keyed by the event's sequence number
         self._last_checked_seq = 0
 
     def set_manager(
-        self, status: Callable[[], Status | None], store: Store | None, refuses_writes: Callable[[], bool] = bool
+        self,
+        status: Callable[[], Status | None],
+        store: Store | None,
+        refuses_writes: Callable[[], bool] = lambda: False,
     ) -> None:
         """Switch to a manager's status and store, or to None when the node becomes a worker."""
         self._status = status
