@@ -67,7 +67,7 @@ def accept_teardown(context: Context, command: Command, arguments: Arguments, re
         from swarmtui.commands.loading.project import read_project  # slow to import
 
         file, _ = read_project(context, UpOptions())
-        if not {*file.services, *file.others}.issuperset(names):
+        if not {*file.services, *file.inactive_services}.issuperset(names):
             return False
     context.out.show(Note(reason))
     return True

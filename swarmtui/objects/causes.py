@@ -44,7 +44,7 @@ def with_brief_exit(text: str, status: TaskStatus) -> str:
     return text.replace(status.error, brief_error(status)) if cause_of(status) == TaskCause.EXITED else text
 
 
-def last_words(status: TaskStatus) -> str:
+def explain_exit(status: TaskStatus) -> str:
     """Return what best explains a task's end: the program's last output, or else its exit code or its error."""
     if cause_of(status) == TaskCause.EXITED:
         return detail_of(status) or brief_error(status)

@@ -25,15 +25,15 @@ ENGINE_LABELS = "engine.labels."
 
 
 class Constraint(Struct, frozen=True):
-    """A parsed constraint: the node's `key` must equal the value `wanted` or, unless `equal`, differ from it."""
+    """A parsed constraint: the node's `key` must equal `value`, or differ from it if `must_equal` is false."""
 
     key: str
-    wanted: str
-    equal: bool
+    value: str
+    must_equal: bool
 
     def __str__(self) -> str:
-        operator = "==" if self.equal else "!="
-        return f"{self.key} {operator} {self.wanted}"
+        operator = "==" if self.must_equal else "!="
+        return f"{self.key} {operator} {self.value}"
 
 
 @lru_cache(maxsize=1024)
@@ -42,8 +42,8 @@ def parse_constraint(text: str) -> Constraint | None:
     match = _CONSTRAINT.fullmatch(text)
     if match is None:
         return None
-    key, operator, wanted = match.groups()
-    return Constraint(key=key, wanted=wanted, equal=operator == "==")
+    key, operator, value = match.groups()
+    return Constraint(key=key, value=value, must_equal=operator == "==")
 
 
 def why_docker_refuses(text: str) -> str:
@@ -65,13 +65,13 @@ def _spelling_advice(text: str) -> str:
     constraint = parse_constraint(text)
     if constraint is None or not _DOCKER_KEY.fullmatch(constraint.key):
         return ""
-    values = [value.strip(" \"'") for value in constraint.wanted.lstrip("=").split(",")]
+    values = [value.strip(" \"'") for value in constraint.value.lstrip("=").split(",")]
     if not all(map(_DOCKER_VALUE.fullmatch, values)):
         return ""
-    corrected = [repr(str(Constraint(constraint.key, value, constraint.equal))) for value in values]
+    corrected = [repr(str(Constraint(constraint.key, value, constraint.must_equal))) for value in values]
     if len(corrected) == 1:
         return f"write {corrected[0]}"
-    if constraint.equal:
+    if constraint.must_equal:
         return f"write one value, as in {corrected[0]}, or give those nodes a common label"
     return f"write one constraint for each value: {' and '.join(corrected)}"
 
@@ -84,7 +84,7 @@ def spelling_warnings(constraints: Iterable[str]) -> Iterator[str]:
             continue
         if reason := why_docker_refuses(text):
             yield (
-                f"the constraint {text!r} compares with the exact text {constraint.wanted!r}, "
+                f"the constraint {text!r} compares with the exact text {constraint.value!r}, "
                 f"and Docker would refuse it; {reason}"
             )
 
@@ -105,7 +105,7 @@ def _meets_constraint(node: Node, constraint: Constraint | None) -> bool:
     node_value = node_attribute(node, constraint.key)
     if node_value is None:
         return False
-    return (node_value.lower() == constraint.wanted.lower()) is constraint.equal
+    return (node_value.lower() == constraint.value.lower()) is constraint.must_equal
 
 
 def node_attribute(node: Node, key: str) -> str | None:
@@ -135,7 +135,7 @@ def _address_matches(node: Node, constraint: Constraint) -> bool:
     try:
         host = text.rpartition(":")[0].strip("[]") if has_port else text
         address = ipaddress.ip_address(host)
-        network = ipaddress.ip_network(constraint.wanted, strict=False)
+        network = ipaddress.ip_network(constraint.value, strict=False)
     except ValueError:
         return False
-    return (address in network) is constraint.equal
+    return (address in network) is constraint.must_equal

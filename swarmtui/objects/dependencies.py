@@ -215,7 +215,7 @@ def dependency_graph(specs: Iterable[ServiceSpec]) -> dict[str, tuple[str, ...]]
     return {spec.name: tuple(dependency.service for dependency in spec.depends_on) for spec in specs}
 
 
-def heirs_of(owner: Service, services: Collection[Service]) -> set[str]:
+def services_inheriting_mounts(owner: Service, services: Collection[Service]) -> set[str]:
     """Return the names of the services that inherit the owner's mounts through `volumes_from`, even indirectly."""
     names = [owner.name]
     for name in names:  # The list grows during the loop.

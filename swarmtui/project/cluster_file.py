@@ -91,7 +91,7 @@ class ClusterFile:
     services: Mapping[str, ServiceSpec]
     sources: tuple[ValueSource, ...] = ()  # sources of the secrets and configs
     nodes_named: bool = True  # false if the file sets no nodes and the defaults apply
-    others: tuple[str, ...] = ()  # services that are defined but not selected, such as those of an inactive profile
+    inactive_services: tuple[str, ...] = ()  # defined but not selected, such as those of an inactive profile
     builds: Mapping[str, Build] = {}  # images to build, by service
     service_profiles: frozenset[str] = frozenset()  # every profile that a service names
     protected_volumes: frozenset[str] = frozenset()  # see `compose.volumes.protected_volumes`
@@ -185,7 +185,7 @@ def parse_project(
     return attrs.evolve(
         cluster_file,
         sources=tuple(_with_variable_value(source, root) for source in cluster_file.sources),
-        others=services.inactive,
+        inactive_services=services.inactive,
         protected_volumes=protected,
         volume_names=names_by_key,
         builds=services.builds,

@@ -9,7 +9,7 @@ import pytest
 
 from swarmtui.agent.task.executor import Exit
 from swarmtui.objects import older_wording
-from swarmtui.objects.causes import brief_error, cause_of, detail_of, last_words
+from swarmtui.objects.causes import brief_error, cause_of, detail_of, explain_exit
 from swarmtui.objects.codec import decode, encode
 from swarmtui.objects.health import CHECK_FAILED, UNHEALTHY, fails_health_check, is_unhealthy
 from swarmtui.objects.records import NODE_WAS_RESTARTED, NOT_STARTED, Task, TaskStatus, UpdateStatus
@@ -72,7 +72,7 @@ def test_an_unknown_cause_of_a_later_release_is_decoded_and_ignored():
 )
 def test_an_error_is_shortened_to_its_code_and_last_output(error, brief, words):
     status = TaskStatus(FAILED, error=error)
-    assert (brief_error(status), last_words(status)) == (brief, words)
+    assert (brief_error(status), explain_exit(status)) == (brief, words)
 
 
 @pytest.mark.parametrize(

@@ -260,7 +260,7 @@ services:
 def test_a_profile_activates_its_services(profiles: list[str], services: list[str]) -> None:
     file = project(PROFILES, profiles=profiles)
     assert list(file.services) == services
-    assert set(file.services) | set(file.others) == {"web", "debug", "test"}
+    assert set(file.services) | set(file.inactive_services) == {"web", "debug", "test"}
 
 
 def test_a_dependency_on_an_inactive_service_names_the_missing_profile() -> None:

@@ -43,7 +43,7 @@ def reset_to_file(service: Service, file: ServiceSpec) -> tuple[ServiceSpec, tup
 def find_orphans(services: Iterable[Service], file: ClusterFile, stack: str = "") -> list[Service]:
     """Return the services that came from this file or stack, which no longer has them."""
     outside_file = outside_file_of(file.services.values())
-    declared = {*file.services, *file.others}
+    declared = {*file.services, *file.inactive_services}
     return [service for service in services if is_from(service, stack, outside_file) and service.name not in declared]
 
 

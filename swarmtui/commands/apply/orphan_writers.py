@@ -30,7 +30,7 @@ async def find_orphan_writers(
     project_orphans = [
         service
         for service in tables.services
-        if is_from(service, stack, "") and service.name not in (*file.services, *file.others)
+        if is_from(service, stack, "") and service.name not in (*file.services, *file.inactive_services)
     ]
     orphans = {service.id: service for service in (*find_orphans(tables.services, file, stack), *project_orphans)}
     orphan_data = []

@@ -138,7 +138,7 @@ def _read_file(context: Context, subject: DownSubject, names: Collection[str]) -
     if not selection.files:
         raise CommandFailed(f"{manifest.name} has no project file; remove a service with: swarmtui service rm SERVICE")
     file = read_cluster_project(context, selection, manifest)
-    names_in_file = [*file.services, *file.others]
+    names_in_file = [*file.services, *file.inactive_services]
     for name in names:
         if name not in names_in_file:
             raise CommandFailed(f"no such service in the file: {name}; {typo_hint(name, names_in_file)}")

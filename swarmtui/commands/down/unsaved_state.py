@@ -36,7 +36,7 @@ async def describe_unsaved_data(context: Context, directory: Path) -> str:
 
 def describe_unsaved_records(records: Sequence[object], file: ClusterFile | None) -> list[str]:
     """Return a phrase like `2 keys (a, b)` for each kind of unsaved record. Leased keys are skipped, as they expire."""
-    saved_services = {*file.services, *file.others} if file else set()
+    saved_services = {*file.services, *file.inactive_services} if file else set()
     sources = file.sources if file else ()
     saved_values = {(source.kind, source.name) for source in sources if _is_readable(source)}
     unsaved: dict[str, set[str]] = {"key": set(), Secret.TABLE: set(), Config.TABLE: set(), Service.TABLE: set()}

@@ -174,10 +174,12 @@ def _select_services(file: ClusterFile, choice: Choice) -> ClusterFile:
         return file
     for name in choice.services:
         if name not in file.services:
-            raise CommandFailed(f"no such service: {name}; {typo_hint(name, [*file.services, *file.others])}")
+            raise CommandFailed(
+                f"no such service: {name}; {typo_hint(name, [*file.services, *file.inactive_services])}"
+            )
     services = select_services(file.services, choice.services, choice.no_deps)
     unselected = [name for name in file.services if name not in services]
-    return attrs.evolve(file, services=services, others=(*file.others, *unselected))
+    return attrs.evolve(file, services=services, inactive_services=(*file.inactive_services, *unselected))
 
 
 def _read_file(path: Path, directory: Path) -> FileText:

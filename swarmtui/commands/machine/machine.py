@@ -85,9 +85,9 @@ class ThisMachine:
         plant = None
         is_copy = backup is not None and backup.is_copy
         if backup is not None:
-            from swarmtui.host.provision.restore import Planter, with_relative_paths
+            from swarmtui.host.provision.restore import StateWriter, with_relative_paths
 
-            plant = Planter(with_relative_paths(backup))
+            plant = StateWriter(with_relative_paths(backup))
 
         def may_replace(directory: Path) -> bool:
             return is_copy and self.find_copy_source(directory) is not None  # safe: `backup` holds the copy's data

@@ -70,8 +70,8 @@ def _narrowed(project: LoadedProject, name: str, *, no_deps: bool) -> LoadedProj
         return project
     services = select_services(project.file.services, [name], no_deps)
     unselected = [other for other in project.file.services if other not in services]
-    others = (*project.file.others, *unselected)
-    return attrs.evolve(project, file=attrs.evolve(project.file, services=services, others=others))
+    others = (*project.file.inactive_services, *unselected)
+    return attrs.evolve(project, file=attrs.evolve(project.file, services=services, inactive_services=others))
 
 
 def _needs_cluster_volumes(service: ServiceSpec) -> bool:

@@ -86,7 +86,12 @@ def _with_stack_names(file: ClusterFile, stack: str) -> ClusterFile:
         services = {prefix + name: as_stack_member(spec, stack) for name, spec in services.items()}
     except ValueError as error:
         raise CommandFailed(f"{error}; choose a shorter name for the stack") from None
-    return attrs.evolve(file, services=services, sources=sources, others=tuple(prefix + name for name in file.others))
+    return attrs.evolve(
+        file,
+        services=services,
+        sources=sources,
+        inactive_services=tuple(prefix + name for name in file.inactive_services),
+    )
 
 
 @attrs.frozen

@@ -96,13 +96,13 @@ def _read_unstarted_services(project: ResolvedProject, started: ClusterFile) -> 
 
     Those that cannot be read are omitted: a service of an inactive profile may need a variable that is not set.
     """
-    if not started.others:
+    if not started.inactive_services:
         return []
     with suppress(CommandFailed):
         whole_file = read_project_files(replace(project, profiles=(ALL_PROFILES,)), Choice(), started.name)
-        return [whole_file.services[name] for name in started.others]
+        return [whole_file.services[name] for name in started.inactive_services]
     services = []
-    for name in started.others:
+    for name in started.inactive_services:
         with suppress(CommandFailed):
             services.append(read_project_files(project, Choice(services=(name,)), started.name).services[name])
     return services

@@ -96,7 +96,7 @@ def _record_skipped_services(
     Services deleted from the file stay stopped, unless the cluster is running now or is being restored from a backup.
     """
     file = project.file
-    unselected = file.others if file is not None and (options.names or not is_running) else ()
+    unselected = file.inactive_services if file is not None and (options.names or not is_running) else ()
     lists_all_services = file is not None and bool(project.paths) and not is_running and not project.is_restore
     record_left_out(project.directory, unselected, (*project.services, *unselected) if lists_all_services else None)
     record_holds_pending(project.directory, not is_running and (had_cluster or project.copied is not None))

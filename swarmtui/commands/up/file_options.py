@@ -46,7 +46,7 @@ def _check_service_names(project: LoadedProject, options: UpOptions) -> None:
 
 
 def _check_is_started(project: LoadedProject, flag: str, name: str) -> None:
-    if project.file is not None and name in project.file.others:
+    if project.file is not None and name in project.file.inactive_services:
         raise WrongUsage(f"{flag}: {name} is not among the services to start; add it to the command")
     if name not in project.services:
         raise WrongUsage(f"{flag}: no such service: {name}; {typo_hint(name, project.services)}")

@@ -146,7 +146,7 @@ def _load_with_service(context: Context, options: UpOptions, name: str) -> Loade
     from swarmtui.commands.loading.project import load_project
 
     project = load_project(context, options)
-    if project.file is not None and name in project.file.others:
+    if project.file is not None and name in project.file.inactive_services:
         return load_project(context, attrs.evolve(options, names=(name,), no_deps=False))
     return project
 

@@ -261,7 +261,7 @@ async def _wait_until_leader(cluster: Cluster, name: str) -> None:
 
 
 def _report_recovery(context: Context, directory: Path, plan: RecoveryPlan, epoch: Epoch, ending: str) -> None:
-    value = {"survivor": epoch.survivor, "index": epoch.index, "term": epoch.term, "out": list(epoch.out)}
+    value = {"survivor": epoch.survivor, "index": epoch.index, "term": epoch.term, "out": list(epoch.removed_ids)}
     text = f"{epoch.survivor} is now the only manager, starting at index {epoch.index} and term {epoch.term}; {ending}"
     context.out.show(Document(value, text))
     excluded = {other.name: other.condition for other in plan.others if other.condition is not DirectoryCondition.OUT}

@@ -58,7 +58,7 @@ if TYPE_CHECKING:  # importing this at run time would slow down the start of the
 NODE_PORTS = range(10_000, 20_000)  # below the tasks' ports and the system's ephemeral ports
 PORT_DRAWS_MAX = 2_000
 
-Plant = Callable[["NodeLayout", "NodeEntry", "Manifest"], None]
+WriteState = Callable[["NodeLayout", "NodeEntry", "Manifest"], None]
 """A callback that writes the initial state into a new manager's directory (see `restore`)."""
 
 Step = Callable[[str], None]
@@ -81,7 +81,7 @@ def create_cluster(
     base: Path,
     *,
     files: Sequence[Path] = (),
-    plant: Plant | None = None,
+    plant: WriteState | None = None,
     former: ClusterRecord | None = None,
     may_replace: Callable[[Path], bool] = lambda directory: False,
     step: Step = lambda name: None,
@@ -162,7 +162,7 @@ def _delete_replaced(old_directory: Path, directory: Path) -> None:
 
 
 def _write_and_sync(
-    layout: Layout, manifest: Manifest, plant: Plant | None, former: ClusterRecord | None, step: Step
+    layout: Layout, manifest: Manifest, plant: WriteState | None, former: ClusterRecord | None, step: Step
 ) -> None:
     _write_files(layout, manifest, step)
     track_moved_home(manifest.id)

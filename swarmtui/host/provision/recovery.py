@@ -34,12 +34,12 @@ class RecoveryRefused(Exception):
 
 @attrs.frozen
 class Epoch:
-    """The result of `--force-new-cluster`: the remaining manager's last log position, and the removed IDs (`out`)."""
+    """The result of `--force-new-cluster`: the remaining manager's last log position, and the removed members."""
 
     survivor: str
     index: int
     term: int
-    out: tuple[str, ...]
+    removed_ids: tuple[str, ...]
 
 
 def survey_managers(directory: Path) -> tuple[ManagerSurvey, ...]:

@@ -211,7 +211,7 @@ def _clear_secret_fingerprints(state: Frozen) -> Frozen:
 
 
 @attrs.define
-class Planter:
+class StateWriter:
     """Writes the backup's state into each manager's directory while a cluster is being created."""
 
     backup: Backup

@@ -27,7 +27,7 @@ from swarmtui.manager.reconciler import (
 )
 from swarmtui.manager.sizes import tasks_per_transaction
 from swarmtui.manager.tasks import set_all_desired, set_desired, slot_key, slot_tasks
-from swarmtui.objects.dependencies import heirs_of
+from swarmtui.objects.dependencies import services_inheriting_mounts
 from swarmtui.objects.engine_options import VOLUMES_FROM
 from swarmtui.objects.matching import is_paused_halfway, matches_spec
 from swarmtui.objects.node_states import is_down, is_down_or_drained, is_drained
@@ -150,7 +150,11 @@ class Orchestrator(Reconciler):
         Those that inherit its mounts are also restarted if the mounts may change. A dependent is skipped if all its
         tasks are already outdated or waiting, or if its update is paused halfway.
         """
-        heirs = heirs_of(service, list(self.store.all(Service))) if self._may_change_mounts(service) else set()
+        heirs = (
+            services_inheriting_mounts(service, list(self.store.all(Service)))
+            if self._may_change_mounts(service)
+            else set()
+        )
         restarts: list[Operation] = []
         for other in self.store.all(Service):
             follows_restarts = any(

@@ -10,7 +10,7 @@ from collections.abc import Sequence
 
 from msgspec import Struct
 
-from swarmtui.objects.causes import cause_of, last_words
+from swarmtui.objects.causes import cause_of, explain_exit
 from swarmtui.objects.records import FailureStreak, Task
 from swarmtui.objects.slots.lifecycle import died_with_its_node, ended_by_itself, has_ended
 from swarmtui.objects.slots.outcomes import has_completed, has_exited_too_soon
@@ -21,7 +21,7 @@ SERVER_EXITED = "exited with code 0, but a server must keep running"
 
 
 class TaskExit(Struct, frozen=True):
-    """An exit that nobody requested. `at` is its time in epoch seconds, and `why` is the task's `last_words`."""
+    """An exit that nobody requested. `at` is its time in epoch seconds, and `why` is from `explain_exit`."""
 
     task_id: str
     at: float
@@ -41,7 +41,7 @@ def unrequested_exit(task: Task) -> TaskExit | None:
     return TaskExit(
         task.id,
         status.timestamp,
-        SERVER_EXITED if is_too_soon else last_words(status),
+        SERVER_EXITED if is_too_soon else explain_exit(status),
         failed=is_too_soon or status.state is not TaskState.COMPLETE,
         healthy_s=status.healthy_s,
         # A container can fail to start even after it was prepared.

@@ -79,13 +79,13 @@ def _parse_preferences(value: Any) -> tuple[str, ...]:
 def check_constraint(text: str) -> str:
     """Validate a constraint such as `node.labels.zone != c`, and return it. Unlike Docker, reject unknown keys."""
     constraint = parse_constraint(text)
-    if constraint is None or not constraint.wanted:
+    if constraint is None or not constraint.value:
         raise ValueError(f'invalid constraint {text!r}: expected == or !=, as in "node.labels.zone != c"')
     key = constraint.key
     if key.lower() not in _CONSTRAINT_KEYS and not is_label_key(key):
         hint = typo_hint(key, [*_CONSTRAINT_KEYS, "node.labels.NAME"])
         raise ValueError(f"invalid constraint {text!r}: unknown key {key!r}; {hint}")
-    if key.lower() == "node.role" and constraint.wanted.lower() not in ("manager", "worker"):
+    if key.lower() == "node.role" and constraint.value.lower() not in ("manager", "worker"):
         raise ValueError(f"invalid constraint {text!r}: node.role must be manager or worker")
     return text
 

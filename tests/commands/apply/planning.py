@@ -12,7 +12,7 @@ from swarmtui.project.cluster_file import nodes_only_file
 
 def plan(wanted, stored=(), tasks=(), facts=None, verb=Verb.UP, others=(), **options):
     services = {spec.name: spec for spec in wanted}
-    file = attrs.evolve(nodes_only_file("shop", 1, 0), services=services, others=others)
+    file = attrs.evolve(nodes_only_file("shop", 1, 0), services=services, inactive_services=others)
     tables = TableSnapshot(0, False, services=tuple(stored), tasks=tuple(tasks))
     return plan_apply(
         ApplyRequest(verb=verb, file=file, **options), ApplyFacts(tables=tables, wanted_specs=services, **facts or {})

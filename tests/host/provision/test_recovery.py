@@ -97,7 +97,7 @@ def test_recovery_keeps_uncommitted_entries(cluster: Cluster, clock: Callable[[f
     epoch = force_new_cluster(cluster.layout.directory, "n1")
     ids = {node.name: node.id for node in cluster.manifest.nodes}
     assert (epoch.survivor, epoch.index, epoch.term) == ("n1", 6 + INDEXES_SKIPPED, 2 + TERMS_SKIPPED)
-    assert set(epoch.out) == {ids["n2"], ids["n3"]}
+    assert set(epoch.removed_ids) == {ids["n2"], ids["n3"]}
     storage = cluster.storage("n1")
     frozen = replay_log(storage)
     storage.close()

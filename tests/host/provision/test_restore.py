@@ -13,7 +13,7 @@ from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.manifest_file import read_manifest
 from swarmtui.host.provision.create import ClusterExists, CreationFailed, create_cluster
 from swarmtui.host.provision.recovery import replay_log
-from swarmtui.host.provision.restore import Planter, build_cluster_file, initial_state, read_backup, read_copy
+from swarmtui.host.provision.restore import StateWriter, build_cluster_file, initial_state, read_backup, read_copy
 from swarmtui.objects.codec import encode
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.operations import Create, Put, Transaction
@@ -85,7 +85,7 @@ def state_of(layout: Layout, manifest: Manifest, name: str) -> tuple[RaftStorage
 def test_every_restored_manager_starts_with_the_same_state(backup: Path, tmp_path: Path) -> None:
     read = read_backup(backup)
     base = _directory(tmp_path / "new")
-    manifest = create_cluster(small_file(5, 1), base, plant=Planter(read))
+    manifest = create_cluster(small_file(5, 1), base, plant=StateWriter(read))
     layout = Layout(base / ".swarmtui")
     assert manifest.id != read.head.cluster
     states = [state_of(layout, manifest, node.name) for node in manifest.managers]
@@ -133,7 +133,7 @@ def test_locks_of_the_old_cluster_are_free_in_the_new_one(backup: Path, tmp_path
     read = read_backup(backup)
     assert read.state.leased == ("locks/deploy",)
     base = _directory(tmp_path / "new")
-    manifest = create_cluster(small_file(1, 0), base, plant=Planter(read))
+    manifest = create_cluster(small_file(1, 0), base, plant=StateWriter(read))
     store = Store()
     store.adopt(state_of(Layout(base / ".swarmtui"), manifest, "n1")[1])
     assert store.count(KeyValue) == 1
@@ -178,9 +178,9 @@ def test_a_crash_during_a_restore_leaves_no_cluster(backup: Path, tmp_path: Path
             raise Crashed
 
     with pytest.raises(Crashed):
-        create_cluster(small_file(3, 0), base, plant=Planter(read), step=crash)
+        create_cluster(small_file(3, 0), base, plant=StateWriter(read), step=crash)
     assert not (base / ".swarmtui").exists()
-    create_cluster(small_file(3, 0), base, plant=Planter(read))
+    create_cluster(small_file(3, 0), base, plant=StateWriter(read))
     assert (base / ".swarmtui").is_dir()
 
 
@@ -263,7 +263,7 @@ def test_replacing_a_copy_keeps_its_keys_and_volumes_across_a_crash(
     def separate(step: Callable[[str], None]) -> Manifest:
         found = read_copy(layout.directory)
         return create_cluster(
-            build_cluster_file(found.head), base, plant=Planter(found), may_replace=may_replace, step=step
+            build_cluster_file(found.head), base, plant=StateWriter(found), may_replace=may_replace, step=step
         )
 
     if crash_at:
