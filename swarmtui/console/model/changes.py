@@ -35,18 +35,18 @@ class Scaling:
     places: dict[str, str]
 
     def row(self, state: ClusterState, latest: Service | None) -> Banner:
-        wanted = _replicas(self.service)
+        replicas = _replicas(self.service)
         tasks = [task for task in state.tasks if task.service == self.service.name and not task.past]
         running = [task for task in tasks if task.is_running]
         remaining = {task.name for task in tasks}
-        is_done = len(running) == len(tasks) == wanted
-        steps = [] if is_done else [f"{len(running)} of {wanted} running"]
+        is_done = len(running) == len(tasks) == replicas
+        steps = [] if is_done else [f"{len(running)} of {replicas} running"]
         if started := [f"{task.name} on {task.node}" for task in running if task.name not in self.places]:
             steps.append(f"started {first_few(started)}")
         if stopped := [f"{name} on {node}" for name, node in self.places.items() if node and name not in remaining]:
             steps.append(f"stopped {first_few(stopped)}")
-        is_outdated = latest is None or latest.stopped or _replicas(latest) != wanted
-        heading = f"{self.service.name} scaled from {self.before} to {wanted}"
+        is_outdated = latest is None or latest.stopped or _replicas(latest) != replicas
+        heading = f"{self.service.name} scaled from {self.before} to {replicas}"
         return _row(heading, steps, self.began, is_settled=is_done or is_outdated)
 
 
@@ -66,8 +66,8 @@ class Rollout:
         if status.state is UpdateState.PAUSED:
             row = _row(heading, [brief_update_message(status)], self.began, ink="bad")
             return attrs.evolve(row, paused_service=latest.id)
-        own = (move for move in state.moves if move.service == self.service.name and move.at >= self.began)
-        moves = describe_moves(move for move in own if move.reason is MoveReason.UPDATED)
+        service_moves = (move for move in state.moves if move.service == self.service.name and move.at >= self.began)
+        moves = describe_moves(move for move in service_moves if move.reason is MoveReason.UPDATED)
         if status.state is UpdateState.UPDATING:
             return _row(heading, ["in progress", *moves], self.began, is_settled=False)
         took = format_duration(max(0.0, status.completed_at - self.began))
@@ -92,14 +92,14 @@ class RoleChange:
         name = self.node.name
         heading = f"{name} {self.verb}"
         assessment = state.assessment
-        votes = name in assessment.voters
-        if votes == (self.node.spec.role is NodeRole.MANAGER):
+        is_voter = name in assessment.voters
+        if is_voter == (self.node.spec.role is NodeRole.MANAGER):
             quorum = f"the quorum is now {assessment.quorum.needed} of {assessment.quorum.voters}"
             steps = [quorum, *catch_ups.steps_since(self.began).get(name, ())]
             return _row(heading, steps, self.began, is_settled=name not in catch_ups.under_way(assessment))
         if latest is not None and latest.spec.role is not self.node.spec.role:
             return _row(heading, ["undone"], self.began)
-        if votes:
+        if is_voter:
             return _row(heading, ["it still votes"], self.began, is_settled=False)
         return _row(heading, ["no vote until it has caught up"], self.began, is_settled=latest is None)
 
@@ -123,23 +123,23 @@ class Changes:
         """Begin a row for each change since the last call. Few records have one, so `state` is computed only then."""
         services = {service.id: service for service in records.records_of(Service)}
         nodes = {node.id: node for node in records.records_of(Node)}
-        found: list[Change] = []
+        changes: list[Change] = []
         if self._is_founded:
             self._tell_of_services(services, records.records_of(Cluster), now)
             for service in services.values():
-                found += self._service_changes(self._services.get(service.id, service), service, now)
+                changes += self._service_changes(self._services.get(service.id, service), service, now)
             for node in nodes.values():
-                found += self._node_changes(self._nodes.get(node.id), node, now)
+                changes += self._node_changes(self._nodes.get(node.id), node, now)
             for node_id in sorted(self._nodes.keys() - nodes.keys()):
                 self._incident_tracker.write_note(now, f"{self._nodes[node_id].name} left the swarm", "good")
         self._services = services
         self._nodes = nodes
         self._tasks = records.records_of(Task)
         self._is_founded = bool(records.records_of(Cluster))
-        for change in found:
+        for change in changes:
             self._count += 1
             self._open[self._count] = change
-        if found:
+        if changes:
             self.update(state)
 
     def _tell_of_services(self, services: dict[str, Service], clusters: Sequence[Cluster], now: float) -> None:

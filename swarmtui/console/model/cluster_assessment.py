@@ -98,7 +98,7 @@ class ClusterAssessment:
     @cached_property
     def conditions(self) -> Mapping[str, NodeCondition]:
         """Each node's displayed condition. A node that claims to lead but is not `leader` is DOUBTED."""
-        return {name: self._displayed_condition(name, alone) for name, alone in self.direct_conditions.items()}
+        return {name: self._displayed_condition(name, direct) for name, direct in self.direct_conditions.items()}
 
     def history_condition(self, name: str) -> NodeCondition:
         return self.conditions[name]
@@ -155,8 +155,8 @@ class ClusterAssessment:
         The node's last status update may be outdated. So this excludes voters that have since died, been paused, been
         cut off or started a new election. A pre-vote is none: it ends with the leader's next message.
         """
-        told = node.mark.heard if node.mark is not None else ()
-        heard = {self.names.get(node_of(member), member): member for member in told}
+        heard_members = node.mark.heard if node.mark is not None else ()
+        heard = {self.names.get(node_of(member), member): member for member in heard_members}
         lost = {
             name
             for name, member in heard.items()
@@ -179,8 +179,8 @@ class ClusterAssessment:
 
     @cached_property
     def claimed_leaders(self) -> tuple[NodeKnowledge, ...]:
-        answering = (node for name, node in self.nodes.items() if name in self.responding_nodes)
-        return tuple(node for node in answering if node.mark is not None and node.mark.raft_role == "leader")
+        responding = (node for name, node in self.nodes.items() if name in self.responding_nodes)
+        return tuple(node for node in responding if node.mark is not None and node.mark.raft_role == "leader")
 
     @cached_property
     def leader(self) -> NodeKnowledge | None:
@@ -274,11 +274,11 @@ class ClusterAssessment:
             [name for name in self.voters if name not in self.dead_or_paused_nodes], self.cut_pairs
         )
         # Report "no quorum" or "no leader" only with evidence: a node that the console cannot reach may be working.
-        known = living < needed or (answering >= needed and not self.unobserved_leader)
+        is_known = living < needed or (answering >= needed and not self.unobserved_leader)
         campaigning = (NodeCondition.PRE_CANDIDATE, NodeCondition.CANDIDATE)
-        asks = any(one in campaigning for one in self.direct_conditions.values())
-        known = known and (answering > 0 or self._host_reports_all_voters_off())
-        return QuorumState(len(self.voters), answering, held=False, known=known, has_candidate=asks)
+        has_candidate = any(condition in campaigning for condition in self.direct_conditions.values())
+        is_known = is_known and (answering > 0 or self._host_reports_all_voters_off())
+        return QuorumState(len(self.voters), answering, held=False, known=is_known, has_candidate=has_candidate)
 
     def _host_reports_all_voters_off(self) -> bool:
         """Whether faults have hit every voter. Nodes that await their start, or that `down` stopped, do not count."""
@@ -311,8 +311,8 @@ class ClusterAssessment:
             centres = [self.leader.name]
         else:
             centres = [name for name, node in self.nodes.items() if node.is_manager] or list(self.nodes)
-        reached = (frozenset(self._reachable_from(name)) for name in centres)
-        return frozenset(self.nodes) - partitions.main_side_first(reached, self.voters)[0]
+        sides = (frozenset(self._reachable_from(name)) for name in centres)
+        return frozenset(self.nodes) - partitions.main_side_first(sides, self.voters)[0]
 
     @cached_property
     def partition_sides(self) -> tuple[frozenset[str], ...]:

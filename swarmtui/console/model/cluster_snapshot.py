@@ -153,10 +153,10 @@ class ClusterSnapshot:
 
     def traffic_summary(self, tasks: Iterable[TaskRow]) -> str:
         """Summarise how network faults affect these tasks: `cut`, `+100ms`, `1 of 3 cut` or ""."""
-        current = [self.traffic_marks.get(task.id) for task in tasks if not task.past] if self.traffic_marks else []
-        counts = Counter(mark.word for mark in current if mark is not None)
+        marks = [self.traffic_marks.get(task.id) for task in tasks if not task.past] if self.traffic_marks else []
+        counts = Counter(mark.word for mark in marks if mark is not None)
         return ", ".join(
-            word if count == len(current) else f"{count} of {len(current)} {word}" for word, count in counts.items()
+            word if count == len(marks) else f"{count} of {len(marks)} {word}" for word, count in counts.items()
         )
 
     @property

@@ -88,7 +88,7 @@ class ConnectionHistory:
         for count in report.ports:
             other_ports = services.get(count.service, ConnectionTotals())
             services[count.service] = other_ports.beside(_connections_of(count, generations))
-        self.reports = {at: kept for at, kept in self.reports.items() if abs(second - at) <= GRAPH_SECONDS}
+        self.reports = {at: earlier for at, earlier in self.reports.items() if abs(second - at) <= GRAPH_SECONDS}
         self.seconds = {**{at: self.seconds[at] for at in self.reports}, second: services}
         self.reports[second] = report
 
@@ -96,7 +96,7 @@ class ConnectionHistory:
         """Return the services that had a closed port in the last report before this moment."""
         earlier = [second for second, report in self.reports.items() if 0 <= moment - report.time <= 1]
         services = self.seconds[max(earlier)] if earlier else {}
-        return frozenset(name for name, counted in services.items() if counted.is_closed)
+        return frozenset(name for name, totals in services.items() if totals.is_closed)
 
 
 def _connections_of(count: PortCount, generations: Mapping[str, Generation]) -> ConnectionTotals:

@@ -47,14 +47,14 @@ class Cost:
             if report.time > limit:
                 self.left_out |= {name for name in connections.seconds[second] if not self._is_closed(name)}
             reported = {
-                name: counted for name, counted in connections.seconds[second].items() if name not in self.left_out
+                name: totals for name, totals in connections.seconds[second].items() if name not in self.left_out
             }
             for name in self.left_out & self.services.keys():
                 self.services[name] = attrs.evolve(self.services[name], is_closed=False)  # its time no longer grows
             for name in (self.services.keys() | reported.keys()) - self.left_out:
                 so_far = self.services.get(name, ConnectionTotals())
                 self.services[name] = so_far.followed_by(reported.get(name, ConnectionTotals()))
-            if any(connections.has_trouble for connections in reported.values()):
+            if any(totals.has_trouble for totals in reported.values()):
                 self.ends = max(self.ends, report.time + CALM_S)
 
     def _is_closed(self, service: str) -> bool:

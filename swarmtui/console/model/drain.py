@@ -41,8 +41,8 @@ class Drain:
             parts.append(f"{len(self.bound)} global {'task stops' if len(self.bound) == 1 else 'tasks stop'}")
         if voters := [name for name in self.nodes if name in assessment.reachable_voters]:
             parts.append(f"{join_names(voters)} still {'votes' if len(voters) == 1 else 'vote'}")
-        settled = len(self.moved) == len(self.slots)
-        return Banner(tuple(parts), settled=settled, ink="good" if settled else "warn", since=self.began)
+        is_settled = len(self.moved) == len(self.slots)
+        return Banner(tuple(parts), settled=is_settled, ink="good" if is_settled else "warn", since=self.began)
 
     def _tasks_text(self) -> str:
         total, moved = len(self.slots), len(self.moved)

@@ -68,35 +68,44 @@ def election_steps(events: Iterable[Event]) -> list[ElectionStep]:
     wins = [event for event in ordered if new_role(event) == "leader"]
     if not wins:
         return []
-    win, earlier = wins[-1], wins[-2] if len(wins) > 1 else None
-    since = [event for event in ordered if (earlier.time if earlier else 0) < event.time <= win.time]
-    campaign = _campaign(since, win, earlier.term if earlier else 0)
-    commits = (one for one in ordered if one.data.get("milestone") == "leading" and one.term == win.term)
+    win, previous_win = wins[-1], wins[-2] if len(wins) > 1 else None
+    since_previous_win = [
+        event for event in ordered if (previous_win.time if previous_win else 0) < event.time <= win.time
+    ]
+    campaign = _campaign(since_previous_win, win, previous_win.term if previous_win else 0)
+    commits = (event for event in ordered if event.data.get("milestone") == "leading" and event.term == win.term)
     first = campaign[0]
-    faults = [event for event in since if event.kind == "fault" and event.time > first.time - AGE_MAX_S]
+    faults = [event for event in since_previous_win if event.kind == "fault" and event.time > first.time - AGE_MAX_S]
     faults = [event for event in faults if event.data.get("kind") != "pace"]  # slow motion causes no election
     cause = _cause(faults, first)
     order = cause.data.get("order") if cause is not None else None  # shared by the faults of one command
-    causes = [one for one in faults if one is cause or (order and one.data.get("order") == order)]
-    later = [ElectionStep(one.time, (), one.text) for one in faults if one.time > first.time and one not in causes]
+    causes = [fault for fault in faults if fault is cause or (order and fault.data.get("order") == order)]
+    later_faults = [
+        ElectionStep(fault.time, (), fault.text) for fault in faults if fault.time > first.time and fault not in causes
+    ]
     rivals = _idle_rivals(campaign)
-    told = [event for event in campaign if pre_vote_asker(event) not in rivals]
+    described = [event for event in campaign if pre_vote_asker(event) not in rivals]
     steps = _merge_alike(
-        [*told, *commits], [event for event in ordered if _is_answer(event) and event.time >= first.time]
+        [*described, *commits], [event for event in ordered if _is_answer(event) and event.time >= first.time]
     )
     if rivals:
         position = next(position for position, step in enumerate(steps) if step.act is Act.ASK)
         steps[position] = attrs.evolve(steps[position], text=f"{steps[position].text}; {join_names(rivals)} asked too")
     del steps[1 : 1 - STEPS_MAX]
-    steps = sorted([*steps, *later[-LATER_FAULTS_MAX:]], key=lambda step: step.time)
+    steps = sorted([*steps, *later_faults[-LATER_FAULTS_MAX:]], key=lambda step: step.time)
     if cause is not None:
         steps = _with_timers(steps, campaign, cause)
-        steps.insert(0, ElectionStep(min(cause.time, first.time - BEFORE_S), (), ", ".join(one.text for one in causes)))
-    before = steps[0].time - BEFORE_S
-    if earlier is not None and _still_leads(earlier.node, before, since):
-        margin_s = min(REPORT_DELAY_S, (before - earlier.time) / 2)  # a fault takes effect before its event's time
         steps.insert(
-            0, ElectionStep(before, (earlier.node,), f"{earlier.node} leads term {earlier.term}", margin_s, Act.LEAD)
+            0, ElectionStep(min(cause.time, first.time - BEFORE_S), (), ", ".join(fault.text for fault in causes))
+        )
+    before = steps[0].time - BEFORE_S
+    if previous_win is not None and _still_leads(previous_win.node, before, since_previous_win):
+        margin_s = min(REPORT_DELAY_S, (before - previous_win.time) / 2)  # a fault takes effect before its event's time
+        steps.insert(
+            0,
+            ElectionStep(
+                before, (previous_win.node,), f"{previous_win.node} leads term {previous_win.term}", margin_s, Act.LEAD
+            ),
         )
     return steps
 
@@ -113,20 +122,20 @@ def began_with_closed_port(events: Iterable[Event]) -> bool:
 def _idle_rivals(campaign: Sequence[Event]) -> set[str]:
     """Return the nodes whose pre-votes only repeat that of the first node, and led to nothing."""
     askers = [event.node for event in campaign if starts_pre_vote(event)]
-    stood = {event.node for event in campaign if new_role(event) in ("candidate", "leader")}
+    candidates = {event.node for event in campaign if new_role(event) in ("candidate", "leader")}
     outdated = {event.data.get("to") for event in campaign if event.data.get("rule") == "log-behind"}
-    return set(askers).difference(askers[:1], stood, outdated)
+    return set(askers).difference(askers[:1], candidates, outdated)
 
 
 def _with_timers(steps: list[ElectionStep], campaign: Sequence[Event], cause: Event) -> list[ElectionStep]:
     """Add a step for the wait, if the election began because a timer ran out."""
-    asked = next(filter(starts_pre_vote, campaign), None)
-    if asked is None or asked.data.get("rule") != "timer" or "forced" in asked.data.get("operands", {}):
+    pre_vote = next(filter(starts_pre_vote, campaign), None)
+    if pre_vote is None or pre_vote.data.get("rule") != "timer" or "forced" in pre_vote.data.get("operands", {}):
         return steps
-    if asked.time - TIMER_END_S <= cause.time:
+    if pre_vote.time - TIMER_END_S <= cause.time:
         return steps
-    text = f"without heartbeats the timers ran down, {asked.node}'s first"
-    wait = ElectionStep(asked.time, (asked.node,), text, TIMER_END_S, Act.WAIT)
+    text = f"without heartbeats the timers ran down, {pre_vote.node}'s first"
+    wait = ElectionStep(pre_vote.time, (pre_vote.node,), text, TIMER_END_S, Act.WAIT)
     return sorted([wait, *steps], key=lambda step: step.time)
 
 
@@ -138,27 +147,27 @@ def _cause(faults: Sequence[Event], first: Event) -> Event | None:
     return min(possible, key=lambda fault: abs(fault.time - first.time), default=None)
 
 
-def _still_leads(leader: str, moment: float, since_its_win: Sequence[Event]) -> bool:
-    past = [event for event in since_its_win if event.time <= moment]
+def _still_leads(leader: str, moment: float, events_since_win: Sequence[Event]) -> bool:
+    past = [event for event in events_since_win if event.time <= moment]
     has_stepped_down = any(new_role(event) and event.node == leader for event in past)
     return not has_stepped_down and not why_unreachable(leader, leader, moment, past)
 
 
 def _campaign(events: Sequence[Event], win: Event, last_term: int) -> list[Event]:
     """Return the events that led to the win, after the one in `last_term`. A repeated pre-vote is told only once."""
-    asked = [event.time for event in events if event.node == win.node and starts_pre_vote(event)]
-    oldest = max(asked, default=win.time) - AGE_MAX_S
-    told: list[Event] = []
+    pre_vote_times = [event.time for event in events if event.node == win.node and starts_pre_vote(event)]
+    oldest = max(pre_vote_times, default=win.time) - AGE_MAX_S
+    campaign: list[Event] = []
     pre_votes: set[tuple[object, ...]] = set()
     of_elections = [event for event in events if event.kind == "election" and not _is_late_answer(event, last_term)]
     candidates = {event.node for event in of_elections if new_role(event) in ("candidate", "leader")}
-    is_hurried = began_with_closed_port(of_elections)
+    is_early = began_with_closed_port(of_elections)
     has_candidate = False
     for event in without_earlier_attempts(of_elections, win.term):
         # A closed port matters only if it starts the election, and not once the cards show votes.
-        is_idle_notice = notices_closed_port(event) and (has_candidate or not is_hurried)
-        is_in_vain = event.data.get("what") == "pre-vote granted" and event.data.get("to") not in candidates
-        if event.time < oldest or is_idle_notice or is_in_vain or not _predicate(event):
+        is_irrelevant_notice = notices_closed_port(event) and (has_candidate or not is_early)
+        is_unused_grant = event.data.get("what") == "pre-vote granted" and event.data.get("to") not in candidates
+        if event.time < oldest or is_irrelevant_notice or is_unused_grant or not _predicate(event):
             continue
         has_candidate |= new_role(event) == "candidate"
         if asker := pre_vote_asker(event):
@@ -166,17 +175,17 @@ def _campaign(events: Sequence[Event], win: Event, last_term: int) -> list[Event
             if message in pre_votes:
                 continue
             pre_votes.add(message)
-        told.append(event)
-    return told
+        campaign.append(event)
+    return campaign
 
 
 def _is_late_answer(event: Event, last_term: int) -> bool:
     """Whether the event answers a request of the election before, which was won without it."""
     if not _is_answer(event):
         return False
-    asked = event.data.get("asked") or event.data.get("operands", {}).get("asked")
+    asked_term = event.data.get("asked") or event.data.get("operands", {}).get("asked")
     is_pre_vote = str(event.data.get("what")).startswith("pre-")
-    return bool((asked or event.term + is_pre_vote) <= last_term)
+    return bool((asked_term or event.term + is_pre_vote) <= last_term)
 
 
 def _is_answer(event: Event) -> bool:
@@ -189,17 +198,19 @@ def _merge_alike(events: Sequence[Event], answers: Sequence[Event]) -> list[Elec
     for is_reaction, group in groupby(events, lambda event: _is_answer(event) or new_role(event) == "follower"):
         run = list(group)
         if is_reaction:  # a node that refuses and agrees a moment later has noticed in between
-            last = {(one.node, one.data.get("to")): one for one in run}
-            run = sorted(last.values(), key=_is_answer)
+            last_reactions = {(event.node, event.data.get("to")): event for event in run}
+            run = sorted(last_reactions.values(), key=_is_answer)
         alike: dict[str, list[Event]] = {}
         for event in run:
             alike.setdefault(_predicate(event), []).append(event)
-        for predicate, same in alike.items():
-            nodes = tuple(natural_order({event.node for event in same}))
-            time = max([event.time for event in same] + [step.time for step in steps[-1:]])
-            text = f"{join_names(nodes)} {predicate}{_describe_spare_votes(same[0], answers)}"
-            targets = set.intersection(*(_targets(event, answers) for event in same))
-            steps.append(ElectionStep(time, nodes, text, act=_act(same[0]), targets=tuple(natural_order(targets))))
+        for predicate, same_events in alike.items():
+            nodes = tuple(natural_order({event.node for event in same_events}))
+            time = max([event.time for event in same_events] + [step.time for step in steps[-1:]])
+            text = f"{join_names(nodes)} {predicate}{_describe_spare_votes(same_events[0], answers)}"
+            targets = set.intersection(*(_targets(event, answers) for event in same_events))
+            steps.append(
+                ElectionStep(time, nodes, text, act=_act(same_events[0]), targets=tuple(natural_order(targets)))
+            )
     return steps
 
 
@@ -216,10 +227,10 @@ def _targets(event: Event, answers: Sequence[Event]) -> set[str]:
         return {event.data["to"]}
     if _act(event) is not Act.ASK:
         return set()
-    own = (answer for answer in answers if answer.data["to"] == event.node)
+    received = (answer for answer in answers if answer.data["to"] == event.node)
     if starts_pre_vote(event):
-        return {answer.node for answer in own if pre_vote_asker(answer) and answer.term <= event.term}
-    return {answer.node for answer in own if not pre_vote_asker(answer) and answer.term == event.term}
+        return {answer.node for answer in received if pre_vote_asker(answer) and answer.term <= event.term}
+    return {answer.node for answer in received if not pre_vote_asker(answer) and answer.term == event.term}
 
 
 def _describe_spare_votes(event: Event, answers: Sequence[Event]) -> str:

@@ -63,22 +63,22 @@ def merge_repeats(events: Reversible[Event], limit: int) -> tuple[list[Event], d
 
     Only a task's latest state change is kept, and granted pre-votes are dropped.
     """
-    kept: dict[tuple[object, ...], Event] = {}
+    by_subject: dict[tuple[object, ...], Event] = {}
     counts: Counter[int] = Counter()
-    faults = 0  # events are never merged across a fault
+    fault_count = 0  # events are never merged across a fault
     for event in islice(reversed(events), FOLDED_MAX):
-        faults += event.kind == "fault"
+        fault_count += event.kind == "fault"
         if event.data.get("what") == "pre-vote granted":
             continue
-        subject = faults, *_merge_key(event)
-        if subject not in kept and len(kept) == limit:
+        subject = fault_count, *_merge_key(event)
+        if subject not in by_subject and len(by_subject) == limit:
             break
-        newest = kept.setdefault(subject, event)
+        newest = by_subject.setdefault(subject, event)
         if not _is_task_step(event):
             counts[id(newest)] += 1
         elif "state" in event.data and newest.data.get("recorded") == event.data["state"]:
-            kept[subject] = event  # show the agent's own event, not the leader's record of the same state
-    return sorted(kept.values(), key=attrgetter("time"), reverse=True)[::-1], counts
+            by_subject[subject] = event  # show the agent's own event, not the leader's record of the same state
+    return sorted(by_subject.values(), key=attrgetter("time"), reverse=True)[::-1], counts
 
 
 def _is_task_step(event: Event) -> bool:
@@ -89,7 +89,7 @@ def _merge_key(event: Event) -> tuple[object, ...]:
     if _is_task_step(event):
         return (event.object,)
     if event.kind == "election" and "what" in event.data:  # ignore the text, which contains varying durations
-        named = [event.data.get(key) for key in ("what", "to", "by", "rule")]
+        fields = [event.data.get(key) for key in ("what", "to", "by", "rule")]
         operands = [str(value) for key, value in event.data.get("operands", {}).items() if not key.endswith("_ms")]
-        return event.node, event.term, *named, *operands
+        return event.node, event.term, *fields, *operands
     return event.node, event.text

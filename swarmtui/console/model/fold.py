@@ -190,10 +190,10 @@ class Model:
 
     def _set_nodes(self, nodes: Iterable[NodeEntry]) -> None:
         """Replace the set of nodes, keeping the state of known IDs. A reused name with a new ID is a new node."""
-        known = {node.id: node for node in self.nodes.values()}
+        nodes_by_id = {node.id: node for node in self.nodes.values()}
         self.nodes.clear()
         for entry in nodes:
-            node = known.get(entry.id) or NodeKnowledge(
+            node = nodes_by_id.get(entry.id) or NodeKnowledge(
                 id=entry.id, name=entry.name, role=entry.role, address=entry.address, availability=entry.availability
             )
             node.name, node.role, node.address = entry.name, entry.role, entry.address
@@ -224,8 +224,8 @@ class Model:
         if event.kind == "host" and event_subtype(event) == "shutdown" and self.host is not None:
             self.down_by = self.host.pid
         condition = CONDITION_OF_RAFT_ROLE.get(str(event.data.get("role"))) if event.kind == "election" else None
-        if condition is not None and (known := self._node(event.node)) is not None:
-            known.role_history.backfill(event.time, condition, event.term)
+        if condition is not None and (node := self._node(event.node)) is not None:
+            node.role_history.backfill(event.time, condition, event.term)
         if condition is NodeCondition.LEADER:
             span = self.leaderships.record_leader(event.node, event.term, event.time)
             span.won_at = event.time
@@ -245,7 +245,7 @@ class Model:
         if self.swarm is not None:
             nodes = self.records.records_of(Node)
             self._set_nodes(
-                NodeEntry(id=one.id, name=one.name, role=one.role, address=one.status.address) for one in nodes
+                NodeEntry(id=node.id, name=node.name, role=node.role, address=node.status.address) for node in nodes
             )
         if change.index >= self.records.index:
             self.reported_ends.forget_recorded(record for record in change.records if isinstance(record, Task))
@@ -256,8 +256,8 @@ class Model:
             elif isinstance(record, Service) and self.swarm is None and (row := _rollback_banner(record, now)):
                 self.incident_tracker.banners.write((record.id, row.since), row)
         for node in self.records.records_of(Node):
-            if (known := self.nodes.get(self.names.get(node.id, ""))) is not None:
-                known.availability, known.stored = node.spec.availability, node.status.state
+            if (knowledge := self.nodes.get(self.names.get(node.id, ""))) is not None:
+                knowledge.availability, knowledge.stored = node.spec.availability, node.status.state
         self.service_inks.assign_colours(self._services())  # assigns colours in the order in which services appear
         self._is_table_current, self._records_at = False, now
         if self.swarm is None and not change.more:
@@ -276,15 +276,15 @@ class Model:
         if not 0 < self.records.index <= change.index:
             return
         for node in change.records:
-            if not isinstance(node, Node) or (known := self._node(node.id)) is None:
+            if not isinstance(node, Node) or (knowledge := self._node(node.id)) is None:
                 continue
             was_drained, is_drained = (
-                one is Availability.DRAIN for one in (known.availability, node.spec.availability)
+                one is Availability.DRAIN for one in (knowledge.availability, node.spec.availability)
             )
             if is_drained and not was_drained:
-                self.incident_tracker.open_drain(known.name, node.updated_at or now, self.state(now))
+                self.incident_tracker.open_drain(knowledge.name, node.updated_at or now, self.state(now))
             elif was_drained and not is_drained:
-                self.incident_tracker.end_drain(known.name, node.updated_at or now)
+                self.incident_tracker.end_drain(knowledge.name, node.updated_at or now)
 
     def _record_task_state(self, task: Task) -> None:
         letter = services.state_letter(task.status.state)
@@ -299,23 +299,23 @@ class Model:
         if report is None:
             return
         for power in report.nodes:
-            if (known := self._node(power.name)) is not None:
-                known.apply_process_state(power, now)
+            if (node := self._node(power.name)) is not None:
+                node.apply_process_state(power, now)
         self.incident_tracker.apply_host_report(report, self.state(now))
         self._record_state(now)
         for power in report.nodes:
-            if (known := self._node(power.name)) is not None:
-                condition = known.condition(now)
+            if (node := self._node(power.name)) is not None:
+                condition = node.condition(now)
                 if power.since and not condition.is_responding:
-                    known.role_history.backfill(power.since, condition, known.term)
+                    node.role_history.backfill(power.since, condition, node.term)
 
     # ------------------------------------------------------------------------------------------------------ judge
 
     @property
     def is_down(self) -> bool:
         """Whether `swarmtui down` was run, according to the cluster record or the host's event."""
-        noted = any(cluster.shutting_down for cluster in self.records.records_of(Cluster))
-        return noted or bool(self.down_by and (self.host is None or self.host.pid == self.down_by))
+        is_recorded = any(cluster.shutting_down for cluster in self.records.records_of(Cluster))
+        return is_recorded or bool(self.down_by and (self.host is None or self.host.pid == self.down_by))
 
     def assessment(self, now: float) -> ClusterAssessment:
         if self.swarm is not None:
@@ -397,19 +397,19 @@ class Model:
 
     def _prefer_recorded_banner(self, banner: Banner | None, now: float) -> Banner | None:
         """Return the banner that was shown when recording began, or `banner` once the recorded one is outdated."""
-        old = self._recorded_banner
+        recorded = self._recorded_banner
         if (
-            old is None
-            or now > old.until
+            recorded is None
+            or now > recorded.until
             or self.incident_tracker.current
-            or (banner and banner.since > old.recorded_at)
+            or (banner and banner.since > recorded.recorded_at)
         ):
             return banner
-        return _restore_banner(old)
+        return _restore_banner(recorded)
 
 
-def _restore_banner(old: observations.RecordedBanner) -> Banner:
-    return Banner(old.parts, old.settled, old.ink, old.since, old.why)
+def _restore_banner(recorded: observations.RecordedBanner) -> Banner:
+    return Banner(recorded.parts, recorded.settled, recorded.ink, recorded.since, recorded.why)
 
 
 def _condition_may_differ(before: Mark, after: Mark) -> bool:

@@ -144,9 +144,9 @@ def _fault_of_event(event: Event) -> FaultChange:
     data = event.data
     nodes = tuple(data["nodes"])
     sides = partition_sides(event) if nodes and data["kind"] == "partition" else []
-    kind = {"begin": FaultBegan, "end": FaultEnded}.get(data["action"], FaultChanged)
+    change_class = {"begin": FaultBegan, "end": FaultEnded}.get(data["action"], FaultChanged)
     named_sides = tuple(frozenset(side.intersection(nodes)) for side in sides)
-    return kind(event.time, data["id"], data["kind"], event.text, nodes, named_sides, data.get("order", ""))
+    return change_class(event.time, data["id"], data["kind"], event.text, nodes, named_sides, data.get("order", ""))
 
 
 def _fault_of_report(fault: FaultReport) -> FaultChange:

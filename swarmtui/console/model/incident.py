@@ -197,13 +197,13 @@ class Incident:
         return "" if self.writes_after_s is None else f"writes stopped for {format_duration(self.writes_after_s)}"
 
     def _tasks_text(self, quorum: QuorumState) -> str:
-        moved, left = len(self.moved), len(self.slots) - len(self.moved)
+        moved, remaining = len(self.moved), len(self.slots) - len(self.moved)
         took = f" in {format_duration(max(self.moved.values()))}" if moved else ""
-        if left and quorum.held:
+        if remaining and quorum.held:
             return f"{moved} of {_task_count_text(len(self.slots))} replaced{took}"
         parts = [f"{_task_count_text(moved)} replaced{took}"] if moved else []
-        if left:
-            parts.append(f"{_task_count_text(left)} wait{'s' * (left == 1)} for a leader")
+        if remaining:
+            parts.append(f"{_task_count_text(remaining)} wait{'s' * (remaining == 1)} for a leader")
         if self.bound:
             services = {name.rpartition(".")[0] for name in self.bound}
             nodes = " ".join(dict.fromkeys(name.rpartition(".")[2] for name in self.bound))
@@ -218,14 +218,16 @@ class Incident:
 
 def _way_to_quorum(assessment: ClusterAssessment) -> str:
     """Say what restores the quorum: healing the network, starting managers, either of them, or only both."""
-    now = assessment.connectivity
-    off = [name for name in assessment.voters if name not in now.live]
-    missing = now.needed - len(now.live)
+    connectivity = assessment.connectivity
+    off = [name for name in assessment.voters if name not in connectivity.live]
+    missing = connectivity.needed - len(connectivity.live)
     choices = (names for count in range(max(1, missing), len(off) + 1) for names in combinations(off, count))
     enough = (
-        names for names in choices if replace(now, live=now.live.union(names)).writes is not WriteAvailability.STOP
+        names
+        for names in choices
+        if replace(connectivity, live=connectivity.live.union(names)).writes is not WriteAvailability.STOP
     )
-    without_healing = len(next(enough, ())) if now.cuts else missing
+    without_healing = len(next(enough, ())) if connectivity.cuts else missing
     if without_healing == missing > 0:
         return _come_back_text(missing)
     with_healing = "the network must heal" + (f" and {_come_back_text(missing)}" if missing > 0 else "")
@@ -242,6 +244,6 @@ def _task_count_text(tasks: int) -> str:
 
 def slots_and_global_tasks_on(tasks: Sequence[TaskRow], nodes: Sequence[str]) -> tuple[dict[str, str], tuple[str, ...]]:
     """Return the tasks on these nodes as a pair: replicated tasks' IDs by slot name, and global tasks' names."""
-    here = [task for task in tasks if task.node in nodes and (task.is_lost or not task.past)]
-    slots = {task.name: task.id for task in here if not task.name.endswith(f".{task.node}")}
-    return slots, tuple(task.name for task in here if task.name not in slots)
+    affected = [task for task in tasks if task.node in nodes and (task.is_lost or not task.past)]
+    slots = {task.name: task.id for task in affected if not task.name.endswith(f".{task.node}")}
+    return slots, tuple(task.name for task in affected if task.name not in slots)

@@ -101,12 +101,12 @@ class IncidentTracker:
     def record_moves(self, moves: Sequence[TaskMove]) -> None:
         """Give the current row the moves of its tasks, and write rows for the others."""
         current = self.current
-        told: set[str] = set()
+        reported_ids: set[str] = set()
         if isinstance(current, Incident | Drain) and not current.closed:
             lost = set(current.slots.values())
             current.moves = tuple(move for move in moves if move.old_id in lost)
-            told = {move.new_id for move in current.moves}
-        self._other_moves.write_rows(moves, told, self.banners)
+            reported_ids = {move.new_id for move in current.moves}
+        self._other_moves.write_rows(moves, reported_ids, self.banners)
 
     def record_down(self, node: str, reason: str, moment: float) -> None:
         self._downs[node] = moment, reason
@@ -162,8 +162,8 @@ class IncidentTracker:
             case FaultChange() if change.kind in POWER_STATES and change.nodes:
                 pass  # such a fault also ends without a start: by another fault, a removal or a shutdown
             case FaultEnded() if change.nodes:
-                remains = any(fault.is_between_nodes for fault in self._host.in_force.values())
-                healed = change.text if remains else Recovery.NETWORK
+                is_any_fault_left = any(fault.is_between_nodes for fault in self._host.in_force.values())
+                healed = change.text if is_any_fault_left else Recovery.NETWORK
                 self._open_recovery(Recovery(change.time, healed=(healed,), faults=(change.id,)), state)
             case FaultEnded():
                 self.write_note(change.time, change.text, "good")
@@ -307,8 +307,8 @@ class IncidentTracker:
 
     def _tell_of_snapshot(self, event: Event, assessment: ClusterAssessment) -> None:
         if len(assessment.voters) > 1 and self._is_news(event.time):
-            kept = [f"it keeps its log from entry {event.data['first']} on"] if "first" in event.data else []
-            self.write_note(event.time, f"{event.node} took a snapshot up to entry {event.index}", "good", *kept)
+            steps = [f"it keeps its log from entry {event.data['first']} on"] if "first" in event.data else []
+            self.write_note(event.time, f"{event.node} took a snapshot up to entry {event.index}", "good", *steps)
 
     def _tell_of_exclusion(self, assessment: ClusterAssessment) -> None:
         """Write one row for a forced cluster. The host refuses to start its old managers before that can be known."""
@@ -371,10 +371,10 @@ class IncidentTracker:
             # Only `update` settles a row, so that a row shown as settled is the one that stays in the history.
             row = attrs.evolve(self._measure_row(copy.copy(current), assessment), settled=False)
         elif rows := self.banners.rows:
-            row, own = rows[-1], self.banners.row(self._row)
-            if own is not None and own.term and own.term == row.term:
-                row = own  # the fault was reported after its election, and says more
-            current = current if row is own else None
+            row, current_row = rows[-1], self.banners.row(self._row)
+            if current_row is not None and current_row.term and current_row.term == row.term:
+                row = current_row  # the fault was reported after its election, and says more
+            current = current if row is current_row else None
         else:
             return None, None
         return (row, current) if assessment.now - row.since <= SHOWN_FOR_S else (None, None)
@@ -401,5 +401,5 @@ def _incident_of(fault: FaultChange, assessment: ClusterAssessment) -> Incident:
 
 def _task_fault_text(event: Event) -> str:
     """Describe a signal to a task as a node's fault is described: `web.1 paused`."""
-    done = {**POWER_STATES, "resume": "resumed"}.get(event.data.get("signal", ""))
-    return f"{event.data['task']} {done}" if done else event.text
+    verb = {**POWER_STATES, "resume": "resumed"}.get(event.data.get("signal", ""))
+    return f"{event.data['task']} {verb}" if verb else event.text

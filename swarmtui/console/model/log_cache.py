@@ -120,10 +120,10 @@ class LogCache:
         self.term_starts: dict[int, int] = {}  # the index of each term's first committed entry, if known
 
     def copy(self) -> LogCache:
-        other = LogCache()
-        other.nodes = {name: log.copy() for name, log in self.nodes.items()}
-        other._deleted, other.term_starts = dict(self._deleted), dict(self.term_starts)
-        return other
+        duplicate = LogCache()
+        duplicate.nodes = {name: log.copy() for name, log in self.nodes.items()}
+        duplicate._deleted, duplicate.term_starts = dict(self._deleted), dict(self.term_starts)
+        return duplicate
 
     def _log_of(self, node: str) -> NodeLog:
         if node not in self.nodes:  # `setdefault` would build a log for every status update
@@ -141,9 +141,9 @@ class LogCache:
         has_changed = (log.first, log.last, log.commit, log.term, log.follows) != (first, last, commit, term, follows)
         if truncated_from or has_changed:
             self.version += 1
-        cut = min(last + 1, truncated_from or last + 1)
-        if cut <= log.last or truncated_from:
-            log.forget([index for index in log.lines if index >= cut])
+        first_discarded = min(last + 1, truncated_from or last + 1)
+        if first_discarded <= log.last or truncated_from:
+            log.forget([index for index in log.lines if index >= first_discarded])
         if term == log.term + 1 and commit == log.commit and not follows:
             # No leader of the new term has written to this log yet, so the previous leader's entries are intact.
             log.forget([index for index in log.uncommitted if index > commit and log.lines[index][0] != log.term])

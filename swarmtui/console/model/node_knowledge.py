@@ -126,22 +126,22 @@ class NodeKnowledge:
         return NodePast(self.name, role_history, self.heard_at, self.link_since)
 
     def restore(self, past: NodePast) -> None:
-        known = NodeCondition.__members__  # a recording from a later version may have unknown conditions
+        conditions = NodeCondition.__members__  # a recording from a later version may have unknown conditions
         self.role_history = RoleHistory()
         for moment, name, term in past.lane:
-            self.role_history.record(moment, known.get(name, NodeCondition.SILENT), term)
+            self.role_history.record(moment, conditions.get(name, NodeCondition.SILENT), term)
         self.heard_at, self.link_since = past.heard_at, past.link_since
 
     def condition(self, now: float) -> NodeCondition:
         """Return the node's condition, ignoring what other nodes report."""
-        if (ended := self._condition_from_host()) is not None:
-            return ended
+        if (reported := self._condition_from_host()) is not None:
+            return reported
         if self.link is LinkState.REFUSED:
-            started = (
+            has_started = (
                 self.power is not None and self.power.power is Power.RUNNING and self.power.since > self.link_since
             )
             # The node may have started since it refused the connection.
-            return NodeCondition.ASKING if started else NodeCondition.DOWN
+            return NodeCondition.ASKING if has_started else NodeCondition.DOWN
         if self.link is LinkState.NEVER:
             return NodeCondition.ASKING
         if self.link is LinkState.LOST or self.heard_at is None or now - self.heard_at > SILENT_AFTER_S:

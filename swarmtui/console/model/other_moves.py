@@ -25,16 +25,18 @@ class OtherMoves:
         self._seen: set[str] | None = None  # the IDs of the new tasks; None until the first records
         self._latest: dict[MoveReason, list[TaskMove]] = {}
 
-    def write_rows(self, moves: Sequence[TaskMove], told: Collection[str], banners: BannerHistory) -> None:
+    def write_rows(self, moves: Sequence[TaskMove], reported_ids: Collection[str], banners: BannerHistory) -> None:
         """Tell of the moves that have settled since the last call, unless the ID of their new task is in `told`."""
         seen = self._seen
         settled = [move for move in moves if move.settled_at is not None and move.reason in HEADINGS]
         self._seen = {move.new_id for move in settled}
         if seen is None:
             return
-        self._remove_told_rows(told, banners)
+        self._remove_told_rows(reported_ids, banners)
         groups = {
-            move.reason: self._add(move) for move in settled if move.new_id not in seen and move.new_id not in told
+            move.reason: self._add(move)
+            for move in settled
+            if move.new_id not in seen and move.new_id not in reported_ids
         }
         for reason, group in groups.items():
             key = "moves", group[0].new_id
@@ -43,10 +45,10 @@ class OtherMoves:
                 key, Banner((HEADINGS[reason], *describe_moves(group)), settled=True, ink="good", since=group[0].at)
             )
 
-    def _remove_told_rows(self, told: Collection[str], banners: BannerHistory) -> None:
+    def _remove_told_rows(self, reported_ids: Collection[str], banners: BannerHistory) -> None:
         """A fault can be reported after its tasks have moved. Its row then replaces the one written here."""
         for reason, group in list(self._latest.items()):
-            if all(move.new_id in told for move in group):
+            if all(move.new_id in reported_ids for move in group):
                 banners.remove(("moves", group[0].new_id))
                 del self._latest[reason]
 

@@ -106,8 +106,8 @@ class OutputBuffer:
         for line in lines.lines:
             if self._is_cleared(lines.task_id, line.time):
                 continue
-            begun, text = self._unfinished.pop((lines.task_id, line.stream), (None, ""))
-            text, position = text + line.text, self._position_of(begun) if begun else None
+            partial_row, text = self._unfinished.pop((lines.task_id, line.stream), (None, ""))
+            text, position = text + line.text, self._position_of(partial_row) if partial_row else None
             safe = sanitize_for_terminal(text).replace("\t", "    ")
             shown = one_line(safe) + ("…" if line.partial else "")
             row = OutputRow(
@@ -127,8 +127,8 @@ class OutputBuffer:
             else:
                 self.rows.append(row)
 
-    def _position_of(self, wanted: OutputRow) -> int | None:
-        return next((-distance for distance, row in enumerate(reversed(self.rows), 1) if row is wanted), None)
+    def _position_of(self, wanted_row: OutputRow) -> int | None:
+        return next((-distance for distance, row in enumerate(reversed(self.rows), 1) if row is wanted_row), None)
 
     def _insert(self, row: OutputRow) -> None:
         position = bisect_right(self.rows, row.time, key=lambda other: other.time)
@@ -140,8 +140,8 @@ class OutputBuffer:
         self.rows.insert(position, row)
 
     def copy(self) -> OutputBuffer:
-        other = copy.copy(self)
-        other.rows = deque(self.rows, maxlen=OUTPUT_LINES_MAX)
-        other.missing, other._labels, other._unfinished = dict(self.missing), dict(self._labels), {}
-        other._marked, other._starts = set(self._marked), {}
-        return other
+        duplicate = copy.copy(self)
+        duplicate.rows = deque(self.rows, maxlen=OUTPUT_LINES_MAX)
+        duplicate.missing, duplicate._labels, duplicate._unfinished = dict(self.missing), dict(self._labels), {}
+        duplicate._marked, duplicate._starts = set(self._marked), {}
+        return duplicate

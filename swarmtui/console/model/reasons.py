@@ -25,15 +25,15 @@ EVENTS_KEPT = 300
 
 def collect_facts(assessment: ClusterAssessment, records: tuple[Record, ...], pace: float) -> Facts:
     """Collect the facts for `explain`. The events are left empty, for the caller to fill in."""
-    standings = {}
+    raft_states = {}
     for name, node in assessment.nodes.items():
         if name in assessment.responding_nodes and (mark := node.mark) is not None:
             vote, follows = (assessment.names.get(node_of(id), id) for id in (mark.vote, mark.leader_id))
-            standings[name] = ReportedRaftState(
+            raft_states[name] = ReportedRaftState(
                 mark.raft_role, mark.term, vote, follows, mark.first, mark.last, mark.commit
             )
     leader, halted = assessment.leadership.name, assessment.dead_or_paused_nodes
-    return Facts(assessment.now, records, (), standings, assessment.voters, leader, pace=pace, halted=halted)
+    return Facts(assessment.now, records, (), raft_states, assessment.voters, leader, pace=pace, halted=halted)
 
 
 class Reasons:

@@ -99,9 +99,9 @@ class Recovery:
         ink = "good" if health in (QuorumHealth.HEALTHY, QuorumHealth.MAY_FAIL) and not cut_off else "warn"
         is_back = len(self.back) == len(self.returned) if self.returned else self.whole_after_s is not None or cut_off
         awaits_writes = self.leader_after and self.outage_began is not None and self.outage_s is None
-        settled = bool(self.has_taken_effect and is_back and quorum.held and not awaits_writes)
-        settled &= not catch_ups.under_way(assessment)
-        return Banner(tuple(parts), settled=settled, ink=ink, since=self.began, term=self.term_after)
+        is_settled = bool(self.has_taken_effect and is_back and quorum.held and not awaits_writes)
+        is_settled &= not catch_ups.under_way(assessment)
+        return Banner(tuple(parts), settled=is_settled, ink=ink, since=self.began, term=self.term_after)
 
     def _heading(self) -> str:
         by_verb = {

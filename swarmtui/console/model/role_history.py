@@ -72,11 +72,11 @@ class RoleHistory:
             if last[1] is condition and last[2] == term:
                 return self.changes
             now = max(now, last[0])
-        kept = self.changes[-CHANGES_MAX + 1 :]
+        recent = self.changes[-CHANGES_MAX + 1 :]
         oldest = 0
-        while oldest + 1 < len(kept) and kept[oldest + 1][0] < now - HISTORY_SECONDS - MARGIN_SECONDS:
+        while oldest + 1 < len(recent) and recent[oldest + 1][0] < now - HISTORY_SECONDS - MARGIN_SECONDS:
             oldest += 1
-        return (*kept[oldest:], (now, condition, term))
+        return (*recent[oldest:], (now, condition, term))
 
 
 def role_cells(changes: ConditionChanges, now: float, width: int) -> list[RoleCell]:

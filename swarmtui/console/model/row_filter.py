@@ -40,11 +40,11 @@ class RowFilter:
         """Return the matching rows. `^` and `$` match at the ends of each column."""
         if not self._words:
             return list(rows)
-        found = [(row, "\n".join(columns_of(row)).lower()) for row in rows]
+        candidates = [(row, "\n".join(columns_of(row)).lower()) for row in rows]
         for word, is_wanted in self._words:
-            hits = self._match_word(word, [text for _, text in found])
-            found = [pair for pair, is_hit in zip(found, hits, strict=True) if is_hit == is_wanted]
-        return [row for row, _ in found]
+            hits = self._match_word(word, [text for _, text in candidates])
+            candidates = [pair for pair, is_hit in zip(candidates, hits, strict=True) if is_hit == is_wanted]
+        return [row for row, _ in candidates]
 
     def match_offset(self, text: str) -> int:
         """Return the offset of a match in a row's text, or 0 if there is none."""
@@ -53,8 +53,8 @@ class RowFilter:
                 return offset
             if pattern := self._patterns.get(word):
                 with self._limit_match_time(word):
-                    if found := pattern.search(text):
-                        return found.start()
+                    if match := pattern.search(text):
+                        return match.start()
         return 0
 
     def _match_word(self, word: str, texts: list[str]) -> list[bool]:
@@ -88,10 +88,10 @@ def _cpu_limit(seconds: float) -> Iterator[None]:
     def expire(*_: object) -> None:
         raise TimeoutError
 
-    before = signal.signal(signal.SIGVTALRM, expire)
+    previous_handler = signal.signal(signal.SIGVTALRM, expire)
     signal.setitimer(signal.ITIMER_VIRTUAL, seconds)
     try:
         yield
     finally:
         signal.setitimer(signal.ITIMER_VIRTUAL, 0)
-        signal.signal(signal.SIGVTALRM, before)
+        signal.signal(signal.SIGVTALRM, previous_handler)

@@ -89,21 +89,21 @@ class _Entry:
     @cached_property
     def _base_row(self) -> ServiceRow:
         service = self._verdict.service
-        own = self._verdict.tasks
+        tasks = self._verdict.tasks
         nodes = self.context.nodes
         outages = self.context.outages
         halted = {node.id for node in nodes if node.name in outages.died or node.name in outages.paused}
-        running, wanted = count_replicas(service, own, down_nodes(nodes), halted)
+        running, wanted = count_replicas(service, tasks, down_nodes(nodes), halted)
         if isinstance(service.mode, GlobalMode):  # Docker's count leaves out a task that awaits its replacement
             wanted += sum(task.awaits_leader and task.failure is not None for task in self.task_rows)
-        completed = 0 if service.is_job else completed_slot_count(service, own)
+        completed = 0 if service.is_job else completed_slot_count(service, tasks)
         replicas = Replicas(service.name, running, wanted, completed, service.is_job)
         working = (task for task in self.task_rows if task.is_running and not task.is_unproven)
         update = update_progress(service, (task.generation for task in working), wanted)
         row = service_row(service, replicas, list(self.task_rows), self.ink, update)
         if self.context.is_swarm:
             row = attrs.evolve(row, address="")  # a swarm's ports are not on this machine
-        return job_row(row, service, run_progress(service, own)) if service.is_job else row
+        return job_row(row, service, run_progress(service, tasks)) if service.is_job else row
 
     @cached_property
     def _row_without_crash_loop(self) -> ServiceRow:
@@ -136,17 +136,17 @@ class ServiceRows:
     ) -> None:
         self.context = context
         services = {service.name: service for service in records.records_of(Service)}
-        known = make_lookup(services.values(), records.records_of(Task), context.nodes, changed_at)
+        lookup = make_lookup(services.values(), records.records_of(Task), context.nodes, changed_at)
         tasks: dict[str, list[Task]] = defaultdict(list)
         for task in records.records_of(Task):
             tasks[task.service_name].append(reported_ends.with_end(task))
         self._entries: dict[str, _Entry] = {}
         reusable = earlier._entries if earlier is not None and earlier.context == context else {}
         for name in sorted({*services, *tasks}):
-            service, own = services.get(name), tasks[name]
-            waits = {task.id: text for task in own if (text := why_not_running(task, known))}
-            own_paths = {task.id: paths[task.id] for task in own if task.id in paths}
-            entry = _Entry(service, inks[service.id] if service else 0, own, own_paths, waits, context)
+            service, service_tasks = services.get(name), tasks[name]
+            waits = {task.id: text for task in service_tasks if (text := why_not_running(task, lookup))}
+            task_paths = {task.id: paths[task.id] for task in service_tasks if task.id in paths}
+            entry = _Entry(service, inks[service.id] if service else 0, service_tasks, task_paths, waits, context)
             self._entries[name] = reusable[name] if reusable.get(name) == entry else entry
         self.tasks_by_service = {name: entry.task_rows for name, entry in self._entries.items()}
         self.tasks = tuple(chain.from_iterable(self.tasks_by_service.values()))
@@ -154,11 +154,11 @@ class ServiceRows:
     @cached_property
     def tasks_by_node(self) -> Mapping[str, tuple[TaskRow, ...]]:
         """The tasks of each node: those that may still be running, and those that have ended without a successor."""
-        found = defaultdict(list)
+        by_node = defaultdict(list)
         for task in self.tasks:
             if not task.past or task.is_stopping or task.is_lost or task.awaits_leader or task.failure is not None:
-                found[task.node].append(task)
-        return {node: tuple(tasks) for node, tasks in found.items()}
+                by_node[task.node].append(task)
+        return {node: tuple(tasks) for node, tasks in by_node.items()}
 
     @cached_property
     def _paused_tasks(self) -> tuple[Task, ...]:
@@ -218,11 +218,11 @@ def job_row(row: ServiceRow, service: Service, run: JobRun) -> ServiceRow:
 
 
 def _job_state_and_text(row: ServiceRow, service: Service, run: JobRun) -> tuple[ServiceState, str]:
-    words = describe_job(service, run)
+    description = describe_job(service, run)
     if run.is_over:
-        return ServiceState.SCHEDULED if service.schedule else ServiceState.COMPLETE, words
+        return ServiceState.SCHEDULED if service.schedule else ServiceState.COMPLETE, description
     if not row.running and row.state in (ServiceState.STARTING, ServiceState.RESTARTING):
         is_retry = any(task.restarts for task in run.active)  # if none restarted, `row.text` is about an old run
         if is_retry or row.state is ServiceState.STARTING:
-            return row.state, f"{words}, {row.text}"
-    return ServiceState.RUNNING, words
+            return row.state, f"{description}, {row.text}"
+    return ServiceState.RUNNING, description

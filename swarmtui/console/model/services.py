@@ -288,8 +288,8 @@ def task_rows(
                 since = task.status.paused_at
             elif past and TaskState.ASSIGNED <= task.status.state <= TaskState.RUNNING:
                 since = 0.0  # the time of the stop request is not recorded
-            if (made_of := (task.service_id, task.service_spec_version)) not in versions:
-                versions[made_of] = version_label(task.spec)
+            if (spec_key := (task.service_id, task.service_spec_version)) not in versions:
+                versions[spec_key] = version_label(task.spec)
             rows.append(
                 TaskRow(
                     id=task.id,
@@ -309,7 +309,7 @@ def task_rows(
                     override=override,
                     path=paths.get(task.id, state_letter(task.status.state)),
                     restarts=task.restarts,
-                    version=versions[made_of],
+                    version=versions[spec_key],
                     exit_code=task.status.exit_code,
                     brief_error=brief_error(task.status),
                     is_paused_alone=override is Override.PAUSED and is_paused(task),
@@ -371,7 +371,7 @@ def _state_and_text(
     service: Service, replicas: Replicas, tasks: list[TaskRow], update: UpdateProgress | None
 ) -> tuple[ServiceState, str]:
     running, wanted = replicas.running, replicas.wanted - replicas.completed
-    wanted_tasks = [task for task in tasks if not task.past]
+    current_tasks = [task for task in tasks if not task.past]
     if service.stopped and not running:
         is_left_out = service.run_state is RunState.LEFT_OUT
         how = "not started by up" if is_left_out else f"stopped with swarmtui stop {service.name}"
@@ -381,35 +381,35 @@ def _state_and_text(
     if update is not None:
         return ServiceState.UPDATING, update.text
     if running < wanted:
-        return _why_below_desired(tasks, wanted_tasks)
-    if leaving := [task for task in tasks if task.is_stopping]:
-        unknown = [task.node for task in leaving if task.is_unknown]
+        return _why_below_desired(tasks, current_tasks)
+    if stopping := [task for task in tasks if task.is_stopping]:
+        unknown = [task.node for task in stopping if task.is_unknown]
         where = " ".join(sorted(set(unknown)))
-        parts = [(len(leaving) - len(unknown), "{} stopping"), (len(unknown), "+{} unreachable on {}")]
+        parts = [(len(stopping) - len(unknown), "{} stopping"), (len(unknown), "+{} unreachable on {}")]
         return ServiceState.STOPPING, ", ".join(form.format(count, where) for count, form in parts if count)
     if not running and replicas.completed:
         return ServiceState.COMPLETE, "complete"
     if not wanted:
         return ServiceState.EMPTY, "no tasks desired"
-    return ServiceState.RUNNING, next((task.error for task in wanted_tasks if task.error), "running")
+    return ServiceState.RUNNING, next((task.error for task in current_tasks if task.error), "running")
 
 
-def _why_below_desired(tasks: list[TaskRow], wanted_tasks: list[TaskRow]) -> tuple[ServiceState, str]:
+def _why_below_desired(tasks: list[TaskRow], current_tasks: list[TaskRow]) -> tuple[ServiceState, str]:
     """Explain why fewer tasks run than are desired, choosing the most serious reason."""
     if exited := [task for task in tasks if task.awaits_leader and task.failure is not None]:
         return ServiceState.STARTING, f"{exited[0].name} waits for a leader"
-    if any(task.is_lost for task in wanted_tasks):
-        slots = {task.name for task in wanted_tasks}
+    if any(task.is_lost for task in current_tasks):
+        slots = {task.name for task in current_tasks}
         lost = [task for task in tasks if task.is_lost and not (task.past and task.name in slots)]  # not yet replaced
         return ServiceState.STARTING, f"lost with {' '.join(sorted({task.node for task in lost}))}"
-    paused = [task for task in wanted_tasks if task.override is Override.PAUSED]
+    paused = [task for task in current_tasks if task.override is Override.PAUSED]
     if paused:
         return ServiceState.STARTING, f"paused with {' '.join(sorted({task.node for task in paused}))}"
-    waiting = {task.name for task in wanted_tasks if not task.is_running}
+    waiting = {task.name for task in current_tasks if not task.is_running}
     # Keep the newest exited task of each slot.
     replaced = {task.name: task for task in reversed(tasks) if task.past and task.name in waiting}
     ended = [task for task in replaced.values() if task.state in (TaskState.FAILED, TaskState.REJECTED)]
     if ended:
         latest = max(ended, key=lambda task: task.since)
         return ServiceState.RESTARTING, f"restarting: {latest.brief_error}" if latest.error else "restarting"
-    return ServiceState.STARTING, next((task.waits for task in wanted_tasks if task.waits), "starting")
+    return ServiceState.STARTING, next((task.waits for task in current_tasks if task.waits), "starting")

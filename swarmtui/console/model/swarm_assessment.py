@@ -41,8 +41,8 @@ class SwarmAssessment(ClusterAssessment):
             return WORKER_CONDITIONS.get(node.stored or NodeState.UNKNOWN, NodeCondition.UNKNOWN)
         if manager.is_leader:
             return NodeCondition.LEADER
-        known = {REACHABLE: NodeCondition.REACHABLE, UNKNOWN: NodeCondition.UNKNOWN}
-        return known.get(manager.reachability, NodeCondition.UNREACHABLE)
+        conditions = {REACHABLE: NodeCondition.REACHABLE, UNKNOWN: NodeCondition.UNKNOWN}
+        return conditions.get(manager.reachability, NodeCondition.UNREACHABLE)
 
     def history_condition(self, name: str) -> NodeCondition:
         return NodeCondition.UNKNOWN if self._seen.failure else self.conditions[name]

@@ -65,11 +65,11 @@ def task_generations(service: Service, tasks: Iterable[Task], nodes: Iterable[No
     if status is None:
         return {}
     nodes_by_id = {node.id: node for node in nodes}
-    goes_by_age = not status.state.is_rollback and _changes_only_hidden_values(service)
+    uses_task_age = not status.state.is_rollback and _changes_only_hidden_values(service)
     generations = {}
     for task in tasks:
         is_wanted = matches_spec(task, service, nodes_by_id.get(task.node_id))
-        if goes_by_age and task.spec_version <= status.since:
+        if uses_task_age and task.spec_version <= status.since:
             is_wanted = False
         generations[task.id] = Generation.OLD if is_wanted == status.state.is_rollback else Generation.NEW
     return generations
