@@ -10,13 +10,16 @@ ROWS_MAX = 12
 
 
 class BannerHistory:
+    """The last ROWS_MAX rows, each under a key that identifies its subject."""
+
     def __init__(self) -> None:
         self._rows: dict[Hashable, Banner] = {}
         self._in_progress: set[float] = set()
 
     def write(self, key: Hashable, row: Banner) -> None:
         """Add a row, or update the measurements of an unsettled one. `key` identifies what the row is about."""
-        if (written := self._rows.get(key)) is not None and written.settled:
+        existing = self._rows.get(key)
+        if existing is not None and existing.settled:
             return
         self._rows[key] = row
         if not row.settled:
@@ -25,13 +28,13 @@ class BannerHistory:
             del self._rows[min(self._rows, key=lambda key: self._rows[key].since)]
 
     def take_in_progress(self) -> set[float]:
-        """Return the times of the unsettled rows written since the last call. A row that was given up is not."""
+        """Return the times of the unsettled rows written since the last call. This leaves out abandoned rows."""
         times = self._in_progress
         self._in_progress = set()
         return times
 
     def remove(self, key: Hashable) -> None:
-        """Take out a row that another replaces, as when the command that it reports has reached a further node."""
+        """Remove a row so that another can replace it, for example when its command has affected one more node."""
         self._rows.pop(key, None)
 
     def row(self, key: Hashable) -> Banner | None:

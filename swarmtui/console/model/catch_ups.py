@@ -15,7 +15,10 @@ EVENT_LAG_S = 0.2  # a node sends its new state just before the events that say 
 
 @attrs.define
 class ManagerCatchUp:
-    """A manager left with the commit index `had`, or 0 if that is unknown. `goal` is the leader's when it returned."""
+    """The progress of a manager that was away.
+
+    `had` is its commit index when it left, or 0 if that is unknown. `goal` is the leader's when it returned.
+    """
 
     had: int
     goal: int = 0
@@ -25,27 +28,34 @@ class ManagerCatchUp:
     done_at: float | None = None
 
     def record_arrival(self, now: float) -> None:
+        """Record that the manager has reached its goal. It is done once the events that say how have arrived."""
         self.reached_at = self.reached_at or now
         if self.goal <= self.had or now - self.reached_at >= EVENT_LAG_S:
             self.done_at = now
 
     def steps(self, node: str) -> list[str]:
+        """Describe how the manager has caught up, as steps of a banner."""
         steps = []
         if self.overwritten:
             steps.append(f"overwritten on {node}: {first_few(self.overwritten)}")
         if self.snapshot:
             steps.append(f"{node} caught up by snapshot, up to entry {self.snapshot}")
         elif self.goal > self.had:
-            start = f"from entry {self.had} to" if self.had else "up to entry"
-            steps.append(f"{node} caught up by log, {start} {self.goal}")
+            if self.had:
+                steps.append(f"{node} caught up by log, from entry {self.had} to {self.goal}")
+            else:
+                steps.append(f"{node} caught up by log, up to entry {self.goal}")
         return steps
 
 
 class CatchUps:
+    """The latest catch-up of each manager."""
+
     def __init__(self) -> None:
         self._latest: dict[str, ManagerCatchUp] = {}
 
     def expect(self, node: str, had: int = 0) -> None:
+        """Start following a manager that will have to catch up, unless it is followed already."""
         if self._unfinished(node) is None:
             self._latest[node] = ManagerCatchUp(had)
 
@@ -58,10 +68,14 @@ class CatchUps:
         if event.data.get("what") in ("snapshot begun", "snapshot installed"):
             if catch_up := self._unfinished(event.data.get("to", event.node)):
                 catch_up.snapshot = event.data.get("index", event.index)
-        elif is_truncation(event) and (catch_up := self._unfinished(event.node)):
-            catch_up.overwritten += tuple(without_condition(text) for _, _, text in event.data.get("entries", ()))
+        elif is_truncation(event):
+            catch_up = self._unfinished(event.node)
+            if catch_up is not None:
+                entries = event.data.get("entries", ())
+                catch_up.overwritten += tuple(without_condition(text) for _, _, text in entries)
 
     def update(self, assessment: ClusterAssessment) -> None:
+        """Note which managers are away, and how far those that have returned have come."""
         away = _away(assessment)
         for name in away.intersection(assessment.voters):
             mark = assessment.nodes[name].mark
@@ -92,4 +106,5 @@ class CatchUps:
 
 
 def _away(assessment: ClusterAssessment) -> frozenset[str]:
+    """Return the nodes that are dead, paused or cut off."""
     return assessment.dead_or_paused_nodes | assessment.cut_off_nodes

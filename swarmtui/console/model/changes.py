@@ -1,4 +1,4 @@
-"""Writes the rows of "What happened" for what is no fault: changes to the services and to the nodes and their roles.
+"""Writes the rows of "What happened" that are not about faults: changes to services, nodes and node roles.
 
 They are found by comparing each record with its previous version. Unlike faults, several can be followed at once.
 """
@@ -22,12 +22,12 @@ from swarmtui.objects.states import NodeRole, NodeState, TaskState, UpdateState
 from swarmtui.objects.updates import brief_update_message
 from swarmtui.util.durations import format_duration
 
-FIRST_UP_S = 30.0  # a service that a file creates this soon after the cluster is no news
+FIRST_UP_S = 30.0  # a service that a file creates this soon after the cluster gets no row
 
 
 @attrs.frozen
 class Scaling:
-    """A change of a service's replicas. `places` has the node of each of its tasks before, by name."""
+    """A change in a service's number of replicas. `places` maps each task's name to its node before the change."""
 
     began: float
     before: int
@@ -82,7 +82,7 @@ class Rollout:
 
 @attrs.frozen
 class RoleChange:
-    """A node is to gain or lose its vote, according to its spec."""
+    """A node's promotion, demotion or joining as a manager. It is complete once the voters match the node's spec."""
 
     began: float
     node: Node
@@ -115,7 +115,7 @@ class Changes:
         self._services: dict[str, Service] = {}
         self._nodes: dict[str, Node] = {}
         self._tasks: tuple[Task, ...] = ()
-        self._is_founded = False  # the nodes that a cluster begins with are no news
+        self._is_founded = False  # whether the cluster's record was seen; the nodes that come with it get no row
         self._open: dict[int, Change] = {}
         self._count = 0
 
@@ -145,10 +145,9 @@ class Changes:
     def _tell_of_services(self, services: dict[str, Service], clusters: Sequence[Cluster], now: float) -> None:
         """Write a row for the services that were created, and one for those that were removed."""
         first_up_ends = max((cluster.created_at + FIRST_UP_S for cluster in clusters), default=0.0)
+        new_services = (service for service in services.values() if service.id not in self._services)
         created = [
-            service
-            for service in services.values()
-            if service.id not in self._services and (service.file_spec is None or service.created_at > first_up_ends)
+            service for service in new_services if service.file_spec is None or service.created_at > first_up_ends
         ]
         removed = [service for service in self._services.values() if service.id not in services]
         if created:
@@ -172,6 +171,7 @@ class Changes:
             yield Rollout(moment, service)
 
     def _node_changes(self, before: Node | None, node: Node, now: float) -> Iterator[Change]:
+        """Yield the node's role change, if any. Other changes have nothing to follow, and are reported at once."""
         moment = node.updated_at or now
         is_manager = node.spec.role is NodeRole.MANAGER
         if before is None and not is_manager:
@@ -191,15 +191,17 @@ class Changes:
                 self._incident_tracker.record_ready(node.name, moment)
 
     def update(self, state: Callable[[], ClusterState]) -> None:
+        """Rewrite the row of each open change, and stop following those that are settled."""
+        banners = self._incident_tracker.banners
         for number, change in list(self._open.items()):
             if isinstance(change, RoleChange):
                 row = change.row(state(), self._nodes.get(change.node.id), self._incident_tracker.catch_ups)
             else:
                 row = change.row(state(), self._services.get(change.service.id))
-            self._incident_tracker.banners.write(("change", number), row)
-            if (
-                row.settled or self._incident_tracker.banners.row(("change", number)) is None
-            ):  # or newer rows fill the history
+            key = "change", number
+            banners.write(key, row)
+            is_evicted = banners.row(key) is None  # newer rows fill the history
+            if row.settled or is_evicted:
                 del self._open[number]
 
 

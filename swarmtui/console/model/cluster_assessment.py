@@ -50,10 +50,13 @@ class MinorityLeader:
         if self.elects_in_s is None:
             return "election expected"
         soonest, latest = self.elects_in_s
-        low, high = int(soonest), math.ceil(latest)
+        low = int(soonest)
+        high = math.ceil(latest)
         if high <= 1:
             return "election expected within a second"
-        return f"election expected {f'in {low} to {high}' if low else f'within {high}'} s"
+        if low:
+            return f"election expected in {low} to {high} s"
+        return f"election expected within {high} s"
 
 
 class ClusterAssessment:
@@ -101,6 +104,7 @@ class ClusterAssessment:
         return {name: self._displayed_condition(name, direct) for name, direct in self.direct_conditions.items()}
 
     def history_condition(self, name: str) -> NodeCondition:
+        """Return the condition to record in the node's role history."""
         return self.conditions[name]
 
     def _displayed_condition(self, name: str, direct: NodeCondition) -> NodeCondition:
@@ -153,7 +157,7 @@ class ClusterAssessment:
         """Return the voters that a node is in contact with, including itself.
 
         The node's last status update may be outdated. So this excludes voters that have since died, been paused, been
-        cut off or started a new election. A pre-vote is none: it ends with the leader's next message.
+        cut off or started a new election. A pre-vote does not count, because the leader's next message ends it.
         """
         heard_members = node.mark.heard if node.mark is not None else ()
         heard = {self.names.get(node_of(member), member): member for member in heard_members}
@@ -206,7 +210,10 @@ class ClusterAssessment:
 
     @cached_property
     def connectivity(self) -> Connectivity:
-        """The voters that a prediction can count on. One out of reach without a cut, as on a lossy link, is lost."""
+        """The voters that a prediction can count on, and the cut links.
+
+        A voter that is out of reach without a cut, as on a lossy link, counts as lost.
+        """
         counted = self.reachable_voters | self.awaited_voters | self.cut_off_nodes
         live = counted.intersection(self.responding_nodes, self.voters)
         return Connectivity(live, majority(len(self.voters)), self.cut_pairs, self.leadership.name)
@@ -223,7 +230,8 @@ class ClusterAssessment:
         is_cut_off = any(frozenset((node.name, other.name)) in self.cut_pairs for other in others)
         if is_cut_off:
             others = [other for other in others if frozenset((node.name, other.name)) in self.cut_pairs]
-        timers = [timer[0] for other in others if (timer := other.election_timer(self.now)) is not None]
+        all_timers = (other.election_timer(self.now) for other in others)
+        timers = [timer[0] for timer in all_timers if timer is not None]
         return MinorityLeader(
             name=node.name,
             reached=len(self.voters_reached_by(node)),
@@ -256,14 +264,12 @@ class ClusterAssessment:
     def quorum(self) -> QuorumState:
         """The voters that the leader reaches or, without a leader, the largest connected group of voters."""
         if self.leader is not None:
-            refuses = self.leader.mark is not None and self.leader.mark.refuses_writes
-            up, cut = len(self.reachable_voters), self.connectivity if self.cut_pairs else None
             return QuorumState(
                 len(self.voters),
-                up,
+                len(self.reachable_voters),
                 held=True,
-                refuses_writes=refuses,
-                connectivity=cut,
+                refuses_writes=self.leader.mark is not None and self.leader.mark.refuses_writes,
+                connectivity=self.connectivity if self.cut_pairs else None,
                 awaited=len(self.awaited_voters),
             )
         needed = majority(len(self.voters))
@@ -291,9 +297,11 @@ class ClusterAssessment:
         """The leader that other voters follow although the console cannot reach it, or "" if there is none."""
         for name in self.voters:
             mark = self.nodes[name].mark if name in self.responding_nodes else None
-            leader = self.names.get(node_of(mark.leader_id), "") if mark is not None else ""
-            follows = mark is not None and mark.leader_id in mark.heard and leader != name
-            if follows and leader not in self.responding_nodes and leader not in self.dead_or_paused_nodes:
+            if mark is None:
+                continue
+            leader = self.names.get(node_of(mark.leader_id), "")
+            is_following = mark.leader_id in mark.heard and leader != name
+            if is_following and leader not in self.responding_nodes and leader not in self.dead_or_paused_nodes:
                 return leader
         return ""
 
@@ -321,8 +329,10 @@ class ClusterAssessment:
             return (frozenset(self.nodes),)
         sides: list[frozenset[str]] = []
         for name in self.nodes:
-            side = frozenset(self._reachable_from(name))
-            sides = [*(other for other in sides if not other & side), side.union(*(one for one in sides if one & side))]
+            reached = frozenset(self._reachable_from(name))
+            overlapping = [side for side in sides if side & reached]
+            sides = [side for side in sides if not side & reached]
+            sides.append(reached.union(*overlapping))
         return tuple(partitions.main_side_first(sides, self.voters))
 
     def _reachable_from(self, name: str) -> tuple[str, ...]:
@@ -337,8 +347,10 @@ class ClusterAssessment:
             return ConnectionState.LIVE, None, ""
         if self.is_down:
             return ConnectionState.DOWN, max(heard, default=None), ""
-        if mismatch := [reason for reason in reasons if any(words in reason for words in VERSION_WORDS)]:
-            return ConnectionState.MISMATCH, None, mismatch[0]
+        for reason in reasons:
+            if any(words in reason for words in VERSION_WORDS):
+                return ConnectionState.MISMATCH, None, reason
+        first_reason = reasons[0] if reasons else ""
         if not heard:
-            return ConnectionState.CONNECTING, None, reasons[0] if reasons else ""
-        return ConnectionState.STALE, max(heard), reasons[0] if reasons else ""
+            return ConnectionState.CONNECTING, None, first_reason
+        return ConnectionState.STALE, max(heard), first_reason

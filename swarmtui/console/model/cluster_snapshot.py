@@ -82,9 +82,11 @@ class ConnectionState(enum.Enum):
 
 @attrs.frozen
 class Banner:
-    """A fault and its consequences. `settled` means that its numbers are final. `ink` names its style.
+    """A row of "What happened": a fault or change, and its consequences.
 
-    `term` is that of the election which it reports, and `faults` has the IDs of the faults that it reports.
+    The first of its `parts` has the form `cause → first step`, and the others are further steps. `settled` means that
+    its numbers are final. `ink` names its style. `term` is the term of the election that it reports, and `faults` has
+    the IDs of the faults that it reports.
     """
 
     parts: tuple[str, ...]
@@ -104,11 +106,14 @@ class Banner:
 
     @property
     def steps(self) -> tuple[str, ...]:
+        """The consequences that the banner reports: everything after its cause."""
         return tuple(filter(None, (self.parts[0].partition(" → ")[2], *self.parts[1:])))
 
 
 @attrs.frozen
 class ClusterSnapshot:
+    """Everything that the panes show about the cluster at the time `now`."""
+
     now: float
     name: str
     connection: ConnectionState

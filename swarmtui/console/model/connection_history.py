@@ -14,7 +14,7 @@ from swarmtui.wire.host_calls import ConnectionCounts, PortCount
 
 @attrs.frozen
 class ConnectionTotals:
-    """What became of some connections. The fields are those of `PortCount`.
+    """The number of connections with each outcome. The fields are those of `PortCount`.
 
     `to_old` and `to_new` count the accepted connections by the version of their task, while an update lasts.
     """
@@ -70,9 +70,10 @@ def total(services: Iterable[ConnectionTotals]) -> ConnectionTotals:
 
 
 class ConnectionHistory:
-    """`reports` and `seconds` are keyed by the second of the clock in which the host made the report.
+    """The last minute's connections: the host's `reports`, and their totals by service in `seconds`.
 
-    `seconds` is replaced, never mutated, so a snapshot can share it.
+    Both are keyed by the whole second in which the host made the report. `seconds` is replaced, never mutated, so a
+    snapshot can share it.
     """
 
     def __init__(self) -> None:

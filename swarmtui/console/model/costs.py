@@ -1,8 +1,8 @@
 """Adds up what each fault, drain or update in "What happened" has cost the users of published ports.
 
-A row's cost begins with the report that covers its time. It grows while the row is in progress, and then until the
-connections have had no trouble for a moment. Once a row is over, the next one ends its cost, so that it is not blamed
-for what the next one did.
+The cost of a row is the connections that were made, delayed or lost because of it. Counting begins with the host's
+report that covers the row's time. It continues while the row is in progress, and then until the connections have had no
+trouble for CALM_S. Once a row is over, the next row ends its counting, so that it is not blamed for later trouble.
 """
 
 from __future__ import annotations
@@ -21,16 +21,17 @@ from swarmtui.objects.states import UpdateState
 from swarmtui.util.durations import format_duration
 from swarmtui.wire.host_calls import HostReport
 
-CALM_S = 2.0  # how long a cost goes on after its row is over, or after the last trouble
-SERVICES_MAX = 3  # that a row names; those with trouble come first
+CALM_S = 2.0  # how long counting continues after a row is over, or after the last trouble
+SERVICES_MAX = 3  # how many services a row names; those with trouble come first
 STEPS_BEFORE_COST = 2  # the later steps of a row are the first to be left out for lack of room
 
 
 @attrs.define
 class Cost:
-    """The connections, by service, of the reports up to `counted_until`. No report after `ends` is added.
+    """The connections of one row, by service, from the reports up to `counted_until`. Reports after `ends` are ignored.
 
-    The ports of the services in `left_out` were closed before the row or by a `stop`, or a later row counts them.
+    The services in `left_out` are not counted: their ports were closed before the row or by a `stop`, or a later row
+    counts them.
     """
 
     counted_until: float
@@ -39,16 +40,15 @@ class Cost:
     services: dict[str, ConnectionTotals] = attrs.field(factory=dict)
 
     def count(self, connections: ConnectionHistory, limit: float) -> None:
-        """Add the reports that are new. After the time `limit`, only the ports that it has closed are followed."""
+        """Add the new reports. After the time `limit`, count only the services whose port is still closed."""
         for second, report in connections.reports.items():
             if not self.counted_until < report.time <= self.ends:
                 continue
             self.counted_until = report.time
+            by_service = connections.seconds[second]
             if report.time > limit:
-                self.left_out |= {name for name in connections.seconds[second] if not self._is_closed(name)}
-            reported = {
-                name: totals for name, totals in connections.seconds[second].items() if name not in self.left_out
-            }
+                self.left_out |= {name for name in by_service if not self._is_closed(name)}
+            reported = {name: totals for name, totals in by_service.items() if name not in self.left_out}
             for name in self.left_out & self.services.keys():
                 self.services[name] = attrs.evolve(self.services[name], is_closed=False)  # its time no longer grows
             for name in (self.services.keys() | reported.keys()) - self.left_out:
@@ -106,6 +106,7 @@ class Costs:
             next_since = since
 
     def with_cost(self, row: Banner) -> Banner:
+        """Return the row with its cost inserted among its steps."""
         cost = self._costs.get(row.since)
         if cost is None or not cost.services:
             return row
@@ -123,11 +124,12 @@ def _network_fault_times(rows: Iterable[Banner], host: HostReport | None) -> set
 def _paused_update_times(rows: Iterable[Banner], services: Iterable[Service]) -> set[float]:
     """Return the times of the rows whose update is still paused, so that its failing tasks may get connections."""
     latest = {row.paused_service: row.since for row in rows}
-    return {
-        latest[service.id]
-        for service in services
-        if service.id in latest and service.update_status and service.update_status.state is UpdateState.PAUSED
-    }
+    times = set()
+    for service in services:
+        is_paused = service.update_status is not None and service.update_status.state is UpdateState.PAUSED
+        if is_paused and service.id in latest:
+            times.add(latest[service.id])
+    return times
 
 
 def _rollback_times(services: Iterable[Service]) -> set[float]:
@@ -153,7 +155,8 @@ def describe_cost(connections: ConnectionTotals) -> str:
     elif connections.failed:
         parts.append(f"{connections.failed:,} failed")
     if connections.broken:
-        parts.append(f"{connections.broken:,} open connection{'s' * (connections.broken != 1)} broke")
+        noun = "connection" if connections.broken == 1 else "connections"
+        parts.append(f"{connections.broken:,} open {noun} broke")
     if connections.waiting:
         parts.append(f"{connections.waiting:,} kept waiting")
     if connections.waited:
@@ -162,4 +165,4 @@ def describe_cost(connections: ConnectionTotals) -> str:
 
 
 def _count_text(count: int) -> str:
-    return f"{count:,} connection{'s' * (count != 1)}"
+    return "1 connection" if count == 1 else f"{count:,} connections"

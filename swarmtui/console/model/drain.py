@@ -17,7 +17,7 @@ from swarmtui.util.durations import format_duration
 
 @attrs.define
 class Drain:
-    """A drain's progress. `moved` maps a slot to the seconds taken. See also `Incident`."""
+    """A drain's progress. The fields mean the same as those of `Incident`."""
 
     began: float
     nodes: tuple[str, ...]
@@ -31,24 +31,30 @@ class Drain:
         """Record the slots whose task has left the drained nodes and now runs elsewhere."""
         staying = {task.name for task in tasks if task.node in self.nodes and not task.past}
         for task in tasks:
-            if task.name in self.slots and task.name not in staying and task.is_running and task.node not in self.nodes:
+            has_left = task.name in self.slots and task.name not in staying
+            if has_left and task.is_running and task.node not in self.nodes:
                 self.moved.setdefault(task.name, task.since - self.began)
 
     def banner(self, assessment: ClusterAssessment) -> Banner:
         parts = [f"{' '.join(self.nodes)} drained → {self._tasks_text()}"]
         parts += describe_moves(move for move in self.moves if move.name in self.moved)
-        if self.bound:
-            parts.append(f"{len(self.bound)} global {'task stops' if len(self.bound) == 1 else 'tasks stop'}")
+        if len(self.bound) == 1:
+            parts.append("1 global task stops")
+        elif self.bound:
+            parts.append(f"{len(self.bound)} global tasks stop")
         if voters := [name for name in self.nodes if name in assessment.reachable_voters]:
-            parts.append(f"{join_names(voters)} still {'votes' if len(voters) == 1 else 'vote'}")
+            verb = "votes" if len(voters) == 1 else "vote"
+            parts.append(f"{join_names(voters)} still {verb}")
         is_settled = len(self.moved) == len(self.slots)
         return Banner(tuple(parts), settled=is_settled, ink="good" if is_settled else "warn", since=self.began)
 
     def _tasks_text(self) -> str:
-        total, moved = len(self.slots), len(self.moved)
+        total = len(self.slots)
+        moved = len(self.moved)
         if not total:
             return "no tasks to replace"
-        count = f"{'' if moved == total else f'{moved} of '}{total} {'task' if total == 1 else 'tasks'} replaced"
+        noun = "task" if total == 1 else "tasks"
+        text = f"{total} {noun} replaced" if moved == total else f"{moved} of {total} {noun} replaced"
         if not moved:
-            return count
-        return f"{count} in {format_duration(max(self.moved.values()))}"
+            return text
+        return f"{text} in {format_duration(max(self.moved.values()))}"

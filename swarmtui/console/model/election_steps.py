@@ -1,4 +1,4 @@
-"""Retells an election as a few steps: who noticed, who asked, who voted, who won, and the first commit.
+"""Summarises an election as a few steps: who noticed, who asked, who voted, who won, and the first commit.
 
 Each step comes from events that the nodes reported, and has a time at which all of them have happened.
 """
@@ -19,7 +19,7 @@ from swarmtui.objects.events import Event
 
 STEPS_MAX = 12  # split votes can repeat any number of times
 LATER_FAULTS_MAX = 3
-BEFORE_S = 0.001
+BEFORE_S = 0.001  # subtracted from a step's time to place another step just before it
 TIMER_END_S = 0.02  # a timer is shown this long before it runs out, because it then starts again
 KILL_REPORT_DELAY_S = 1.0
 AGE_MAX_S = 30.0  # an older fault or attempt is not counted as a cause of the election
@@ -38,9 +38,10 @@ class Act(enum.Enum):
 
 @attrs.frozen
 class ElectionStep:
-    """One sentence about an election, and the nodes that act in it. The cards show the time `earlier_s` before it.
+    """One sentence about an election, and the nodes that act in it.
 
-    `targets` are the nodes that they send a message to. A request is known only from its answer.
+    The cards show the cluster as it was `earlier_s` before `time`. `targets` are the nodes that receive a message in
+    this step. The target of a request is known only from its answer.
     """
 
     time: float
@@ -57,8 +58,12 @@ class ElectionStep:
 
 def undecided_term(events: Iterable[Event]) -> int:
     """Return the latest term if it has a candidate and no winner so far, or else 0."""
-    stood = [(event.term, role == "leader") for event in events if (role := new_role(event)) in ("candidate", "leader")]
-    term, is_won = max(stood, default=(0, True))
+    candidacies = []
+    for event in events:
+        role = new_role(event)
+        if role in ("candidate", "leader"):
+            candidacies.append((event.term, role == "leader"))
+    term, is_won = max(candidacies, default=(0, True))
     return 0 if is_won else term
 
 
@@ -68,11 +73,12 @@ def election_steps(events: Iterable[Event]) -> list[ElectionStep]:
     wins = [event for event in ordered if new_role(event) == "leader"]
     if not wins:
         return []
-    win, previous_win = wins[-1], wins[-2] if len(wins) > 1 else None
-    since_previous_win = [
-        event for event in ordered if (previous_win.time if previous_win else 0) < event.time <= win.time
-    ]
-    campaign = _campaign(since_previous_win, win, previous_win.term if previous_win else 0)
+    win = wins[-1]
+    previous_win = wins[-2] if len(wins) > 1 else None
+    previous_time = previous_win.time if previous_win else 0
+    previous_term = previous_win.term if previous_win else 0
+    since_previous_win = [event for event in ordered if previous_time < event.time <= win.time]
+    campaign = _campaign(since_previous_win, win, previous_term)
     commits = (event for event in ordered if event.data.get("milestone") == "leading" and event.term == win.term)
     first = campaign[0]
     faults = [event for event in since_previous_win if event.kind == "fault" and event.time > first.time - AGE_MAX_S]
@@ -85,28 +91,23 @@ def election_steps(events: Iterable[Event]) -> list[ElectionStep]:
     ]
     rivals = _idle_rivals(campaign)
     described = [event for event in campaign if pre_vote_asker(event) not in rivals]
-    steps = _merge_alike(
-        [*described, *commits], [event for event in ordered if _is_answer(event) and event.time >= first.time]
-    )
+    answers = [event for event in ordered if _is_answer(event) and event.time >= first.time]
+    steps = _merge_alike([*described, *commits], answers)
     if rivals:
         position = next(position for position, step in enumerate(steps) if step.act is Act.ASK)
         steps[position] = attrs.evolve(steps[position], text=f"{steps[position].text}; {join_names(rivals)} asked too")
-    del steps[1 : 1 - STEPS_MAX]
+    del steps[1 : 1 - STEPS_MAX]  # keep the first step and the last ones
     steps = sorted([*steps, *later_faults[-LATER_FAULTS_MAX:]], key=lambda step: step.time)
     if cause is not None:
         steps = _with_timers(steps, campaign, cause)
-        steps.insert(
-            0, ElectionStep(min(cause.time, first.time - BEFORE_S), (), ", ".join(fault.text for fault in causes))
-        )
+        cause_text = ", ".join(fault.text for fault in causes)
+        steps.insert(0, ElectionStep(min(cause.time, first.time - BEFORE_S), (), cause_text))
     before = steps[0].time - BEFORE_S
     if previous_win is not None and _still_leads(previous_win.node, before, since_previous_win):
-        margin_s = min(REPORT_DELAY_S, (before - previous_win.time) / 2)  # a fault takes effect before its event's time
-        steps.insert(
-            0,
-            ElectionStep(
-                before, (previous_win.node,), f"{previous_win.node} leads term {previous_win.term}", margin_s, Act.LEAD
-            ),
-        )
+        # A fault takes effect before its event's time.
+        margin_s = min(REPORT_DELAY_S, (before - previous_win.time) / 2)
+        text = f"{previous_win.node} leads term {previous_win.term}"
+        steps.insert(0, ElectionStep(before, (previous_win.node,), text, margin_s, Act.LEAD))
     return steps
 
 
@@ -154,7 +155,7 @@ def _still_leads(leader: str, moment: float, events_since_win: Sequence[Event]) 
 
 
 def _campaign(events: Sequence[Event], win: Event, last_term: int) -> list[Event]:
-    """Return the events that led to the win, after the one in `last_term`. A repeated pre-vote is told only once."""
+    """Return the events that led to the win, since the election of `last_term`. Repeated pre-votes are left out."""
     pre_vote_times = [event.time for event in events if event.node == win.node and starts_pre_vote(event)]
     oldest = max(pre_vote_times, default=win.time) - AGE_MAX_S
     campaign: list[Event] = []
@@ -180,12 +181,14 @@ def _campaign(events: Sequence[Event], win: Event, last_term: int) -> list[Event
 
 
 def _is_late_answer(event: Event, last_term: int) -> bool:
-    """Whether the event answers a request of the election before, which was won without it."""
+    """Whether the event answers a request of the previous election, which was won without this answer."""
     if not _is_answer(event):
         return False
     asked_term = event.data.get("asked") or event.data.get("operands", {}).get("asked")
-    is_pre_vote = str(event.data.get("what")).startswith("pre-")
-    return bool((asked_term or event.term + is_pre_vote) <= last_term)
+    if not asked_term:
+        is_pre_vote = str(event.data.get("what")).startswith("pre-")
+        asked_term = event.term + 1 if is_pre_vote else event.term
+    return bool(asked_term <= last_term)
 
 
 def _is_answer(event: Event) -> bool:
@@ -193,11 +196,14 @@ def _is_answer(event: Event) -> bool:
 
 
 def _merge_alike(events: Sequence[Event], answers: Sequence[Event]) -> list[ElectionStep]:
-    """Make one step of what several nodes do alike between two moves of a candidate. Noticing precedes answering."""
+    """Turn events into steps. Nodes that do the same thing between two actions of a candidate share a step.
+
+    Between two such actions, the nodes that notice the leader's absence come before those that answer a request.
+    """
     steps: list[ElectionStep] = []
     for is_reaction, group in groupby(events, lambda event: _is_answer(event) or new_role(event) == "follower"):
         run = list(group)
-        if is_reaction:  # a node that refuses and agrees a moment later has noticed in between
+        if is_reaction:  # keep each node's last answer: it may refuse, notice the leader's absence, and then agree
             last_reactions = {(event.node, event.data.get("to")): event for event in run}
             run = sorted(last_reactions.values(), key=_is_answer)
         alike: dict[str, list[Event]] = {}
@@ -223,6 +229,7 @@ def _act(event: Event) -> Act:
 
 
 def _targets(event: Event, answers: Sequence[Event]) -> set[str]:
+    """Return the nodes that the event's node has answered, or those that answered its request."""
     if _is_answer(event):
         return {event.data["to"]}
     if _act(event) is not Act.ASK:
@@ -234,7 +241,7 @@ def _targets(event: Event, answers: Sequence[Event]) -> set[str]:
 
 
 def _describe_spare_votes(event: Event, answers: Sequence[Event]) -> str:
-    """Name the votes that a winner's card counts, although it won before they arrived."""
+    """Name the votes that were cast for the winner but arrived after it had won. Its card counts them too."""
     if new_role(event) != "leader" or not event.data.get("votes"):
         return ""
     cast = (answer for answer in answers if answer.data.get("what") == "vote granted" and answer.time <= event.time)
@@ -245,7 +252,8 @@ def _describe_spare_votes(event: Event, answers: Sequence[Event]) -> str:
 
 def _predicate(event: Event) -> str:
     """Say what the node did, in words that also suit several nodes. Return "" for an event that is left out."""
-    data, to = event.data, event.data.get("to")
+    data = event.data
+    to = event.data.get("to")
     if starts_pre_vote(event):
         return f"asked who would vote for it: {describe_reason(event)}"
     match new_role(event) or data.get("what") or data.get("milestone"):
@@ -265,7 +273,9 @@ def _predicate(event: Event) -> str:
             return f"refused {to}: {describe_reason(event, to)}"
         case "leader":
             votes = natural_order(data.get("votes", ()))
-            return f"won term {event.term}" + (f" with the votes of {join_names(votes)}" if votes else "")
+            if votes:
+                return f"won term {event.term} with the votes of {join_names(votes)}"
+            return f"won term {event.term}"
         case "leading":
             return f"committed the first entry of term {event.term}: writes work"
     return ""

@@ -67,7 +67,8 @@ def merge_repeats(events: Reversible[Event], limit: int) -> tuple[list[Event], d
     counts: Counter[int] = Counter()
     fault_count = 0  # events are never merged across a fault
     for event in islice(reversed(events), FOLDED_MAX):
-        fault_count += event.kind == "fault"
+        if event.kind == "fault":
+            fault_count += 1
         if event.data.get("what") == "pre-vote granted":
             continue
         subject = fault_count, *_merge_key(event)
@@ -86,6 +87,7 @@ def _is_task_step(event: Event) -> bool:
 
 
 def _merge_key(event: Event) -> tuple[object, ...]:
+    """Return a value that is equal for the events that count as repeats of each other."""
     if _is_task_step(event):
         return (event.object,)
     if event.kind == "election" and "what" in event.data:  # ignore the text, which contains varying durations

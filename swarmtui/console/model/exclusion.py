@@ -1,4 +1,4 @@
-"""Words the row of "What happened" for the managers that `swarm init --force-new-cluster` has excluded."""
+"""Builds the row of "What happened" for the managers that `swarm init --force-new-cluster` has excluded."""
 
 from __future__ import annotations
 
@@ -9,7 +9,8 @@ from swarmtui.console.model.cluster_snapshot import Banner
 def exclusion_row(assessment: ClusterAssessment) -> Banner | None:
     """Return the row, with the host's advice for the first of these managers, or None if there are none."""
     names = assessment.excluded_managers
-    powers = [power for name in names if (power := assessment.nodes[name].power) is not None]
+    nodes = (assessment.nodes[name] for name in names)
+    powers = [node.power for node in nodes if node.power is not None]
     if not powers:
         return None
     verb = "is" if len(names) == 1 else "are"

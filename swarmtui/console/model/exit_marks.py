@@ -1,4 +1,4 @@
-"""Words the lines that mark each exit and restart of a task in its output."""
+"""Builds the lines that mark each exit and restart of a task in its output."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from swarmtui.objects.states import TaskState
 class ExitMark:
     """A line about a task, drawn in the style `ink`. If it `is_start`, it belongs above all output of the task.
 
-    Unless it `has_time`, its `time` only gives it a place among the lines.
+    If `has_time` is false, `time` is not shown and only orders the mark among the lines.
     """
 
     task_id: str
@@ -28,15 +28,17 @@ class ExitMark:
 def marks_of(tasks: Sequence[TaskRow]) -> list[ExitMark]:
     """Return the marks of these started tasks, which are ordered newest first within each slot."""
     oldest = {task.name: task.id for task in tasks}
-    older, last = {}, dict[str, TaskRow]()
+    predecessors: dict[str, TaskRow | None] = {}  # by task ID
+    latest_in_slot: dict[str, TaskRow] = {}
     for task in reversed(tasks):
-        older[task.id], last[task.name] = last.get(task.name), task
+        predecessors[task.id] = latest_in_slot.get(task.name)
+        latest_in_slot[task.name] = task
     marks = []
     for task in tasks:
         is_restart = task.restarts or task.id != oldest[task.name]
         if is_restart and task.state is not TaskState.REJECTED:
             time = task.started_at or task.since
-            text = "started as a replacement" if _overlaps(older.get(task.id), time) else "restarted"
+            text = "started as a replacement" if _overlaps(predecessors.get(task.id), time) else "restarted"
             marks.append(ExitMark(task.id, time, text, "good", is_start=True, has_time=bool(task.started_at)))
         if ending := _ending(task):
             marks.append(ExitMark(task.id, task.since, *ending, has_time=bool(task.since)))
@@ -45,7 +47,9 @@ def marks_of(tasks: Sequence[TaskRow]) -> list[ExitMark]:
 
 def _overlaps(old: TaskRow | None, time: float) -> bool:
     """Whether the slot's previous task still ran at this time, as in a start-first update."""
-    return old is not None and (_ending(old) is None or (old.state is TaskState.SHUTDOWN and old.since > time))
+    if old is None:
+        return False
+    return _ending(old) is None or (old.state is TaskState.SHUTDOWN and old.since > time)
 
 
 def _ending(task: TaskRow) -> tuple[str, str] | None:
@@ -53,8 +57,10 @@ def _ending(task: TaskRow) -> tuple[str, str] | None:
     match task.state:
         case TaskState.COMPLETE:
             return "exited with code 0", "strong"
+        case TaskState.FAILED if task.exit_code:
+            return f"exited with code {task.exit_code}", "bad"
         case TaskState.FAILED:
-            return f"exited with code {task.exit_code}" if task.exit_code else f"failed: {task.error}", "bad"
+            return f"failed: {task.error}", "bad"
         case TaskState.REJECTED:
             return f"could not start: {task.error}", "bad"
         case TaskState.SHUTDOWN:

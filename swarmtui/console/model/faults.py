@@ -14,7 +14,9 @@ def fault_glyph(fault: ActiveFault) -> str:
 
 
 def slow_motion_factor(host: HostReport | None) -> float:
+    """Return how many times slower than normal the cluster runs."""
     faults = () if host is None else host.faults
-    return next(
-        (fault.pace or older_wording.slow_motion_factor(fault.text) for fault in faults if fault.kind == "pace"), 1.0
-    )
+    for fault in faults:
+        if fault.kind == "pace":
+            return fault.pace or older_wording.slow_motion_factor(fault.text)
+    return 1.0

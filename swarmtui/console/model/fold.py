@@ -42,7 +42,7 @@ from swarmtui.objects.records import Cluster, Node, Service, Task
 from swarmtui.objects.states import Availability, UpdateState
 from swarmtui.objects.updates import rollback_reason
 from swarmtui.wire.host_calls import HostReport
-from swarmtui.wire.node_calls import Mark, RecordsChanged
+from swarmtui.wire.node_calls import Mark, NodeReport, RecordsChanged
 
 QUIET_S = 1.5  # after a longer gap between status updates, check again whether the node was silent
 SETTLE_S = 0.1  # how often to record changes that come with time alone, such as a node going silent
@@ -92,7 +92,8 @@ class Model:
     def reuse_rows_of(self, other: Model) -> None:
         """Borrow another model's service rows as a cache. Most are unchanged, so the first snapshot is faster."""
         if self._table is None:
-            self._table, self._is_table_current = other._table, False
+            self._table = other._table
+            self._is_table_current = False
 
     # ------------------------------------------------------------------------------------------------------- fold
 
@@ -116,52 +117,20 @@ class Model:
 
     def _dispatch_observation(self, observation: observations.Observation, now: float) -> None:
         match observation:
-            case observations.MarkSeen(node, mark):
-                if (known := self._node(node)) is not None:
-                    before, quiet_for = known.mark, now - known.mark_at
-                    is_back = quiet_for > QUIET_S or known.link_since > known.mark_at - SETTLE_S
-                    known.apply_mark(mark, now)
-                    self.incident_tracker.record_response(known.name, mark.time, is_back=is_back)
-                    self.write_rate.apply_mark(mark, now)
-                    if known.is_manager:
-                        self.log.update_bounds(
-                            known.name,
-                            term=mark.term,
-                            first=mark.first,
-                            last=mark.last,
-                            commit=mark.commit,
-                            truncated_from=mark.truncated_from,
-                            follows=mark.raft_role != "leader" and bool(mark.leader_id),
-                        )
-                    if before is None or quiet_for > QUIET_S or _condition_may_differ(before, mark):
-                        self._record_role_history(known, now)
-                    self._on_node_status(known, mark.time)
-                    if before is not None and before.heard != mark.heard:
-                        self._record_state(now)
+            case observations.MarkSeen(name, mark):
+                if (node := self._node(name)) is not None:
+                    self._apply_mark(node, mark, now)
             case observations.EventSeen(event):
                 self.events.add(event)
                 self._on_event(event, now)
             case observations.RecordsSeen(_, change):
                 self._apply_records(change, now)
-            case observations.NodeLinked(node, report):
-                if (known := self._node(node)) is not None:
-                    known.apply_connect(report, now)
-                    if known.is_manager:
-                        self.log.update_bounds(
-                            known.name, term=report.term, first=report.first, last=report.last, commit=report.commit
-                        )
-                    self._record_role_history(known, now)
-                    if not known.is_manager:  # a manager's history is rebuilt from its election events instead
-                        known.role_history.backfill(report.started_at, NodeCondition.WORKER, 0)
-                    self._on_node_status(known, now)
-            case observations.NodeLost(node, reason, refused):
-                if (known := self._node(node)) is not None:
-                    was_known_dead = known.condition(now).is_dead
-                    known.apply_disconnect(reason, refused, now)
-                    self._record_role_history(known, now)
-                    if refused and not was_known_dead and self.host is None and known.heard_at is not None:
-                        # No host process is reporting, so open the incident for this node's death here.
-                        self.incident_tracker.open_incident(Incident(now, "ended", (known.name,)), self.state(now))
+            case observations.NodeLinked(name, report):
+                if (node := self._node(name)) is not None:
+                    self._apply_connect(node, report, now)
+            case observations.NodeLost(name, reason, refused):
+                if (node := self._node(name)) is not None:
+                    self._apply_disconnect(node, reason, refused, now)
             case observations.SwarmSeen():
                 self.swarm = observation
                 self._record_state(now)
@@ -172,21 +141,69 @@ class Model:
                 self._apply_host_report(report, reason, now)
             case observations.ConnectionsSeen(counts):
                 self.connections.add(counts, {task.id: task.generation for task in self.state(now).tasks})
-            case observations.LogSeen(node, lines):
-                self.log.add_entries(node, lines)
+            case observations.LogSeen(name, lines):
+                self.log.add_entries(name, lines)
             case observations.UsageSeen(tasks):
                 self.usage = {task.task_id: task for task in tasks}
             case observations.OutputSeen(_, lines):
                 self.output.add(lines)
-            case observations.OpeningSeen(pasts, paths, banner):
-                for past in pasts:
-                    if (known := self._node(past.node)) is not None:
-                        known.restore(past)
-                self._paths, self._is_table_current = dict(paths), False
-                self._recorded_banner = banner
-                self.incident_tracker.forget_rows()
-                if banner is not None and banner.settled:
-                    self.incident_tracker.banners.write("recorded", _restore_banner(banner))
+            case observations.OpeningSeen():
+                self._restore_opening(observation)
+
+    def _apply_mark(self, node: NodeKnowledge, mark: Mark, now: float) -> None:
+        before = node.mark
+        quiet_for = now - node.mark_at
+        is_back = quiet_for > QUIET_S or node.link_since > node.mark_at - SETTLE_S
+        node.apply_mark(mark, now)
+        self.incident_tracker.record_response(node.name, mark.time, is_back=is_back)
+        self.write_rate.apply_mark(mark, now)
+        if node.is_manager:
+            self.log.update_bounds(
+                node.name,
+                term=mark.term,
+                first=mark.first,
+                last=mark.last,
+                commit=mark.commit,
+                truncated_from=mark.truncated_from,
+                follows=mark.raft_role != "leader" and bool(mark.leader_id),
+            )
+        if before is None or quiet_for > QUIET_S or _condition_may_differ(before, mark):
+            self._record_role_history(node, now)
+        self._on_node_status(node, mark.time)
+        if before is not None and before.heard != mark.heard:
+            self._record_state(now)
+
+    def _apply_connect(self, node: NodeKnowledge, report: NodeReport, now: float) -> None:
+        node.apply_connect(report, now)
+        if node.is_manager:
+            self.log.update_bounds(
+                node.name, term=report.term, first=report.first, last=report.last, commit=report.commit
+            )
+        self._record_role_history(node, now)
+        if not node.is_manager:  # a manager's history is rebuilt from its election events instead
+            node.role_history.backfill(report.started_at, NodeCondition.WORKER, 0)
+        self._on_node_status(node, now)
+
+    def _apply_disconnect(self, node: NodeKnowledge, reason: str, refused: bool, now: float) -> None:
+        was_known_dead = node.condition(now).is_dead
+        node.apply_disconnect(reason, refused, now)
+        self._record_role_history(node, now)
+        has_just_died = refused and not was_known_dead and node.heard_at is not None
+        if has_just_died and self.host is None:
+            # No host process is reporting, so open the incident for this node's death here.
+            self.incident_tracker.open_incident(Incident(now, "ended", (node.name,)), self.state(now))
+
+    def _restore_opening(self, opening: observations.OpeningSeen) -> None:
+        """Restore the history that the console had collected when a recording began."""
+        for past in opening.nodes:
+            if (node := self._node(past.node)) is not None:
+                node.restore(past)
+        self._paths = dict(opening.paths)
+        self._is_table_current = False
+        self._recorded_banner = opening.banner
+        self.incident_tracker.forget_rows()
+        if opening.banner is not None and opening.banner.settled:
+            self.incident_tracker.banners.write("recorded", _restore_banner(opening.banner))
 
     def _set_nodes(self, nodes: Iterable[NodeEntry]) -> None:
         """Replace the set of nodes, keeping the state of known IDs. A reused name with a new ID is a new node."""
@@ -196,14 +213,18 @@ class Model:
             node = nodes_by_id.get(entry.id) or NodeKnowledge(
                 id=entry.id, name=entry.name, role=entry.role, address=entry.address, availability=entry.availability
             )
-            node.name, node.role, node.address = entry.name, entry.role, entry.address
+            node.name = entry.name
+            node.role = entry.role
+            node.address = entry.address
             self.nodes[entry.name] = node
             self.names[entry.id] = entry.name
 
     def _node(self, name: str) -> NodeKnowledge | None:
+        """Find a node by its name or ID."""
         return self.nodes.get(name) or self.nodes.get(self.names.get(name, ""))
 
     def _on_node_status(self, node: NodeKnowledge, moment: float) -> None:
+        """Record the leadership and the commits that the node's latest status update shows."""
         mark = node.mark
         assert mark is not None
         if mark.raft_role == "leader":
@@ -224,12 +245,15 @@ class Model:
         if event.kind == "host" and event_subtype(event) == "shutdown" and self.host is not None:
             self.down_by = self.host.pid
         condition = CONDITION_OF_RAFT_ROLE.get(str(event.data.get("role"))) if event.kind == "election" else None
-        if condition is not None and (node := self._node(event.node)) is not None:
-            node.role_history.backfill(event.time, condition, event.term)
+        if condition is not None:
+            node = self._node(event.node)
+            if node is not None:
+                node.role_history.backfill(event.time, condition, event.term)
         if condition is NodeCondition.LEADER:
             span = self.leaderships.record_leader(event.node, event.term, event.time)
             span.won_at = event.time
-            span.votes, span.voters = tuple(event.data.get("votes", ())), tuple(event.data.get("voters", ()))
+            span.votes = tuple(event.data.get("votes", ()))
+            span.voters = tuple(event.data.get("voters", ()))
         elif event.kind == "election" and event.data.get("what") == "vote granted" and "to" in event.data:
             self.leaderships.record_vote(event.node, event.data["to"], event.term, event.time)
         elif event.kind == "raft" and event.data.get("milestone") == "leading":
@@ -253,13 +277,17 @@ class Model:
         for record in change.records:
             if isinstance(record, Task):
                 self._record_task_state(record)
-            elif isinstance(record, Service) and self.swarm is None and (row := _rollback_banner(record, now)):
-                self.incident_tracker.banners.write((record.id, row.since), row)
+            elif isinstance(record, Service) and self.swarm is None:
+                row = _rollback_banner(record, now)
+                if row is not None:
+                    self.incident_tracker.banners.write((record.id, row.since), row)
         for node in self.records.records_of(Node):
             if (knowledge := self.nodes.get(self.names.get(node.id, ""))) is not None:
-                knowledge.availability, knowledge.stored = node.spec.availability, node.status.state
+                knowledge.availability = node.spec.availability
+                knowledge.stored = node.status.state
         self.service_inks.assign_colours(self._services())  # assigns colours in the order in which services appear
-        self._is_table_current, self._records_at = False, now
+        self._is_table_current = False
+        self._records_at = now
         if self.swarm is None and not change.more:
             self.changes.apply_records(self.records, lambda: self.state(now), now)
             self.incident_tracker.record_moves(self.moves.moves)
@@ -276,17 +304,20 @@ class Model:
         if not 0 < self.records.index <= change.index:
             return
         for node in change.records:
-            if not isinstance(node, Node) or (knowledge := self._node(node.id)) is None:
+            if not isinstance(node, Node):
                 continue
-            was_drained, is_drained = (
-                one is Availability.DRAIN for one in (knowledge.availability, node.spec.availability)
-            )
+            knowledge = self._node(node.id)
+            if knowledge is None:
+                continue
+            was_drained = knowledge.availability is Availability.DRAIN
+            is_drained = node.spec.availability is Availability.DRAIN
             if is_drained and not was_drained:
                 self.incident_tracker.open_drain(knowledge.name, node.updated_at or now, self.state(now))
             elif was_drained and not is_drained:
                 self.incident_tracker.end_drain(knowledge.name, node.updated_at or now)
 
     def _record_task_state(self, task: Task) -> None:
+        """Add the task's state to its path, which has one letter for each state that it was seen in."""
         letter = services.state_letter(task.status.state)
         path = self._paths.get(task.id, "")
         if not path.endswith(letter):
@@ -295,7 +326,8 @@ class Model:
                 del self._paths[next(iter(self._paths))]
 
     def _apply_host_report(self, report: HostReport | None, reason: str, now: float) -> None:
-        self.host, self.host_reason = report, reason
+        self.host = report
+        self.host_reason = reason
         if report is None:
             return
         for power in report.nodes:
@@ -309,7 +341,7 @@ class Model:
                 if power.since and not condition.is_responding:
                     node.role_history.backfill(power.since, condition, node.term)
 
-    # ------------------------------------------------------------------------------------------------------ judge
+    # ----------------------------------------------------------------------------------------------------- assess
 
     @property
     def is_down(self) -> bool:
@@ -357,7 +389,9 @@ class Model:
             banner = assessment.banner
         else:
             banner, measured = self.incident_tracker.banner(assessment)
-            banner = self._prefer_recorded_banner(banner and self.reasons.with_reasons(banner, measured, facts), now)
+            if banner is not None:
+                banner = self.reasons.with_reasons(banner, measured, facts)
+            banner = self._prefer_recorded_banner(banner, now)
         banner = prefer_rollback_banner(banner, self.records.records_of(Service), now)
         in_force = self.host.faults if self.host is not None else ()
         return ClusterSnapshot(
@@ -398,12 +432,9 @@ class Model:
     def _prefer_recorded_banner(self, banner: Banner | None, now: float) -> Banner | None:
         """Return the banner that was shown when recording began, or `banner` once the recorded one is outdated."""
         recorded = self._recorded_banner
-        if (
-            recorded is None
-            or now > recorded.until
-            or self.incident_tracker.current
-            or (banner and banner.since > recorded.recorded_at)
-        ):
+        if recorded is None or now > recorded.until or self.incident_tracker.current:
+            return banner
+        if banner and banner.since > recorded.recorded_at:
             return banner
         return _restore_banner(recorded)
 
@@ -433,7 +464,9 @@ def _rollback_banner(service: Service, now: float) -> Banner | None:
     is_done = status.state is UpdateState.ROLLBACK_COMPLETED and now - status.completed_at < ROLLBACK_SHOWN_S
     if not (is_done or status.state is UpdateState.ROLLBACK_STARTED):
         return None
-    what = "rollback completed, back on" if is_done else "rolling back to"
-    text = f"{service.name}: {what} the previous version"
+    if is_done:
+        text = f"{service.name}: rollback completed, back on the previous version"
+    else:
+        text = f"{service.name}: rolling back to the previous version"
     why = rollback_reason(status)
     return Banner((text,), is_done, "warn", status.started_at, (why,) if why else ())

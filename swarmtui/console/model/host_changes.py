@@ -1,7 +1,7 @@
 """Turns what the host says into a sequence of changes, each reported once and with the time at which it happened.
 
 The changes come from the host's events. Its reports are only snapshots: they miss a short fault, and do not say when or
-why one ended. They are compared only until the first event arrives, because a recording may begin without one.
+why one ended. They are used only until the first event arrives, because a recording may begin without events.
 """
 
 from __future__ import annotations
@@ -77,7 +77,9 @@ class HostChanges:
         self._reported_since: dict[str, float] = {}  # when each power that was taken from a report began
 
     def from_event(self, event: Event) -> list[HostChange]:
-        is_fault, power = event.kind == "fault" and "id" in event.data, None
+        """Return the changes that the event reports and that were not reported before."""
+        is_fault = event.kind == "fault" and "id" in event.data
+        power = None
         if event.kind == "host":
             power = POWER_BY_NAME.get(event.data.get("power", ""))
         if not (is_fault or power) or self._is_repeated(event):
@@ -86,7 +88,7 @@ class HostChanges:
         if power is not None:
             node = event.data["node"]
             if event.time < self._reported_since.get(node, 0.0):
-                return []  # a report has already told of this change, or of a later one
+                return []  # a report has already shown this change, or a later one
             self._reported_since.pop(node, None)
             return list(self._change_power(node, power, event.time))
         change = _fault_of_event(event)
@@ -96,15 +98,20 @@ class HostChanges:
         return [self._change_fault(change)]
 
     def _is_repeated(self, event: Event) -> bool:
-        """Whether the host sent this event again on a new connection. A new host has new times but old numbers."""
+        """Whether the host sent this event again on a new connection.
+
+        A restarted host reuses the sequence numbers, so the times are compared too.
+        """
         return self._last_event is not None and event.seq <= self._last_event[0] and event.time <= self._last_event[1]
 
     def from_report(self, report: HostReport, now: float) -> list[HostChange]:
+        """Return the changes since the last report, oldest first, or none once events have begun to arrive."""
         faulted = {name for fault in report.faults if fault.kind in POWER_STATES for name in fault.nodes}
         for node in report.nodes:
             awaits_first_start = node.power is Power.STOPPED and node.name not in faulted
             if node.name not in self._powers and not awaits_first_start:
-                self._powers[node.name], self._reported_since[node.name] = node.power, node.since
+                self._powers[node.name] = node.power
+                self._reported_since[node.name] = node.since
         if self._last_event is not None:
             return []
         listed = {fault.id for fault in report.faults}
@@ -136,6 +143,7 @@ class HostChanges:
             yield NodeReturned(time, node, was_paused=before is Power.PAUSED)
 
     def _wakes_only_to_stop(self, node: str, before: Power) -> bool:
+        """Whether a paused node was resumed only so that it can be stopped."""
         stops = (fault for fault in self.in_force.values() if fault.kind == "stop")
         return before is Power.PAUSED and any(node in fault.nodes for fault in stops)
 

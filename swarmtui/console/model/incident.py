@@ -25,7 +25,8 @@ from swarmtui.util.durations import format_duration
 
 SHOWN_FOR_S = 180.0
 SAME_STEP_S = 0.4  # faults closer together than this are one incident
-CUT_OFF, PAUSED = "cut off", "paused"
+CUT_OFF = "cut off"
+PAUSED = "paused"
 
 
 @attrs.define
@@ -33,8 +34,8 @@ class Incident:
     """One fault and its measured consequences. `nodes` and `verb` form the heading, such as `n1 killed`.
 
     A fault on one link has only a `subject`. `faults` has the host's IDs. `slots` are the affected tasks that will be
-    rescheduled, and `bound` the tasks of global services, which cannot move. The `*_after_s` fields count from `began`
-    and are None until known. `earlier` has the headings of previous faults in the same outage.
+    rescheduled, and `bound` the tasks of global services, which cannot move. The `*_after_s` fields count from
+    `began` and are None until known. `earlier` has the headings of previous faults in the same outage.
     """
 
     began: float
@@ -56,7 +57,7 @@ class Incident:
     leader_after: str = ""
     term_after: int = 0
     writes_after_s: float | None = None
-    moved: dict[str, float] = attrs.field(factory=dict)
+    moved: dict[str, float] = attrs.field(factory=dict)  # the seconds until it ran elsewhere, by slot name
     moves: tuple[TaskMove, ...] = ()
     closed: bool = False  # whether measuring has ended
 
@@ -109,13 +110,14 @@ class Incident:
         elif self.stopped_writes or self.leader_before in self.nodes:
             # The new leader is the first since the fault that committed an entry, or else the latest one.
             span = next((span for span in leaderships if span.wrote_at is not None), leaderships[-1])
-            self.leader_after, self.term_after = span.name, span.term
+            self.leader_after = span.name
+            self.term_after = span.term
             self.leader_after_s = max(0.001, span.led_at - self.began)
             if span.wrote_at is not None:
                 self.writes_after_s = max(self.leader_after_s, span.wrote_at - self.began)
 
     def _is_leader_confirmed(self, assessment: ClusterAssessment) -> bool:
-        """Whether the leader has reported since the fault, and every node that was hit is known to be."""
+        """Whether the leader has reported since the fault, and every affected node is known to be dead or paused."""
         leader = assessment.leader
         if leader is None or leader.mark is None or leader.mark.time < self.last_fault_at:
             return False
@@ -132,10 +134,12 @@ class Incident:
             self.moved.setdefault(task.name, max(0.001, task.since - self.began))
 
     def banner(self, assessment: ClusterAssessment) -> Banner:
-        quorum, heading = assessment.quorum, self._heading()
+        quorum = assessment.quorum
+        heading = self._heading()
         leader, *steps = self._leader_steps(assessment) or [""]
         # Tasks that are only cut off keep running, and without a leader nobody gives them up.
-        if self.has_taken_effect and (self.slots or self.bound) and (quorum.held or self.verb != CUT_OFF):
+        are_tasks_lost = quorum.held or self.verb != CUT_OFF
+        if self.has_taken_effect and (self.slots or self.bound) and are_tasks_lost:
             steps += describe_moves(move for move in self.moves if move.name in self.moved)
             steps.append(self._tasks_text(quorum))
         ink = "good"
@@ -163,15 +167,18 @@ class Incident:
         """Say what became of the leader and of writes, or nothing while that is not known."""
         quorum = assessment.quorum
         if self.kept_leader:
-            return ["{} still leads term {}".format(*self.kept_leader), "writes continued"]
+            leader, term = self.kept_leader
+            return [f"{leader} still leads term {term}", "writes continued"]
         if not (self.has_taken_effect or self.leader_after):
             return []
-        if (minority_leader := assessment.minority_leader) is not None and not quorum.held:
+        minority_leader = assessment.minority_leader
+        if minority_leader is not None and not quorum.held:
             return [minority_leader.description, minority_leader.election_forecast]
         steps = [self._leader_text(assessment), self._outage_text(assessment.now, quorum)]
         if quorum.health is QuorumHealth.NO_QUORUM:
             steps.append(_way_to_quorum(assessment))
-            steps += ["running tasks keep running"] if assessment.responding_nodes else []
+            if assessment.responding_nodes:
+                steps.append("running tasks keep running")
         return list(filter(None, steps))
 
     def _leader_text(self, assessment: ClusterAssessment) -> str:
@@ -197,18 +204,23 @@ class Incident:
         return "" if self.writes_after_s is None else f"writes stopped for {format_duration(self.writes_after_s)}"
 
     def _tasks_text(self, quorum: QuorumState) -> str:
-        moved, remaining = len(self.moved), len(self.slots) - len(self.moved)
+        moved = len(self.moved)
+        remaining = len(self.slots) - len(self.moved)
         took = f" in {format_duration(max(self.moved.values()))}" if moved else ""
         if remaining and quorum.held:
             return f"{moved} of {_task_count_text(len(self.slots))} replaced{took}"
         parts = [f"{_task_count_text(moved)} replaced{took}"] if moved else []
-        if remaining:
-            parts.append(f"{_task_count_text(remaining)} wait{'s' * (remaining == 1)} for a leader")
+        if remaining == 1:
+            parts.append("1 task waits for a leader")
+        elif remaining:
+            parts.append(f"{remaining} tasks wait for a leader")
         if self.bound:
             services = {name.rpartition(".")[0] for name in self.bound}
             nodes = " ".join(dict.fromkeys(name.rpartition(".")[2] for name in self.bound))
-            bound = f"{min(services)} waits" if len(services) == 1 else f"{len(self.bound)} tasks wait"
-            parts.append(f"{bound} for {nodes}")
+            if len(services) == 1:
+                parts.append(f"{min(services)} waits for {nodes}")
+            else:
+                parts.append(f"{len(self.bound)} tasks wait for {nodes}")
         return ", ".join(parts)
 
     def _is_settled(self, assessment: ClusterAssessment) -> bool:
@@ -219,27 +231,35 @@ class Incident:
 def _way_to_quorum(assessment: ClusterAssessment) -> str:
     """Say what restores the quorum: healing the network, starting managers, either of them, or only both."""
     connectivity = assessment.connectivity
-    off = [name for name in assessment.voters if name not in connectivity.live]
     missing = connectivity.needed - len(connectivity.live)
-    choices = (names for count in range(max(1, missing), len(off) + 1) for names in combinations(off, count))
-    enough = (
-        names
-        for names in choices
-        if replace(connectivity, live=connectivity.live.union(names)).writes is not WriteAvailability.STOP
-    )
-    without_healing = len(next(enough, ())) if connectivity.cuts else missing
+    without_healing = missing
+    if connectivity.cuts:
+        without_healing = _fewest_returns_for_writes(assessment, at_least=max(1, missing))
     if without_healing == missing > 0:
         return _come_back_text(missing)
-    with_healing = "the network must heal" + (f" and {_come_back_text(missing)}" if missing > 0 else "")
+    with_healing = "the network must heal"
+    if missing > 0:
+        with_healing += f" and {_come_back_text(missing)}"
     return f"{with_healing}, or {_come_back_text(without_healing)}" if without_healing > 0 else with_healing
 
 
+def _fewest_returns_for_writes(assessment: ClusterAssessment, *, at_least: int) -> int:
+    """Return how many lost voters must come back for writes to resume despite the cut links, or 0 if none suffice."""
+    connectivity = assessment.connectivity
+    lost = [name for name in assessment.voters if name not in connectivity.live]
+    for count in range(at_least, len(lost) + 1):
+        for names in combinations(lost, count):
+            if replace(connectivity, live=connectivity.live.union(names)).writes is not WriteAvailability.STOP:
+                return count
+    return 0
+
+
 def _come_back_text(managers: int) -> str:
-    return f"{managers} manager{'s' * (managers > 1)} must come back"
+    return f"{managers} managers must come back" if managers > 1 else f"{managers} manager must come back"
 
 
 def _task_count_text(tasks: int) -> str:
-    return f"{tasks} task{'s' * (tasks != 1)}"
+    return "1 task" if tasks == 1 else f"{tasks} tasks"
 
 
 def slots_and_global_tasks_on(tasks: Sequence[TaskRow], nodes: Sequence[str]) -> tuple[dict[str, str], tuple[str, ...]]:

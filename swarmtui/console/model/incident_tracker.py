@@ -44,13 +44,15 @@ from swarmtui.wire.host_calls import HostReport
 OUTAGES_MAX = 12
 SETTLES_AFTER_S = 30.0  # an incident is closed once writes have worked for this long
 HEARD_LATE_S = 1.0  # nodes may react to a fault or its healing this long before the host reports it
-STARTUP_RULES = (None, "genesis", "only-voter")  # an election for one of these reasons is no news
+STARTUP_RULES = (None, "genesis", "only-voter")  # an election for one of these reasons gets no row
 
 Measured = Incident | Recovery | Drain
 
 
 @attrs.frozen
 class ClusterState:
+    """What a row needs to measure its consequences: the nodes, the tasks and the moves at one moment."""
+
     assessment: ClusterAssessment
     tasks: Sequence[TaskRow]
     moves: Sequence[TaskMove]
@@ -71,8 +73,8 @@ class IncidentTracker:
         self._leaderships = leaderships
         self.catch_ups = CatchUps()
         self._other_moves = OtherMoves()
-        self._downs: dict[str, tuple[float, str]] = {}  # when and why nodes were marked down that have no row yet
-        self._told_downs: set[str] = set()
+        self._downs: dict[str, tuple[float, str]] = {}  # (time, reason) by node that was marked down and has no row yet
+        self._told_downs: set[str] = set()  # the nodes that have a "marked down" row and are not ready again
         self._refusals: dict[str, tuple[float, str]] = {}  # the key of each node's last row about a refused start
         self._excluded: frozenset[str] = frozenset()  # the managers that the row of a forced cluster names
         self._host = HostChanges()
@@ -85,9 +87,12 @@ class IncidentTracker:
         self._told_terms: deque[int] = deque(maxlen=LEADERSHIPS_MAX)  # the terms whose election a row reports
 
     def forget_rows(self) -> None:
-        self.current, self._outage, self.banners = None, None, BannerHistory()
+        self.current = None
+        self._outage = None
+        self.banners = BannerHistory()
 
     def record_response(self, node: str, moment: float, *, is_back: bool) -> None:
+        """Record a node's status update. `is_back` means that it is the first after a silence or a new connection."""
         if is_back:
             self._returned_at[node] = moment
         if isinstance(self.current, Recovery):
@@ -133,12 +138,14 @@ class IncidentTracker:
             self._apply_changes(changes, state())
 
     def apply_host_report(self, report: HostReport, state: ClusterState) -> None:
-        before, self._reported_faults = self._reported_faults, frozenset(fault.id for fault in report.faults)
+        before = self._reported_faults
+        self._reported_faults = frozenset(fault.id for fault in report.faults)
         if isinstance(self.current, Incident) and (before - self._reported_faults).intersection(self.current.faults):
             self.current.closed = True  # what follows is a consequence of the healing, whose event is on its way
         self._apply_changes(self._host.from_report(report, state.now), state)
 
     def _is_news(self, moment: float) -> bool:
+        """Whether this moment is late enough for the console to have watched the consequences."""
         return moment > self.opened_at - HEARD_LATE_S
 
     def _apply_changes(self, changes: Iterable[HostChange], state: ClusterState) -> None:
@@ -160,7 +167,7 @@ class IncidentTracker:
             case FaultBegan() if change.nodes:
                 self.open_incident(_incident_of(change, state.assessment), state)
             case FaultChange() if change.kind in POWER_STATES and change.nodes:
-                pass  # such a fault also ends without a start: by another fault, a removal or a shutdown
+                pass  # only NodeReturned begins a recovery: another fault, a removal or a shutdown also end this fault
             case FaultEnded() if change.nodes:
                 is_any_fault_left = any(fault.is_between_nodes for fault in self._host.in_force.values())
                 healed = change.text if is_any_fault_left else Recovery.NETWORK
@@ -182,14 +189,12 @@ class IncidentTracker:
 
         Faults of one command or in quick succession share a row. Those of one outage are measured from its start.
         """
-        current, assessment = self.current, state.assessment
+        current = self.current
+        assessment = state.assessment
         if opened.loses_tasks:
             opened.slots, opened.bound = incident.slots_and_global_tasks_on(state.tasks, opened.nodes)
-        if (
-            opened.is_fatal
-            and len(assessment.nodes) > 1
-            and assessment.dead_nodes.union(opened.nodes) >= {*assessment.nodes}
-        ):
+        are_all_dead = assessment.dead_nodes.union(opened.nodes).issuperset(assessment.nodes)
+        if opened.is_fatal and len(assessment.nodes) > 1 and are_all_dead:
             opened.subject = "all nodes"  # naming only the last node to die would mislead
         if (leading := self._leaderships.last_before(opened.began)) is not None:
             opened.leader_before = leading.name
@@ -210,14 +215,15 @@ class IncidentTracker:
             outage = self._outage_at(opened.began)
             opened.had_leader = state.assessment.leader is not None
             opened.outage_began = outage.began if outage else None
-        for node, moment in self._returned_at.items():  # a node can be heard before the host tells of its start
+        for node, moment in self._returned_at.items():  # a node can respond before the host reports its start
             opened.record_response(node, moment)
         self._measure(opened, state, is_same_row=is_same_row)
 
     def open_drain(self, node: str, began: float, state: ClusterState) -> None:
         """Start tracking a drain, given the `state` before it. Nodes that are drained together share a row."""
         slots, bound = incident.slots_and_global_tasks_on([task for task in state.tasks if not task.past], (node,))
-        last, opened = self.current, Drain(began, (node,), slots, bound)
+        last = self.current
+        opened = Drain(began, (node,), slots, bound)
         is_same_row = isinstance(last, Drain) and node not in last.nodes and 0 <= began - last.began < SAME_STEP_S
         if isinstance(last, Drain) and is_same_row:
             opened = Drain(last.began, (*last.nodes, node), slots | last.slots, last.bound + bound)
@@ -230,6 +236,7 @@ class IncidentTracker:
         self.write_note(moment, text, "good", "`service rebalance` spreads them out")
 
     def _measure(self, opened: Measured, state: ClusterState, *, is_same_row: bool) -> None:
+        """Make `opened` the current row. With `is_same_row`, it replaces the row that was current."""
         if is_same_row:
             self.banners.remove(self._row)
         else:
@@ -262,7 +269,8 @@ class IncidentTracker:
             self._wins = [win for win in self._wins if not self._tell_of_election(win, assessment)]
 
     def _update_outages(self, assessment: ClusterAssessment) -> None:
-        current, now = self.current, assessment.now
+        current = self.current
+        now = assessment.now
         if assessment.quorum.held:
             self._outage = None
             self.outages = {began: ended or now for began, ended in self.outages.items()}
@@ -291,12 +299,10 @@ class IncidentTracker:
             self._told_terms.append(row.term)
         if isinstance(current, Recovery) and current.outage_began is not None and current.outage_s is not None:
             self.outages[current.outage_began] = current.outage_began + current.outage_s
-        elif (
-            isinstance(current, Incident)
-            and current.writes_after_s is not None
-            and (current.began in self.outages or current.leader_before in current.nodes)
-        ):
-            self.outages[current.began] = current.began + current.writes_after_s
+        elif isinstance(current, Incident) and current.writes_after_s is not None:
+            was_outage = current.began in self.outages or current.leader_before in current.nodes
+            if was_outage:
+                self.outages[current.began] = current.began + current.writes_after_s
 
     def _measure_row(self, current: Measured, assessment: ClusterAssessment) -> Banner:
         if not isinstance(current, Drain):
@@ -311,13 +317,18 @@ class IncidentTracker:
             self.write_note(event.time, f"{event.node} took a snapshot up to entry {event.index}", "good", *steps)
 
     def _tell_of_exclusion(self, assessment: ClusterAssessment) -> None:
-        """Write one row for a forced cluster. The host refuses to start its old managers before that can be known."""
+        """Write one row for a forced cluster, in place of the rows about the refused starts of its old managers.
+
+        The host refuses those starts before the console can know that a new cluster was forced.
+        """
         excluded = frozenset(assessment.excluded_managers)
         for name in excluded.intersection(self._refusals):
             self.banners.remove(self._refusals.pop(name))
-        if not excluded <= self._excluded and (row := exclusion_row(assessment)) is not None:
-            self.banners.remove(("excluded", row.since))
-            self.banners.write(("excluded", row.since), row)
+        if not excluded <= self._excluded:
+            row = exclusion_row(assessment)
+            if row is not None:
+                self.banners.remove(("excluded", row.since))
+                self.banners.write(("excluded", row.since), row)
         self._excluded = excluded
 
     def _tell_of_down_node(self, node: str, assessment: ClusterAssessment) -> None:
@@ -337,22 +348,23 @@ class IncidentTracker:
             self.write_note(moment, f"{node} marked down", "warn", reason)
 
     def _tell_of_election(self, win: Event, assessment: ClusterAssessment) -> bool:
-        """Write a row for an election that no fault's row reports, such as a transfer. Return False to wait."""
+        """Write a row for an election that no fault's row reports, such as a transfer.
+
+        Return False if it is too early to decide, so that the election is offered again.
+        """
         age_s = assessment.now - win.time
         if win.term in self._told_terms or age_s > SHOWN_FOR_S:
             return True
         if win.data["rule"] == "dial-refused" and age_s < HEARD_LATE_S:
             return False  # the host is about to report the old leader's death
-        if not self._is_news(win.time) and (win.node, win.term) != (
-            assessment.leadership.name,
-            assessment.leadership.term,
-        ):
-            return win.term < assessment.leadership.term  # of the earlier elections, only the last is of interest
+        if not self._is_news(win.time):
+            leadership = assessment.leadership
+            if (win.node, win.term) != (leadership.name, leadership.term):
+                return win.term < leadership.term  # of the earlier elections, only the last is of interest
         self._told_terms.append(win.term)
-        parts = (f"election → {win.node} leads term {win.term}",)
-        self.banners.write(
-            ("election", win.term), Banner(parts, settled=True, ink="good", since=win.time, term=win.term)
-        )
+        text = f"election → {win.node} leads term {win.term}"
+        row = Banner((text,), settled=True, ink="good", since=win.time, term=win.term)
+        self.banners.write(("election", win.term), row)
         return True
 
     # --------------------------------------------------------------------------------------------------------- rows
@@ -361,7 +373,7 @@ class IncidentTracker:
         """Return the row to show in full, and what it measures. This does not change any state.
 
         That is the row being measured, or else the newest, or None if nothing happened recently. The row of a forced
-        cluster stays until the next fault, because it explains its cards and numbers.
+        cluster stays until the next fault, because it explains the excluded managers and the jump in term and index.
         """
         current = self.current
         exclusion = exclusion_row(assessment)
@@ -371,7 +383,8 @@ class IncidentTracker:
             # Only `update` settles a row, so that a row shown as settled is the one that stays in the history.
             row = attrs.evolve(self._measure_row(copy.copy(current), assessment), settled=False)
         elif rows := self.banners.rows:
-            row, current_row = rows[-1], self.banners.row(self._row)
+            row = rows[-1]
+            current_row = self.banners.row(self._row)
             if current_row is not None and current_row.term and current_row.term == row.term:
                 row = current_row  # the fault was reported after its election, and says more
             current = current if row is current_row else None

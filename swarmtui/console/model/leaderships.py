@@ -74,6 +74,7 @@ class Leaderships:
         return (*span.votes, *granted) if span is not None and span.name == name else ()
 
     def late_voters(self, term: int) -> set[str]:
+        """Return the nodes that voted in `term` well after its election was won."""
         span = self._leaderships.get(term)
         votes = self._votes.get(term, {})
         return {voter for voter, (_, moment) in votes.items() if span and moment > span.won_at + LATE_VOTE_S}

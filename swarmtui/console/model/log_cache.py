@@ -113,6 +113,8 @@ class LogRow:
 
 
 class LogCache:
+    """The known part of every manager's log."""
+
     def __init__(self) -> None:
         self.nodes: dict[str, NodeLog] = {}
         self.version = 0  # incremented on every change, so that an unchanged log is not redrawn
@@ -122,7 +124,8 @@ class LogCache:
     def copy(self) -> LogCache:
         duplicate = LogCache()
         duplicate.nodes = {name: log.copy() for name, log in self.nodes.items()}
-        duplicate._deleted, duplicate.term_starts = dict(self._deleted), dict(self.term_starts)
+        duplicate._deleted = dict(self._deleted)
+        duplicate.term_starts = dict(self.term_starts)
         return duplicate
 
     def _log_of(self, node: str) -> NodeLog:
@@ -151,7 +154,11 @@ class LogCache:
             log.forget([index for index in log.uncommitted if index > log.commit])
         elif commit > log.commit:  # an earlier leader's entry may have been overwritten before the commit
             log.forget([index for index in log.uncommitted if index <= commit and log.lines[index][0] != term])
-        log.first, log.last, log.commit, log.term, log.follows = first, last, commit, term, follows
+        log.first = first
+        log.last = last
+        log.commit = commit
+        log.term = term
+        log.follows = follows
 
     def record_truncation(self, node: str, entries: Iterable[tuple[int, int, str]]) -> None:
         """Remember the entries (index, term, text) that a node deleted because they conflicted with the leader's."""
@@ -165,20 +172,29 @@ class LogCache:
         log = self._log_of(node)
         self.version += 1
         for line in answer.lines:
-            if not line.committed and (line.index <= log.commit or line.index > log.last > 0) and line.term != log.term:
+            may_be_overwritten = line.index <= log.commit or line.index > log.last > 0
+            if not line.committed and may_be_overwritten and line.term != log.term:
                 continue  # a newer status update shows that this entry may have been overwritten
             log.lines[line.index] = (line.term, line.kind, line.text)
-            (log.without_effect.add if line.without_effect else log.without_effect.discard)(line.index)
+            if line.without_effect:
+                log.without_effect.add(line.index)
+            else:
+                log.without_effect.discard(line.index)
             if line.holders:
                 log.commits[line.index] = tuple(map(sys.intern, line.holders)), line.counted_index, line.counted_term
             log.last_fetched = max(log.last_fetched, line.index)
-            (log.uncommitted.discard if line.committed else log.uncommitted.add)(line.index)
-            if line.committed and log.lines.get(line.index - 1, (line.term,))[0] < line.term:
-                self.term_starts[line.term] = line.index
+            if line.committed:
+                log.uncommitted.discard(line.index)
+                previous = log.lines.get(line.index - 1)
+                if previous is not None and previous[0] < line.term:
+                    self.term_starts[line.term] = line.index
+            else:
+                log.uncommitted.add(line.index)
         if len(self.term_starts) > TERM_STARTS_MAX:
             self.term_starts = dict(sorted(self.term_starts.items())[-TERM_STARTS_MAX:])
         if not log.term:  # until the node's first status update, take the log's bounds from this response
-            log.first, log.last = max(log.first, answer.first), max(log.last, answer.last)
+            log.first = max(log.first, answer.first)
+            log.last = max(log.last, answer.last)
             log.commit = max(log.commit, answer.commit)
         if len(log.lines) > KEPT_LINES_MAX + KEPT_MARGIN:
             for index in sorted(log.lines)[: len(log.lines) - KEPT_LINES_MAX]:
@@ -196,12 +212,9 @@ class LogCache:
 
         Nodes that lag by more than READABLE_LAG_MAX are ignored.
         """
+        logs = (self.nodes[name] for name in nodes if name in self.nodes)
         behind = [
-            log.last_fetched
-            for name in nodes
-            if (log := self.nodes.get(name)) is not None
-            and log.last_fetched
-            and 0 < log.last - log.last_fetched <= READABLE_LAG_MAX
+            log.last_fetched for log in logs if log.last_fetched and 0 < log.last - log.last_fetched <= READABLE_LAG_MAX
         ]
         newest = self.last_index
         lagging = min(behind, default=newest)
@@ -237,10 +250,12 @@ class LogCache:
         return [(node, *span) for node, span in ranges.items()]
 
     def _missing_range(self, node: str, top: int, count: int) -> tuple[int, int] | None:
+        """Return the first and last index to fetch among the `count` entries that end at `top`, or None."""
         log = self.nodes.get(node)
         if log is None:
             return None
-        low, high = max(top - count + 1, log.first, 1), min(top, log.last)
+        low = max(top - count + 1, log.first, 1)
+        high = min(top, log.last)
         while low <= high and log.is_fetched(low):
             low += 1
         while high >= low and log.is_fetched(high):
@@ -249,20 +264,26 @@ class LogCache:
 
     def rows(self, nodes: Sequence[str], voters: Sequence[str], leader: str, top: int, count: int) -> list[LogRow]:
         """Return up to `count` rows from index `top` downwards, each with one cell for each of `nodes`."""
-        order, commit = _leader_first(nodes, leader), self._highest_commit
+        order = _leader_first(nodes, leader)
+        commit = self._highest_commit
         bottom = max(self.first_index, top - count + 1, 1)
         return [self._row(index, nodes, voters, order, commit) for index in range(top, bottom - 1, -1)]
 
     def known_entries(self, nodes: Sequence[str], leader: str, top: int, count: int) -> Iterator[tuple[int, int, str]]:
         """Yield the index, term and text of the known entries that `rows` would show."""
-        order, commit = _leader_first(nodes, leader), self._highest_commit
+        order = _leader_first(nodes, leader)
+        commit = self._highest_commit
         logs = [self.nodes[name] for name in order if name in self.nodes]
         # An uncommitted entry that the leader lacks will be overwritten, so it is not the cluster's newest.
         proposers = [self.nodes[leader]] if leader in self.nodes else logs
         for index in range(top, max(0, top - count), -1):
-            for log in logs if index <= commit else proposers:
-                if entry := log.committed_entry(index) if index <= commit else log.lines.get(index):
-                    yield index, entry[0], entry[2]
+            is_committed = index <= commit
+            sources = logs if is_committed else proposers
+            for log in sources:
+                entry = log.committed_entry(index) if is_committed else log.lines.get(index)
+                if entry:
+                    term, _, text = entry
+                    yield index, term, text
                     break
 
     @property
@@ -273,10 +294,13 @@ class LogCache:
         """Return a row for each conflicting entry, including overwritten ones, in ascending order."""
         texts = {key: text for key, (text, _) in self._deleted.items()}
         for log in (self.nodes[name] for name in nodes if name in self.nodes):
-            texts |= {
-                (index, log.lines[index][0]): log.lines[index][2] for index in log.uncommitted if index > log.commit
-            }
-        order, first, commit = _leader_first(nodes, leader), self.first_index, self._highest_commit
+            for index in log.uncommitted:
+                if index > log.commit:
+                    term, _, text = log.lines[index]
+                    texts[index, term] = text
+        order = _leader_first(nodes, leader)
+        first = self.first_index
+        commit = self._highest_commit
         rows = []
         for (index, term), text in sorted(texts.items()):
             shown = self._entry_to_show(index, order, committed=index <= commit)
@@ -307,7 +331,8 @@ class LogCache:
         self, index: int, nodes: Sequence[str], voters: Sequence[str], order: Sequence[str], commit: int
     ) -> LogRow:
         shown = self._entry_to_show(index, order, committed=index <= commit)
-        cells, holders = [], 0
+        cells = []
+        holders = 0
         for name in nodes:
             cell = self._cell(name, index, shown[0] if shown else None)
             cells.append(cell)
@@ -328,10 +353,14 @@ class LogCache:
 
     def _entry_to_show(self, index: int, node_order: Sequence[str], *, committed: bool) -> tuple[int, str, str] | None:
         """Return the entry to show: the committed one if there is one, else the first found in `node_order`."""
-        logs = [self.nodes[name] for name in node_order if name in self.nodes]
-        if committed:
-            return next((entry for log in logs if (entry := log.committed_entry(index)) is not None), None)
-        return next((entry for log in logs if (entry := log.lines.get(index)) is not None), None)
+        for name in node_order:
+            log = self.nodes.get(name)
+            if log is None:
+                continue
+            entry = log.committed_entry(index) if committed else log.lines.get(index)
+            if entry is not None:
+                return entry
+        return None
 
     def _cell(self, name: str, index: int, row_term: int | None) -> Cell:
         log = self.nodes.get(name)

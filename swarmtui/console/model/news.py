@@ -1,4 +1,4 @@
-"""Notices which observations tell something new. In an idle cluster, nearly all of them repeat the last one."""
+"""Detects the observations that change something. In an idle cluster, nearly all of them repeat the last one."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ class News:
             case MarkSeen(node, mark):
                 self._add_mark(node, mark)
             case ConnectionsSeen():
-                pass  # they come just before the repaint of each full second
+                pass  # these arrive just before the repaint that happens every second anyway
             case LogSeen():
                 self.of_log_entries = True
             case HostSeen() | UsageSeen():

@@ -57,7 +57,7 @@ class NodeKnowledge:
     power: NodePower | None = None
     power_at: float = 0.0
     availability: Availability = Availability.ACTIVE
-    stored: NodeState | None = None
+    stored: NodeState | None = None  # the state in the node's record
     disk: str = ""
     role_history: RoleHistory = attrs.field(factory=RoleHistory)
 
@@ -66,14 +66,18 @@ class NodeKnowledge:
         return self.role is NodeRole.MANAGER
 
     def apply_connect(self, report: NodeReport, now: float) -> None:
-        self.link, self.link_reason, self.link_since = LinkState.LINKED, "", now
+        self.link = LinkState.LINKED
+        self.link_reason = ""
+        self.link_since = now
         self.apply_report(report, now)
 
     def apply_report(self, report: NodeReport, now: float) -> None:
-        self.pid, self.disk = report.pid, report.disk
+        self.pid = report.pid
+        self.disk = report.disk
         self.address = report.address or self.address
         if report.voters:
-            self.voters, self.voters_as_of = report.voters, (report.term, report.last)
+            self.voters = report.voters
+            self.voters_as_of = (report.term, report.last)
         if report.raft_role == "leader":
             self.leader_since = report.leader_since
         self.apply_mark(
@@ -103,25 +107,33 @@ class NodeKnowledge:
             self.leader_since = None
         elif before is None or before.raft_role != "leader" or before.term != mark.term:
             self.leader_since = self.leader_since or mark.time
-        elif mark.heard != before.heard and (regained := set(mark.heard).difference(before.heard)):
-            self.regained_at = {**self.regained_at, **dict.fromkeys(regained, now)}
-        self.mark, self.mark_at, self.heard_at = mark, now, now
+        elif mark.heard != before.heard:
+            regained = set(mark.heard).difference(before.heard)
+            if regained:
+                self.regained_at = {**self.regained_at, **dict.fromkeys(regained, now)}
+        self.mark = mark
+        self.mark_at = now
+        self.heard_at = now
         if self.link is not LinkState.LINKED:
-            self.link, self.link_since = LinkState.LINKED, now
+            self.link = LinkState.LINKED
+            self.link_since = now
 
     def apply_disconnect(self, reason: str, refused: bool, now: float) -> None:
         state = LinkState.REFUSED if refused else LinkState.LOST
         if self.link is not state:
-            self.link, self.link_since = state, now
+            self.link = state
+            self.link_since = now
         self.link_reason = reason
 
     def apply_process_state(self, power: NodePower, now: float) -> None:
-        self.power, self.power_at = power, now
+        self.power = power
+        self.power_at = now
         self.address = power.address or self.address
         if power.pid:
             self.pid = power.pid
 
     def history(self) -> NodePast:
+        """Return the node's history in the form that a recording stores."""
         role_history = tuple((moment, condition.name, term) for moment, condition, term in self.role_history.changes)
         return NodePast(self.name, role_history, self.heard_at, self.link_since)
 
@@ -130,7 +142,8 @@ class NodeKnowledge:
         self.role_history = RoleHistory()
         for moment, name, term in past.lane:
             self.role_history.record(moment, conditions.get(name, NodeCondition.SILENT), term)
-        self.heard_at, self.link_since = past.heard_at, past.link_since
+        self.heard_at = past.heard_at
+        self.link_since = past.link_since
 
     def condition(self, now: float) -> NodeCondition:
         """Return the node's condition, ignoring what other nodes report."""

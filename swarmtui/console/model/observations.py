@@ -41,6 +41,8 @@ class NodeLost:
 
 @attrs.frozen
 class MarkSeen:
+    """A node's periodic status update."""
+
     node: str
     mark: Mark
 

@@ -26,18 +26,20 @@ class OtherMoves:
         self._latest: dict[MoveReason, list[TaskMove]] = {}
 
     def write_rows(self, moves: Sequence[TaskMove], reported_ids: Collection[str], banners: BannerHistory) -> None:
-        """Tell of the moves that have settled since the last call, unless the ID of their new task is in `told`."""
+        """Write rows for the moves that have settled since the last call.
+
+        `reported_ids` has the new tasks of the moves that another row reports.
+        """
         seen = self._seen
         settled = [move for move in moves if move.settled_at is not None and move.reason in HEADINGS]
         self._seen = {move.new_id for move in settled}
         if seen is None:
             return
         self._remove_told_rows(reported_ids, banners)
-        groups = {
-            move.reason: self._add(move)
-            for move in settled
-            if move.new_id not in seen and move.new_id not in reported_ids
-        }
+        groups = {}
+        for move in settled:
+            if move.new_id not in seen and move.new_id not in reported_ids:
+                groups[move.reason] = self._add(move)
         for reason, group in groups.items():
             key = "moves", group[0].new_id
             banners.remove(key)
@@ -46,13 +48,14 @@ class OtherMoves:
             )
 
     def _remove_told_rows(self, reported_ids: Collection[str], banners: BannerHistory) -> None:
-        """A fault can be reported after its tasks have moved. Its row then replaces the one written here."""
+        """Remove the rows whose moves a fault's row now reports. A fault can be reported after its tasks have moved."""
         for reason, group in list(self._latest.items()):
             if all(move.new_id in reported_ids for move in group):
                 banners.remove(("moves", group[0].new_id))
                 del self._latest[reason]
 
     def _add(self, move: TaskMove) -> list[TaskMove]:
+        """Add the move to the latest group for its reason, or to a new one. Return that group."""
         group = self._latest.get(move.reason)
         if group is None or not group[-1].is_recent(move.at):
             group = self._latest[move.reason] = []

@@ -38,7 +38,7 @@ class OutputBuffer:
         self.target = ""
         self.left_out = 0  # the number of the target's tasks that are not followed
         self.label_width = 0
-        self.missing: dict[str, str] = {}
+        self.missing: dict[str, str] = {}  # why a task's output is unavailable, by label
         self._labels: dict[str, tuple[str, int]] = {}
         self._unfinished: dict[tuple[str, str], tuple[OutputRow, str]] = {}  # partial lines, by (task ID, stream)
         self._marked: set[tuple[str, bool]] = set()  # (task ID, whether the mark is its start)
@@ -53,7 +53,8 @@ class OutputBuffer:
         self._unfinished.clear()
         self._marked.clear()
         self._starts.clear()
-        self.target, self.label_width = target, 0
+        self.target = target
+        self.label_width = 0
 
     def clear(self) -> None:
         """Hide everything that the followed tasks have printed so far, also when they are followed again."""
@@ -68,7 +69,8 @@ class OutputBuffer:
         self._labels[task_id] = (label, ink)
         self.label_width = max(self.label_width, len(label))
         if len(self._labels) > LABELS_MAX:
-            del self._labels[oldest := next(iter(self._labels))]
+            oldest = next(iter(self._labels))
+            del self._labels[oldest]
             self._marked -= {(oldest, True), (oldest, False)}
             self._starts.pop(oldest, None)
 
@@ -92,7 +94,10 @@ class OutputBuffer:
     def _keep_start_above(self, task_id: str, first_line_time: float) -> None:
         """Move a restart mark up, because a task prints before it is reported as running."""
         start = self._starts.pop(task_id, None)
-        if start is not None and start.time > first_line_time and (position := self._position_of(start)) is not None:
+        if start is None or start.time <= first_line_time:
+            return
+        position = self._position_of(start)
+        if position is not None:
             del self.rows[position]
             if not self._is_cleared(task_id, first_line_time):
                 self._insert(attrs.evolve(start, time=first_line_time))
@@ -107,7 +112,8 @@ class OutputBuffer:
             if self._is_cleared(lines.task_id, line.time):
                 continue
             partial_row, text = self._unfinished.pop((lines.task_id, line.stream), (None, ""))
-            text, position = text + line.text, self._position_of(partial_row) if partial_row else None
+            text = text + line.text
+            position = self._position_of(partial_row) if partial_row else None
             safe = sanitize_for_terminal(text).replace("\t", "    ")
             shown = one_line(safe) + ("…" if line.partial else "")
             row = OutputRow(
@@ -128,6 +134,7 @@ class OutputBuffer:
                 self.rows.append(row)
 
     def _position_of(self, wanted_row: OutputRow) -> int | None:
+        """Return the row's position as a negative index, or None if it has left the buffer."""
         return next((-distance for distance, row in enumerate(reversed(self.rows), 1) if row is wanted_row), None)
 
     def _insert(self, row: OutputRow) -> None:
@@ -142,6 +149,9 @@ class OutputBuffer:
     def copy(self) -> OutputBuffer:
         duplicate = copy.copy(self)
         duplicate.rows = deque(self.rows, maxlen=OUTPUT_LINES_MAX)
-        duplicate.missing, duplicate._labels, duplicate._unfinished = dict(self.missing), dict(self._labels), {}
-        duplicate._marked, duplicate._starts = set(self._marked), {}
+        duplicate.missing = dict(self.missing)
+        duplicate._labels = dict(self._labels)
+        duplicate._unfinished = {}
+        duplicate._marked = set(self._marked)
+        duplicate._starts = {}
         return duplicate

@@ -27,12 +27,15 @@ def collect_facts(assessment: ClusterAssessment, records: tuple[Record, ...], pa
     """Collect the facts for `explain`. The events are left empty, for the caller to fill in."""
     raft_states = {}
     for name, node in assessment.nodes.items():
-        if name in assessment.responding_nodes and (mark := node.mark) is not None:
-            vote, follows = (assessment.names.get(node_of(id), id) for id in (mark.vote, mark.leader_id))
+        mark = node.mark
+        if name in assessment.responding_nodes and mark is not None:
+            vote = assessment.names.get(node_of(mark.vote), mark.vote)
+            followed_leader = assessment.names.get(node_of(mark.leader_id), mark.leader_id)
             raft_states[name] = ReportedRaftState(
-                mark.raft_role, mark.term, vote, follows, mark.first, mark.last, mark.commit
+                mark.raft_role, mark.term, vote, followed_leader, mark.first, mark.last, mark.commit
             )
-    leader, halted = assessment.leadership.name, assessment.dead_or_paused_nodes
+    leader = assessment.leadership.name
+    halted = assessment.dead_or_paused_nodes
     return Facts(assessment.now, records, (), raft_states, assessment.voters, leader, pace=pace, halted=halted)
 
 
@@ -52,7 +55,8 @@ class Reasons:
         win = find_win(self._events, banner.term) if banner.term else None
         reasons = _election_reasons(win, facts) if win is not None else []
         if isinstance(measured, Recovery):
-            first, last = measured.began - HEARD_LATE_S, measured.began + SETTLES_AFTER_S
+            first = measured.began - HEARD_LATE_S
+            last = measured.began + SETTLES_AFTER_S
             reasons.insert(0, describe_truncations(event for event in self._events if first < event.time < last))
         elif measured is not None and facts.leader and not banner.settled:
             reasons.append(_why_not_replaced(measured, facts))

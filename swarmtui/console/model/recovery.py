@@ -19,8 +19,9 @@ from swarmtui.util.durations import format_duration
 class Recovery:
     """The recovery from faults that were healed at `began`.
 
-    `returned` says of each node whether it was `started` or `resumed`, and `back` has the seconds until it responded
-    again. `healed` describes the network `faults` that ended. `outage_began` is when writes stopped, if they did.
+    `returned` says of each node whether it was `started` or `resumed`, and `back` has the seconds until it
+    responded again. `healed` describes the network `faults` that ended. `outage_began` is when writes stopped, if they
+    did.
     """
 
     NETWORK: ClassVar[str] = "network healed"  # the description when no fault between nodes is left
@@ -72,7 +73,9 @@ class Recovery:
             self.whole_after_s = max(0.001, assessment.now - self.began)
         if not self.had_leader and leaderships:
             span = leaderships[0]
-            self.leader_after, self.term_after, self.leader_after_s = span.name, span.term, span.led_at - self.began
+            self.leader_after = span.name
+            self.term_after = span.term
+            self.leader_after_s = span.led_at - self.began
             # A node that voted is back, even though the console may reconnect to it much later.
             voted = {node: self.leader_after_s for node in (span.name, *span.votes) if node in self.nodes}
             self.back = self.back | {
@@ -97,25 +100,33 @@ class Recovery:
         if health.stops_writes:
             parts.append("no writes yet")
         ink = "good" if health in (QuorumHealth.HEALTHY, QuorumHealth.MAY_FAIL) and not cut_off else "warn"
-        is_back = len(self.back) == len(self.returned) if self.returned else self.whole_after_s is not None or cut_off
+        if self.returned:
+            is_back = len(self.back) == len(self.returned)
+        else:
+            is_back = self.whole_after_s is not None or bool(cut_off)
         awaits_writes = self.leader_after and self.outage_began is not None and self.outage_s is None
         is_settled = bool(self.has_taken_effect and is_back and quorum.held and not awaits_writes)
         is_settled &= not catch_ups.under_way(assessment)
         return Banner(tuple(parts), settled=is_settled, ink=ink, since=self.began, term=self.term_after)
 
     def _heading(self) -> str:
-        by_verb = {
-            verb: [node for node in self.nodes if self.returned[node] == verb] for verb in ("started", "resumed")
-        }
-        return ", ".join([*self.healed, *(f"{' '.join(nodes)} {verb}" for verb, nodes in by_verb.items() if nodes)])
+        parts = list(self.healed)
+        for verb in ("started", "resumed"):
+            nodes = [node for node in self.nodes if self.returned[node] == verb]
+            if nodes:
+                parts.append(f"{' '.join(nodes)} {verb}")
+        return ", ".join(parts)
 
     def _cut_off_text(self, assessment: ClusterAssessment) -> str:
         """Describe the nodes that link faults still isolate, such as `n1 is still cut off`, or return ""."""
         names = [name for name in self.nodes or assessment.nodes if name in assessment.cut_off_nodes]
-        if len(names) != 1:
-            return f"{' '.join(names)} are still cut off" if names else ""
-        term = dict(assessment.leadership.claims).get(names[0])
-        return f"{names[0]} is still cut off" + (f" and believes it leads term {term}" if term else "")
+        if not names:
+            return ""
+        if len(names) > 1:
+            return f"{' '.join(names)} are still cut off"
+        if term := dict(assessment.leadership.claims).get(names[0]):
+            return f"{names[0]} is still cut off and believes it leads term {term}"
+        return f"{names[0]} is still cut off"
 
     def _describe_returned_nodes(self) -> str:
         if not self.nodes:

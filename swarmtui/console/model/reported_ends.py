@@ -21,8 +21,8 @@ class ReportedEnds:
         self._ends: dict[str, TaskStatus] = {}  # by task ID, oldest first
 
     def apply_event(self, event: Event) -> bool:
-        """Note the event if a node reports in it that one of its tasks has ended. Return whether it does."""
-        if event.kind != "task" or "exit_code" not in event.data:  # only a task's own node gives that
+        """Record the task's end, if the event is a node's report of one. Return whether it is."""
+        if event.kind != "task" or "exit_code" not in event.data:  # only a task's own node sends an exit code
             return False
         state = TaskState.__members__.get(str(event.data.get("state")).upper())
         if state is None or not state.is_terminal:
@@ -47,7 +47,7 @@ class ReportedEnds:
 
 
 def _status_from(event: Event, state: TaskState) -> TaskStatus:
-    """Older nodes and recordings give only the exit code."""
+    """Build a task's final status from its event. Older nodes and recordings give only the exit code."""
     data = event.data
     exit_code = data["exit_code"] if isinstance(data["exit_code"], int) else None
     has_exited = state is TaskState.FAILED and bool(exit_code)

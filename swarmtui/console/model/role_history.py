@@ -86,7 +86,8 @@ def role_cells(changes: ConditionChanges, now: float, width: int) -> list[RoleCe
     step = HISTORY_SECONDS / width
     last_bucket = int(now / step)
     cells: list[RoleCell] = []
-    position, current = 0, NOTHING
+    position = 0
+    current = NOTHING
     for bucket in range(last_bucket - width + 1, last_bucket + 1):
         end = (bucket + 1) * step
         shown = attrs.evolve(current, begins=False) if current.begins else current
@@ -100,7 +101,8 @@ def role_cells(changes: ConditionChanges, now: float, width: int) -> list[RoleCe
             current = RoleCell(condition, term, began_here)
             weight = _WEIGHT.get(condition, 0)
             if weight >= shown_weight or not began_here:
-                shown, shown_weight = current, weight if began_here else -1
+                shown = current
+                shown_weight = weight if began_here else -1
             position += 1
         cells.append(shown)
     return cells

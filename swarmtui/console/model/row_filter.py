@@ -26,7 +26,7 @@ class RowFilter:
 
     def __init__(self, text: str) -> None:
         self.problem = ""
-        self._words = [(word[1:], False) if word[0] == "!" and word[1:] else (word, True) for word in text.split()]
+        self._words = [_parse_word(word) for word in text.split()]
         self._patterns: dict[str, re.Pattern[str]] = {}
         for word, _ in self._words:
             if not _PLAIN.fullmatch(word) or _WILDCARD.search(word):
@@ -73,6 +73,13 @@ class RowFilter:
         except TimeoutError:
             del self._patterns[word]
             self.problem = "pattern too slow"
+
+
+def _parse_word(word: str) -> tuple[str, bool]:
+    """Return the word without a leading `!`, and whether a row must match it."""
+    if word.startswith("!") and len(word) > 1:
+        return word[1:], False
+    return word, True
 
 
 @lru_cache(maxsize=32)

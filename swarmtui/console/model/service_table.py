@@ -143,8 +143,10 @@ class ServiceRows:
         self._entries: dict[str, _Entry] = {}
         reusable = earlier._entries if earlier is not None and earlier.context == context else {}
         for name in sorted({*services, *tasks}):
-            service, service_tasks = services.get(name), tasks[name]
-            waits = {task.id: text for task in service_tasks if (text := why_not_running(task, lookup))}
+            service = services.get(name)
+            service_tasks = tasks[name]
+            reasons = {task.id: why_not_running(task, lookup) for task in service_tasks}
+            waits = {task_id: reason for task_id, reason in reasons.items() if reason}
             task_paths = {task.id: paths[task.id] for task in service_tasks if task.id in paths}
             entry = _Entry(service, inks[service.id] if service else 0, service_tasks, task_paths, waits, context)
             self._entries[name] = reusable[name] if reusable.get(name) == entry else entry
@@ -166,7 +168,8 @@ class ServiceRows:
 
     def active_faults(self, reports: Sequence[FaultReport]) -> tuple[ActiveFault, ...]:
         """Return the host's faults and the paused tasks, newest first."""
-        names, died = self.context.names, self.context.outages.died
+        names = self.context.names
+        died = self.context.outages.died
         dead = {task.node_id for task in self._paused_tasks if names.get(task.node_id) in died}
         faults = list_faults(reports, self._paused_tasks, names, dead)
         return tuple(sorted(faults, key=lambda fault: (fault.since, fault.id), reverse=True))
@@ -185,6 +188,7 @@ def _with_brief_errors(text: str, service: Service, tasks: Sequence[Task]) -> st
 
 
 def _add_trouble_to_row(row: ServiceRow, verdict: ServiceVerdict, trouble: Trouble | None, now: float) -> ServiceRow:
+    """Return the row with the state and text of its `trouble`, or of a crash loop that does not count as one."""
     service = verdict.service
     tasks = verdict.tasks
     if trouble is not None and trouble.kind is TroubleKind.TASK_PAUSED:
@@ -197,23 +201,22 @@ def _add_trouble_to_row(row: ServiceRow, verdict: ServiceVerdict, trouble: Troub
             text = f"{run.error} ({describe_job(service, run)})"
         text = _with_brief_errors(text, service, tasks)
         update = row.update
-        if (
-            update is not None and trouble.kind is TroubleKind.PAUSED
-        ):  # the trouble adds the error that Docker's message lacks
+        if update is not None and trouble.kind is TroubleKind.PAUSED:
+            # The trouble adds the error that Docker's message lacks.
             update = replace(update, cause=without_outcome(text, update.state))
             text = update.text
         return attrs.evolve(row, state=ServiceState.IN_TROUBLE, text=text, trouble=trouble, update=update)
-    if row.wanted and (loop := find_crash_loop(verdict.slots, now)):  # the tasks keep exiting with code 0
+    loop = find_crash_loop(verdict.slots, now) if row.wanted else None
+    if loop:  # the tasks keep exiting with code 0
         return attrs.evolve(row, state=ServiceState.RESTARTING, text=loop.text(now))
     return row
 
 
 def job_row(row: ServiceRow, service: Service, run: JobRun) -> ServiceRow:
-    state, text = (
-        (row.state, row.text)
-        if row.state in (ServiceState.STOPPED, ServiceState.PAUSED)
-        else _job_state_and_text(row, service, run)
-    )
+    """Return the row with the state and text of the job's `run`, unless the job is stopped or paused."""
+    if row.state in (ServiceState.STOPPED, ServiceState.PAUSED):
+        return row
+    state, text = _job_state_and_text(row, service, run)
     return attrs.evolve(row, state=state, text=text)
 
 

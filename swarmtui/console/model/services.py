@@ -276,7 +276,8 @@ def task_rows(
         past_shown = 0
         for task in attempts:
             past = _is_past(task)
-            past_shown += past
+            if past:
+                past_shown += 1
             if past_shown > HISTORY_SHOWN_MAX:
                 break
             node = node_names.get(task.node_id, task.node_id[:8])
@@ -288,7 +289,8 @@ def task_rows(
                 since = task.status.paused_at
             elif past and TaskState.ASSIGNED <= task.status.state <= TaskState.RUNNING:
                 since = 0.0  # the time of the stop request is not recorded
-            if (spec_key := (task.service_id, task.service_spec_version)) not in versions:
+            spec_key = task.service_id, task.service_spec_version
+            if spec_key not in versions:
                 versions[spec_key] = version_label(task.spec)
             rows.append(
                 TaskRow(
@@ -370,12 +372,13 @@ def _uses_zones(placement: Placement) -> bool:
 def _state_and_text(
     service: Service, replicas: Replicas, tasks: list[TaskRow], update: UpdateProgress | None
 ) -> tuple[ServiceState, str]:
-    running, wanted = replicas.running, replicas.wanted - replicas.completed
+    running = replicas.running
+    wanted = replicas.wanted - replicas.completed
     current_tasks = [task for task in tasks if not task.past]
     if service.stopped and not running:
-        is_left_out = service.run_state is RunState.LEFT_OUT
-        how = "not started by up" if is_left_out else f"stopped with swarmtui stop {service.name}"
-        return ServiceState.STOPPED, how
+        if service.run_state is RunState.LEFT_OUT:
+            return ServiceState.STOPPED, "not started by up"
+        return ServiceState.STOPPED, f"stopped with swarmtui stop {service.name}"
     if any(task.is_paused_alone for task in tasks):
         return ServiceState.PAUSED, "paused"
     if update is not None:
@@ -383,15 +386,24 @@ def _state_and_text(
     if running < wanted:
         return _why_below_desired(tasks, current_tasks)
     if stopping := [task for task in tasks if task.is_stopping]:
-        unknown = [task.node for task in stopping if task.is_unknown]
-        where = " ".join(sorted(set(unknown)))
-        parts = [(len(stopping) - len(unknown), "{} stopping"), (len(unknown), "+{} unreachable on {}")]
-        return ServiceState.STOPPING, ", ".join(form.format(count, where) for count, form in parts if count)
+        return ServiceState.STOPPING, _describe_stopping(stopping)
     if not running and replicas.completed:
         return ServiceState.COMPLETE, "complete"
     if not wanted:
         return ServiceState.EMPTY, "no tasks desired"
     return ServiceState.RUNNING, next((task.error for task in current_tasks if task.error), "running")
+
+
+def _describe_stopping(tasks: list[TaskRow]) -> str:
+    """Return a text such as `2 stopping, +1 unreachable on n3`."""
+    unreachable = [task for task in tasks if task.is_unknown]
+    parts = []
+    if len(tasks) > len(unreachable):
+        parts.append(f"{len(tasks) - len(unreachable)} stopping")
+    if unreachable:
+        nodes = " ".join(sorted({task.node for task in unreachable}))
+        parts.append(f"+{len(unreachable)} unreachable on {nodes}")
+    return ", ".join(parts)
 
 
 def _why_below_desired(tasks: list[TaskRow], current_tasks: list[TaskRow]) -> tuple[ServiceState, str]:

@@ -1,4 +1,4 @@
-"""Says which task stands for a failing slot, so that the slot looks the same however briefly its attempts run."""
+"""Summarises the failures of each slot, so that a failing slot looks the same however briefly its attempts run."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from swarmtui.objects.states import TaskCause
 
 
 class SlotFailure(Struct, frozen=True):
-    """`how` the slot's last attempt ended, and how many have failed in a row.
+    """A slot's failures. `how` says how its last attempt ended, and `count` how many attempts have failed in a row.
 
     The slot counts as failing `until` this time, unless another exit follows. `is_final` means that no task will come.
     """
@@ -36,7 +36,8 @@ def slot_failures(slots: Iterable[SlotAccount]) -> dict[str, SlotFailure]:
     """Return the failure of each slot that has one, by the ID of the slot's latest attempt."""
     failures = {}
     for slot in slots:
-        if slot.is_wanted and slot.attempts and (failure := _failure_of(slot)) is not None:
+        failure = _failure_of(slot) if slot.is_wanted and slot.attempts else None
+        if failure is not None:
             failures[slot.attempts[-1].id] = failure
     return failures
 

@@ -25,11 +25,15 @@ def swarm_manifest(context: str, cluster_id: str) -> Manifest:
 
 
 class SwarmAssessment(ClusterAssessment):
+    """The state of a Docker swarm at `now`, according to the last poll."""
+
     def __init__(
         self, nodes: Mapping[str, NodeKnowledge], records: Sequence[Node], seen: SwarmSeen, now: float
     ) -> None:
         super().__init__(nodes, {}, {}, now)
-        self._records, self._seen, self._managers = records, seen, SwarmQuorum(seen.managers)
+        self._records = records
+        self._seen = seen
+        self._managers = SwarmQuorum(seen.managers)
 
     @cached_property
     def direct_conditions(self) -> Mapping[str, NodeCondition]:
@@ -80,7 +84,9 @@ class SwarmAssessment(ClusterAssessment):
         seen = self._seen
         if seen.read_at is None:
             return ConnectionState.CONNECTING, None, seen.failure
-        return (ConnectionState.STALE, seen.read_at, seen.failure) if seen.failure else (ConnectionState.LIVE, None, "")
+        if seen.failure:
+            return ConnectionState.STALE, seen.read_at, seen.failure
+        return ConnectionState.LIVE, None, ""
 
     @property
     def banner(self) -> Banner | None:

@@ -127,7 +127,7 @@ def find_moves(
 
 
 def _predecessor(new: Task, slot: Sequence[Task]) -> Task | None:
-    """Return the task that `new` replaces. One that still serves goes before a later attempt that has failed."""
+    """Return the task that `new` replaces. A task that still serves is preferred to a later attempt that has failed."""
     earlier = [task for task in slot if task.node_id and task.spec_version < new.spec_version]
     old = max(earlier, key=lambda task: (task.desired_state <= TaskState.RUNNING, task.spec_version), default=None)
     if old is None or old.desired_state is TaskState.REMOVE:  # the service was scaled down, and then up again

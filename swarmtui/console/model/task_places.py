@@ -11,6 +11,7 @@ NAMED_MAX = 3
 
 
 def first_few(texts: Sequence[str]) -> str:
+    """Join the first NAMED_MAX texts, and count the others: `a, b, c and 2 more`."""
     named = ", ".join(texts[:NAMED_MAX])
     if len(texts) <= NAMED_MAX:
         return named

@@ -25,7 +25,10 @@ def traffic_marks(faults: Iterable[FaultReport], tasks: Sequence[TaskRow]) -> Ma
     """Return the labels by task ID. As in the proxy, a network cut overrides any delay, and the latest delay wins."""
     marks = {}
     for fault in sorted(faults, key=lambda fault: (fault.kind != "link", fault.id)):
-        if (rule := fault.traffic) is not None and (word := _rule_label(rule)):
+        rule = fault.traffic
+        if rule is None:
+            continue
+        if word := _rule_label(rule):
             for task in tasks:
                 if not task.past and _should_label_task(task_place(task), rule, is_partition=fault.kind == "partition"):
                     marks[task.id] = TrafficMark(word, rule.is_between_nodes)

@@ -96,5 +96,5 @@ def update_progress(service: Service, running: Iterable[Generation], total: int)
 
 
 def without_outcome(message: str, state: UpdateState) -> str:
-    """Return a brief update message without its first words, which the summary says too."""
+    """Return a brief update message without its first words, which the summary already contains."""
     return message.removeprefix(AFTER_FAILURE[state]).lstrip(": ")

@@ -22,7 +22,9 @@ class WriteRate:
     def apply_mark(self, mark: Mark, now: float) -> None:
         if now - self._heard_at > SILENT_AFTER_S:
             self._commit = 0  # start over, because the times of the commits during the silence are unknown
-        self._heard_at, second, added = now, int(now), 0
+        self._heard_at = now
+        second = int(now)
+        added = 0
         if mark.raft_role == "leader" and mark.commit > self._commit:
             if self._commit and mark.commit - self._commit < ENTRIES_PER_MARK_MAX:
                 added = mark.commit - self._commit
