@@ -1,60 +1,164 @@
-"""Formats the columns of the service and task tables, as many as fit."""
+"""Declares, fits and draws the columns of the service and task tables.
+
+A `PaneColumn` says everything about one column: its title, its cells, its sort order, its width and when it is shown.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Sequence
+from typing import Generic, TypeVar
 
 import attrs
 
 from swarmtui.console.drawing.ink import Pen, Span
+from swarmtui.console.model.capabilities import DOCKER_SWARM, LOCAL_CLUSTER, Capabilities
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
+from swarmtui.console.model.observations import TaskUsage
 from swarmtui.console.model.services import TaskRow
 
-LOCAL_ONLY = ("cpu", "memory", "restarts", "pid", "port", "address", "path")  # a Docker manager does not report these
-NOT_MEASURED = {"cpu": -1.0, "memory": -1.0}  # sorts below every measured value
+Row = TypeVar("Row")
+
+NOT_MEASURED = -1.0  # sorts below every measured value
+EMPTY_CELL: Span = ("", "")
 
 
-@attrs.frozen
-class PaneColumn:
-    """A table column. Columns with a lower `rank` get space first."""
+@attrs.frozen(kw_only=True)
+class PaneColumn(Generic[Row]):
+    """One column of a table whose rows are of the type `Row`."""
 
-    title: str
-    width: int
-    rank: int
-    is_number: bool = True
+    title: str = attrs.field(validator=attrs.validators.matches_re("[a-z]+"))  # a click on this word sorts the table
+    cell: Callable[[Row, ClusterSnapshot], Span]  # returns the text and its ink
+    sort_value: Callable[[Row, ClusterSnapshot], str | float]
+    rank: int  # columns with a lower rank get space first
+    width: int | None  # None for the whole of its `share`
+    grows_with: Callable[[Row], str] | None = None  # if set, the column widens to the longest of these texts
+    share: int | None = None  # if set to n, the column takes at most 1/n of the pane
+    is_number: bool = True  # a number is aligned to the right
+    clusters: tuple[Capabilities, ...] = (LOCAL_CLUSTER, DOCKER_SWARM)  # the kinds of cluster that report the value
+    from_width: int = 0  # the column is shown only in a pane that is at least this wide
+    below_width: int | None = None  # if set, it is shown only in a pane that is narrower than this
+    keeps_space: bool = False  # whether it stays in a row whose other columns make room for a long reason
 
-
-def fitting_columns(columns: Sequence[PaneColumn], room: int, snapshot: ClusterSnapshot) -> list[PaneColumn]:
-    columns = [column for column in columns if snapshot.can.is_local or column.title not in LOCAL_ONLY]
-    kept = []
-    for column in sorted(columns, key=lambda column: column.rank):
-        room -= column.width + (1 if column.is_number else 2)
-        if room >= 0:
-            kept.append(column)
-    return [column for column in columns if column in kept]
-
-
-def write_columns(pen: Pen, columns: Iterable[PaneColumn], values: Mapping[str, Span] | None = None) -> Pen:
-    """Write one row from `values`, which is keyed by column title. Without `values`, write the header."""
-    for column in columns:
-        text, ink = (column.title, "quiet") if values is None else values.get(column.title, ("", ""))
-        write = pen.write_number if column.is_number else pen.skip().write_padded
-        write(text, column.width, ink).skip()
-    return pen.skip()
+    def is_shown(self, pane_width: int, capabilities: Capabilities) -> bool:
+        if self.below_width is not None and pane_width >= self.below_width:
+            return False
+        return pane_width >= self.from_width and capabilities in self.clusters
 
 
-def sum_usage(tasks: Iterable[TaskRow], snapshot: ClusterSnapshot) -> dict[str, float]:
-    """Return the tasks' total `cpu` in percent and `memory` in bytes, or {} if none was measured."""
-    living = (task for task in tasks if not task.state.is_terminal and not task.is_lost)
-    used = [snapshot.usage[task.id] for task in living if task.id in snapshot.usage]
-    if not used:
-        return {}
-    return {"cpu": sum(one.cpu_percent for one in used), "memory": sum(one.memory_bytes for one in used)}
+class ColumnLayout(Generic[Row]):
+    """Draws as many of a table's columns as fit. Call `measure` when the rows change, and `fit` before drawing."""
+
+    def __init__(self, columns: Sequence[PaneColumn[Row]]) -> None:
+        self._columns = columns
+        self._longest: dict[str, int] = {}  # the length of the longest text, by the title of a column that grows
+        self._fitted: list[tuple[PaneColumn[Row], int]] = []  # the columns to draw, each with its width
+
+    def measure(self, rows: Sequence[Row]) -> None:
+        for column in self._columns:
+            if column.grows_with is not None:
+                self._longest[column.title] = max(map(len, map(column.grows_with, rows)), default=0)
+
+    def fit(self, pane_width: int, room: int, capabilities: Capabilities) -> None:
+        """Choose the columns that fit in `room` cells, in the order of their ranks."""
+        shown = [column for column in self._columns if column.is_shown(pane_width, capabilities)]
+        widths = {}
+        for column in sorted(shown, key=lambda column: column.rank):
+            width = self._width_of(column, pane_width)
+            gap = 1 if column.is_number else 2
+            room -= width + gap
+            if room < 0:
+                break
+            widths[column.title] = width
+        self._fitted = [(column, widths[column.title]) for column in shown if column.title in widths]
+
+    def _width_of(self, column: PaneColumn[Row], pane_width: int) -> int:
+        width = pane_width if column.width is None else column.width
+        width = max(width, self._longest.get(column.title, 0))
+        return width if column.share is None else min(width, pane_width // column.share)
+
+    def write_titles(self, pen: Pen) -> Pen:
+        for column, width in self._fitted:
+            _write_cell(pen, column.title, "quiet", width, column.is_number)
+        return pen.skip()
+
+    def write_cells(self, pen: Pen, row: Row, snapshot: ClusterSnapshot, *, makes_room: bool = False) -> Pen:
+        """Write the cells of one row. With `makes_room`, write only those of the columns that keep their space."""
+        for column, width in self._fitted:
+            if column.keeps_space or not makes_room:
+                text, ink = column.cell(row, snapshot)
+                _write_cell(pen, text, ink, width, column.is_number)
+        return pen.skip()
+
+
+def _write_cell(pen: Pen, text: str, ink: str, width: int, is_number: bool) -> None:
+    if is_number:
+        pen.write_number(text, width, ink).skip()
+    else:
+        pen.skip().write_padded(text, width, ink).skip()
+
+
+def usage_columns(tasks_of: Callable[[Row, ClusterSnapshot], Iterable[TaskRow]]) -> list[PaneColumn[Row]]:
+    """Return the columns `cpu` and `memory`, which add up the usage of the tasks of a row."""
+
+    def cpu(row: Row, snapshot: ClusterSnapshot) -> float:
+        return _total_cpu(_measurements(tasks_of(row, snapshot), snapshot))
+
+    def memory(row: Row, snapshot: ClusterSnapshot) -> float:
+        return _total_memory(_measurements(tasks_of(row, snapshot), snapshot))
+
+    return [
+        PaneColumn(
+            title="cpu",
+            cell=lambda row, snapshot: _cpu_cell(cpu(row, snapshot)),
+            sort_value=cpu,
+            rank=1,
+            width=4,
+            clusters=(LOCAL_CLUSTER,),
+        ),
+        PaneColumn(
+            title="memory",
+            cell=lambda row, snapshot: _memory_cell(memory(row, snapshot)),
+            sort_value=memory,
+            rank=1,
+            width=7,
+            clusters=(LOCAL_CLUSTER,),
+        ),
+    ]
 
 
 def format_usage(tasks: Iterable[TaskRow], snapshot: ClusterSnapshot) -> dict[str, Span]:
-    if not (used := sum_usage(tasks, snapshot)):
+    """Return the cells for the tasks' total `cpu` and `memory`, or {} if no task was measured."""
+    measurements = _measurements(tasks, snapshot)
+    if not measurements:
         return {}
-    percent, megabytes = round(used["cpu"]), used["memory"] / 2**20
-    memory = f"{max(1, megabytes):.0f} MB" if megabytes < 999.5 else f"{megabytes / 1024:.1f} GB"
-    return {"cpu": (f"{percent}%", "" if percent else "quiet"), "memory": (memory, "")}
+    return {"cpu": _cpu_cell(_total_cpu(measurements)), "memory": _memory_cell(_total_memory(measurements))}
+
+
+def _measurements(tasks: Iterable[TaskRow], snapshot: ClusterSnapshot) -> list[TaskUsage]:
+    """Return the usage of each of the tasks that is alive and was measured."""
+    usage = snapshot.usage
+    return [usage[task.id] for task in tasks if task.id in usage and not (task.state.is_terminal or task.is_lost)]
+
+
+def _total_cpu(measurements: Sequence[TaskUsage]) -> float:
+    return sum([usage.cpu_percent for usage in measurements]) if measurements else NOT_MEASURED
+
+
+def _total_memory(measurements: Sequence[TaskUsage]) -> float:
+    return sum([usage.memory_bytes for usage in measurements]) if measurements else NOT_MEASURED
+
+
+def _cpu_cell(percent: float) -> Span:
+    if percent == NOT_MEASURED:
+        return EMPTY_CELL
+    rounded = round(percent)
+    return f"{rounded}%", "" if rounded else "quiet"
+
+
+def _memory_cell(memory_bytes: float) -> Span:
+    if memory_bytes == NOT_MEASURED:
+        return EMPTY_CELL
+    megabytes = memory_bytes / 2**20
+    if megabytes < 999.5:
+        return f"{max(1, megabytes):.0f} MB", ""
+    return f"{megabytes / 1024:.1f} GB", ""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 
+import attrs
 from textual.geometry import Region
 
 from swarmtui.console.drawing.ink import Line, Pen, Span, line_width, merge_spans, one_line, term_ink
@@ -20,6 +21,69 @@ STATE_INKS = {NodeState.READY: "", NodeState.DOWN: "down"}
 ROLE_GLYPHS = {NodeCondition.LEADER: "━", NodeCondition.DOUBTED: "╍"}
 
 
+@attrs.frozen
+class NodeColumn:
+    """One column of the node table. `is_shown` is called with the snapshot and the table's width."""
+
+    title: str
+    width: int
+    cell: Callable[[NodeRow, ClusterSnapshot], Span]
+    is_shown: Callable[[ClusterSnapshot, int], bool] = lambda snapshot, width: True
+
+
+def _role_cell(node: NodeRow, snapshot: ClusterSnapshot) -> Span:
+    if node.record is not None:
+        if change := role_change(node):
+            return change, "warn"
+        if not node.is_manager and node.condition in (NodeCondition.DOWN, NodeCondition.UNKNOWN):
+            return "worker", "follower"  # the status column already says that the worker is down
+    look = LOOKS[node.condition]
+    return look.word, look.ink
+
+
+def _status_cell(node: NodeRow, snapshot: ClusterSnapshot) -> Span:
+    if len(snapshot.sides) > 2:
+        side = next(number for number, side in enumerate(snapshot.sides, 1) if node.name in side)
+        return f"side {side}", "bad" if node.cut_off else ""
+    if node.cut_off:
+        return "cut off", "bad"
+    if node.record is None:
+        return "", ""
+    is_unrecorded = node.condition.is_dead and not snapshot.leadership.name  # only a leader marks a node down
+    state = NodeState.DOWN if is_unrecorded else node.record.status.state
+    return state.value, STATE_INKS.get(state, "unsure")
+
+
+def _availability_cell(node: NodeRow, snapshot: ClusterSnapshot) -> Span:
+    return node.availability.value, "quiet" if node.availability is Availability.ACTIVE else "paused"
+
+
+def _engine_cell(node: NodeRow, snapshot: ClusterSnapshot) -> Span:
+    if node.record is None:
+        return "", ""
+    return node.record.description.engine_version, "quiet"
+
+
+def _is_wide_swarm(snapshot: ClusterSnapshot, width: int) -> bool:
+    return width >= ADDRESS_FROM_WIDTH and not snapshot.can.is_local
+
+
+# The columns between a node's name and its tasks, from left to right.
+COLUMNS = [
+    NodeColumn("role", 11, _role_cell),
+    NodeColumn(
+        "term",
+        5,
+        lambda node, _: (str(node.term or ""), term_ink(node.term)),
+        is_shown=lambda snapshot, _: snapshot.can.shows_raft,
+    ),
+    NodeColumn("status", 7, _status_cell),
+    NodeColumn("availability", 12, _availability_cell),
+    NodeColumn("address", 15, lambda node, _: (node.address, "quiet"), is_shown=_is_wide_swarm),
+    NodeColumn("engine", 14, _engine_cell, is_shown=_is_wide_swarm),
+]
+
+
 def node_table(
     nodes: Sequence[NodeRow],
     snapshot: ClusterSnapshot,
@@ -28,56 +92,27 @@ def node_table(
     draw_tasks: Callable[[NodeRow, Region], Line],
 ) -> list[Line]:
     """Draw the header and a row for each node. `draw_tasks` fills a region of the table with a node's tasks."""
-    names = min(width // 4, max([len("node"), *(len(node.name) for node in snapshot.nodes)]))
-    columns = {"role": 11, **({"term": 5} if snapshot.can.shows_raft else {}), "status": 7, "availability": 12}
-    if width >= ADDRESS_FROM_WIDTH and not snapshot.can.is_local:
-        columns |= {"address": 15, "engine": 14}
-    role_history = ROLE_HISTORY_CELLS if width >= ROOMY_WIDTH else 0
-    header = Pen(width).skip(3).write_padded("node", names + 1, "quiet")
-    for title, room in columns.items():
-        header.write_padded(title, room + 1, "quiet")
-    tasks = header.room - role_history - 1
-    lines = [header.write_padded("tasks", tasks + 1, "quiet").write("last 60 s", "quiet").line()]
+    name_width = min(width // 4, max([len("node"), *(len(node.name) for node in snapshot.nodes)]))
+    columns = [column for column in COLUMNS if column.is_shown(snapshot, width)]
+    history_width = ROLE_HISTORY_CELLS if width >= ROOMY_WIDTH else 0
+    header = Pen(width).skip(3).write_padded("node", name_width + 1, "quiet")
+    for column in columns:
+        header.write_padded(column.title, column.width + 1, "quiet")
+    tasks_width = header.room - history_width - 1
+    lines = [header.write_padded("tasks", tasks_width + 1, "quiet").write("last 60 s", "quiet").line()]
     for node in nodes:
-        look, values = LOOKS[node.condition], _column_values(node, snapshot)
+        look = LOOKS[node.condition]
         pen = Pen(width).write("▸" if node.name == selected else " ", "key").write(look.glyph, look.ink).skip()
-        pen.write_padded(one_line(node.name), names, "strong" if node.condition.is_responding else look.ink).skip()
-        for title, room in columns.items():
-            text, ink = values.get(title, ("", ""))
-            pen.write_padded(one_line(text), room, ink).skip()
-        words = draw_tasks(node, Region(pen.column, len(lines), max(0, tasks), 1))
-        pen.write_spans(words).skip(tasks + 1 - line_width(words))
-        lines.append(
-            pen.write_spans(
-                merge_spans(map(_role_span, role_cells(node.role_history, snapshot.now, role_history)))
-            ).line()
-        )
+        name_ink = "strong" if node.condition.is_responding else look.ink
+        pen.write_padded(one_line(node.name), name_width, name_ink).skip()
+        for column in columns:
+            text, ink = column.cell(node, snapshot)
+            pen.write_padded(one_line(text), column.width, ink).skip()
+        task_spans = draw_tasks(node, Region(pen.column, len(lines), max(0, tasks_width), 1))
+        pen.write_spans(task_spans).skip(tasks_width + 1 - line_width(task_spans))
+        history = role_cells(node.role_history, snapshot.now, history_width)
+        lines.append(pen.write_spans(merge_spans(map(_role_span, history))).line())
     return lines
-
-
-def _column_values(node: NodeRow, snapshot: ClusterSnapshot) -> dict[str, Span]:
-    look, record = LOOKS[node.condition], node.record
-    values = {
-        "role": (look.word, look.ink),
-        "term": (str(node.term or ""), term_ink(node.term)),
-        "availability": (node.availability.value, "quiet" if node.availability is Availability.ACTIVE else "paused"),
-        "address": (node.address, "quiet"),
-    }
-    if record is not None:
-        is_unrecorded = node.condition.is_dead and not snapshot.leadership.name  # only a leader marks a node down
-        state = NodeState.DOWN if is_unrecorded else record.status.state
-        values["status"] = state.value, STATE_INKS.get(state, "unsure")
-        values["engine"] = record.description.engine_version, "quiet"
-        if change := role_change(node):
-            values["role"] = change, "warn"
-        elif not node.is_manager and node.condition in (NodeCondition.DOWN, NodeCondition.UNKNOWN):
-            values["role"] = "worker", "follower"  # the status column already says that the worker is down
-    if len(snapshot.sides) > 2:
-        side = next(number for number, side in enumerate(snapshot.sides, 1) if node.name in side)
-        values["status"] = f"side {side}", "bad" if node.cut_off else ""
-    elif node.cut_off:
-        values["status"] = "cut off", "bad"
-    return values
 
 
 def _role_span(cell: RoleCell) -> Span:
@@ -86,9 +121,8 @@ def _role_span(cell: RoleCell) -> Span:
     if condition is None or condition is NodeCondition.ASKING:
         return " ", ""
     look = LOOKS[condition]
-    if condition in (NodeCondition.CANDIDATE, NodeCondition.PRE_CANDIDATE) or (
-        cell.begins and not condition.is_responding
-    ):
+    begins_outage = cell.begins and not condition.is_responding
+    if begins_outage or condition in (NodeCondition.CANDIDATE, NodeCondition.PRE_CANDIDATE):
         return look.glyph, look.ink
     if not condition.is_responding:
         return (" " if condition.is_dead else "┄"), "frame"

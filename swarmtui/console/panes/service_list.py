@@ -7,27 +7,22 @@ from typing import ClassVar
 
 from swarmtui.console.drawing.ink import Line, Pen, Span, fit_name, one_line, service_ink
 from swarmtui.console.keys.commands import KeyTarget
+from swarmtui.console.model.capabilities import DOCKER_SWARM, LOCAL_CLUSTER
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
 from swarmtui.console.model.row_filter import row_filter
 from swarmtui.console.model.services import ServiceRow, ServiceState
 from swarmtui.console.output_follower import EVERYTHING
-from swarmtui.console.panes.columns import (
-    NOT_MEASURED,
-    PaneColumn,
-    fitting_columns,
-    format_usage,
-    sum_usage,
-    write_columns,
-)
+from swarmtui.console.panes.columns import ColumnLayout, PaneColumn, usage_columns
 from swarmtui.console.panes.list_pane import ListPane
 from swarmtui.console.panes.program_list import USAGE_FROM_WIDTH, program_header, program_line
-from swarmtui.console.panes.sorting import SortValues
+from swarmtui.console.panes.sorting import SortValue
 from swarmtui.console.view import View
 from swarmtui.objects.states import TaskState
 from swarmtui.util.durations import format_age
 
 STATE_WIDTH_MIN = 24
 TABLE_WIDTH_MIN = 56  # a narrower pane shows only names and states
+ADDRESS_FROM_WIDTH = 100  # a narrower pane shows only the port
 STATE_LOOKS = {
     ServiceState.RUNNING: ("●", "good"),
     ServiceState.STARTING: ("◐", "warn"),
@@ -60,6 +55,109 @@ def has_crashed(service: ServiceRow, snapshot: ClusterSnapshot) -> bool:
     )
 
 
+def _tasks_cell(service: ServiceRow, snapshot: ClusterSnapshot) -> Span:
+    _, ink = service_glyph_and_ink(service)
+    return f"{service.running}/{service.wanted}", ink if service.is_below_desired else ""
+
+
+def _age_cell(service: ServiceRow, snapshot: ClusterSnapshot) -> Span:
+    age = format_age(snapshot.now - service.created_at) if service.created_at else ""
+    return age, "quiet"
+
+
+def _image_cell(service: ServiceRow, snapshot: ClusterSnapshot) -> Span:
+    without_digest = service.image.partition("@")[0]
+    return one_line(without_digest.rpartition("/")[2]), "quiet"
+
+
+# The columns between a service's name and its state, from left to right.
+COLUMNS: list[PaneColumn[ServiceRow]] = [
+    PaneColumn(title="tasks", cell=_tasks_cell, sort_value=lambda service, _: service.running, rank=0, width=7),
+    *usage_columns(lambda service, snapshot: snapshot.tasks_by_service[service.name]),
+    PaneColumn(
+        title="restarts",
+        cell=lambda service, _: (str(service.restarts), "strong" if service.restarts else "quiet"),
+        sort_value=lambda service, _: service.restarts,
+        rank=2,
+        width=8,
+        clusters=(LOCAL_CLUSTER,),
+    ),
+    PaneColumn(
+        title="age",
+        cell=_age_cell,
+        sort_value=lambda service, snapshot: snapshot.now - service.created_at,
+        rank=5,
+        width=6,
+    ),
+    PaneColumn(
+        title="version",
+        cell=lambda service, _: (one_line(service.version), "quiet"),
+        sort_value=lambda service, _: service.version,
+        rank=4,
+        width=7,
+        grows_with=attrgetter("version"),
+        is_number=False,
+    ),
+    PaneColumn(
+        title="address",
+        cell=lambda service, _: (service.address, ""),
+        sort_value=lambda service, _: service.address,
+        rank=3,
+        width=15,
+        is_number=False,
+        clusters=(LOCAL_CLUSTER,),
+        from_width=ADDRESS_FROM_WIDTH,
+    ),
+    PaneColumn(
+        title="port",
+        cell=lambda service, _: (service.ports.partition(" ")[0], ""),
+        sort_value=lambda service, _: service.ports,
+        rank=3,
+        width=7,
+        clusters=(LOCAL_CLUSTER,),
+        below_width=ADDRESS_FROM_WIDTH,
+    ),
+    PaneColumn(
+        title="mode",
+        cell=lambda service, _: (service.mode, "quiet"),
+        sort_value=lambda service, _: service.mode,
+        rank=6,
+        width=14,
+        is_number=False,
+        from_width=140,
+    ),
+    PaneColumn(
+        title="ports",
+        cell=lambda service, _: (service.ports, ""),
+        sort_value=lambda service, _: service.ports,
+        rank=3,
+        width=5,
+        grows_with=attrgetter("ports"),
+        share=8,
+        is_number=False,
+        clusters=(DOCKER_SWARM,),
+    ),
+    PaneColumn(
+        title="image",
+        cell=_image_cell,
+        sort_value=lambda service, _: service.image.rpartition("/")[2],
+        rank=7,
+        width=None,
+        share=6,
+        is_number=False,
+        clusters=(DOCKER_SWARM,),
+        from_width=120,
+    ),
+]
+# Every row begins with its names and ends with its state, which the pane lays out itself.
+SORT_VALUES: dict[str, SortValue[ServiceRow]] = {
+    "stack": lambda service, _: service.stack,
+    "service": lambda service, _: service.short_name,
+    **{column.title: column.sort_value for column in COLUMNS},
+    "state": lambda service, _: service.text,
+}
+
+
 class ServiceList(ListPane):
     """One row for each service, grouped by stack. With `offers_all`, several get a first row for all."""
 
@@ -76,9 +174,10 @@ class ServiceList(ListPane):
         self._rows: list[ServiceRow | None] = []  # None is the row for all services
         self._crashed: set[str] = set()
         self._selected_for_crash = ""  # the ID of the service that was selected because it crashed
-        self._columns: list[PaneColumn] = []
+        self._layout = ColumnLayout(COLUMNS)
         self._loaded: object = None
-        self._longest: dict[str, int] = {}
+        self._longest_stack = 0
+        self._longest_name = 0
 
     @property
     def has_header(self) -> bool:
@@ -97,16 +196,16 @@ class ServiceList(ListPane):
         inputs = (snapshot.services, snapshot.usage, self.filter, self.sorting.order, self.offers_all)
         if inputs != self._loaded:
             self._loaded = inputs
-            self.services = sorted(row_filter(self.filter).select(snapshot.services, _columns), key=attrgetter("stack"))
-            self.sorting.sort(self.services, lambda service: _sort_values(service, snapshot))
+            matching = row_filter(self.filter).select(snapshot.services, _filtered_texts)
+            self.services = sorted(matching, key=attrgetter("stack"))
+            self.sorting.sort(self.services, SORT_VALUES, snapshot)
             has_all_row = self.offers_all and len(self.services) > 1 and not self.filter
             self._rows = [None, *self.services] if has_all_row else [*self.services]
             if self.chosen_id == EVERYTHING.name and not has_all_row:
                 self.chosen_id = ""
-            self._longest = {
-                field: max((len(getattr(service, field)) for service in self.services), default=0)
-                for field in ("stack", "short_name", "version", "ports")
-            }
+            self._layout.measure(self.services)
+            self._longest_stack = max((len(service.stack) for service in self.services), default=0)
+            self._longest_name = max((len(service.short_name) for service in self.services), default=0)
         return len(self._rows)
 
     def object_id(self, position: int) -> str:
@@ -161,24 +260,9 @@ class ServiceList(ListPane):
         if not self._is_table:
             return program_header(Pen(width))
         assert self.view is not None
-        snapshot, longest = self.view.snapshot, max(7, self._longest["version"])
         pen = self._write_names(Pen(width).skip(3), ("stack", "quiet"), ("service", "quiet"))
-        columns = [
-            PaneColumn("tasks", 7, 0),
-            PaneColumn("cpu", 4, 1),
-            PaneColumn("memory", 7, 1),
-            PaneColumn("restarts", 8, 2),
-            PaneColumn("age", 6, 5),
-            PaneColumn("version", longest, 4, is_number=False),
-            PaneColumn("address", 15, 3, is_number=False) if width >= 100 else PaneColumn("port", 7, 3),
-            *([PaneColumn("mode", 14, 6, is_number=False)] if width >= 140 else []),
-        ]
-        if not snapshot.can.is_local:
-            columns.append(PaneColumn("ports", min(max(5, self._longest["ports"]), width // 8), 3, is_number=False))
-            columns += [PaneColumn("image", width // 6, 7, is_number=False)] if width >= 120 else []
-        self._columns = fitting_columns(columns, pen.room - STATE_WIDTH_MIN, snapshot)
-        write_columns(pen, self._columns)
-        return pen.write("state", "quiet").line()
+        self._layout.fit(width, pen.room - STATE_WIDTH_MIN, self.view.snapshot.can)
+        return self._layout.write_titles(pen).write("state", "quiet").line()
 
     def row(self, position: int, width: int) -> Line:
         assert self.view is not None
@@ -193,48 +277,19 @@ class ServiceList(ListPane):
         continues = above is not None and above.stack == service.stack
         stack = ("│" if service.stack else "", "faint") if continues else (service.stack or "–", "title")
         self._write_names(pen, stack, (service.short_name, service_ink(service.ink)))
-        values = {
-            "tasks": (f"{service.running}/{service.wanted}", ink if service.is_below_desired else ""),
-            **format_usage(snapshot.tasks_by_service[service.name], snapshot),
-            "restarts": (str(service.restarts), "strong" if service.restarts else "quiet"),
-            "age": (format_age(snapshot.now - service.created_at) if service.created_at else "", "quiet"),
-            "version": (one_line(service.version), "quiet"),
-            "address": (service.address, ""),
-            "port": (service.ports.partition(" ")[0], ""),
-            "ports": (service.ports, ""),
-            "image": (one_line(service.image.partition("@")[0].rpartition("/")[2]), "quiet"),
-            "mode": (service.mode, "quiet"),
-        }
-        write_columns(pen, self._columns, values)
+        self._layout.write_cells(pen, service, snapshot)
         if marks := snapshot.traffic_summary(snapshot.tasks_by_service[service.name]):
             pen.write(marks, "warn").write(" · " if service.text else "", "quiet")
         return pen.write_padded(self.scrolled_text(one_line(service.state_text)), pen.room, ink).line()
 
     def _write_names(self, pen: Pen, stack: Span, service: Span) -> Pen:
-        if longest := self._longest["stack"]:
-            pen.write_padded(stack[0], min(max(5, longest), pen.width // 6), stack[1]).skip()
-        room = min(max(7, self._longest["short_name"]), max(10, pen.width // 3))
+        if self._longest_stack:
+            pen.write_padded(stack[0], min(max(5, self._longest_stack), pen.width // 6), stack[1]).skip()
+        room = min(max(7, self._longest_name), max(10, pen.width // 3))
         return pen.write(fit_name(service[0], room), service[1]).skip()
 
 
-def _columns(service: ServiceRow) -> tuple[str, ...]:
+def _filtered_texts(service: ServiceRow) -> tuple[str, ...]:
+    """Return the texts that a filter is matched against, whichever columns are on the screen."""
     names = (service.name, service.stack, service.short_name)
     return *names, service.mode, service.ports, service.address, service.version, one_line(service.state_text)
-
-
-def _sort_values(service: ServiceRow, snapshot: ClusterSnapshot) -> SortValues:
-    return {
-        **(sum_usage(snapshot.tasks_by_service[service.name], snapshot) or NOT_MEASURED),
-        "stack": service.stack,
-        "service": service.short_name,
-        "ports": service.ports,
-        "image": service.image.rpartition("/")[2],
-        "tasks": service.running,
-        "restarts": service.restarts,
-        "age": snapshot.now - service.created_at,
-        "version": service.version,
-        "address": service.address,
-        "port": service.ports,
-        "mode": service.mode,
-        "state": service.text,
-    }

@@ -6,11 +6,12 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import TypeVar
 
 from swarmtui.console.drawing.ink import Span
+from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
 from swarmtui.util.natural_order import natural_sort_key
 
 Row = TypeVar("Row")
-SortValues = Mapping[str, str | float]
-"""A row's sort value for each column title."""
+SortValue = Callable[[Row, ClusterSnapshot], str | float]
+"""Returns the value by which a column sorts a row."""
 
 
 class Sorting:
@@ -30,24 +31,33 @@ class Sorting:
 
     def choose_column(self, title: str) -> None:
         if title != self._title:
-            self._title, self._is_reversed = title, False
+            self._title = title
+            self._is_reversed = False
         elif self._is_reversed:
             self._title = ""
         else:
             self._is_reversed = True
 
     def cycle_order(self, titles: Sequence[str], step: int) -> None:
-        orders = [("", False), *((title, is_reversed) for title in titles for is_reversed in (False, True))]
-        at = orders.index(self.order) if self.order in orders else 0
-        self._title, self._is_reversed = orders[(at + step) % len(orders)]
+        """Go to the next or previous order: the default one, and then each column in both directions."""
+        orders = [("", False)]
+        for title in titles:
+            orders += [(title, False), (title, True)]
+        position = orders.index(self.order) if self.order in orders else 0
+        self._title, self._is_reversed = orders[(position + step) % len(orders)]
 
-    def sort(self, rows: list[Row], values_of: Callable[[Row], SortValues]) -> None:
+    def sort(self, rows: list[Row], sort_values: Mapping[str, SortValue[Row]], snapshot: ClusterSnapshot) -> None:
+        """Sort the rows in place by the chosen column, if any. `sort_values` is keyed by column title."""
+
         def key(row: Row) -> tuple[object, ...]:
-            value = values_of(row)[self._title]
+            value = sort_values[self._title](row, snapshot)
             return (natural_sort_key(value),) if isinstance(value, str) else (-value,)
 
         if self._title:
             rows.sort(key=key, reverse=self._is_reversed)
 
     def label_spans(self) -> list[Span]:
-        return [(f" by {self._title}{', reversed' if self._is_reversed else ''} ", "strong")] if self._title else []
+        if not self._title:
+            return []
+        label = f" by {self._title}, reversed " if self._is_reversed else f" by {self._title} "
+        return [(label, "strong")]

@@ -8,26 +8,90 @@ from typing import ClassVar
 
 from swarmtui.console.drawing.ink import Line, Pen, Span, fit_name, one_line, service_ink
 from swarmtui.console.keys.commands import KeyTarget
+from swarmtui.console.model.capabilities import LOCAL_CLUSTER
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
 from swarmtui.console.model.row_filter import row_filter
 from swarmtui.console.model.services import TaskRow
 from swarmtui.console.model.update_progress import Generation
-from swarmtui.console.panes.columns import (
-    NOT_MEASURED,
-    PaneColumn,
-    fitting_columns,
-    format_usage,
-    sum_usage,
-    write_columns,
-)
+from swarmtui.console.panes.columns import ColumnLayout, PaneColumn, usage_columns
 from swarmtui.console.panes.list_pane import ListPane
 from swarmtui.console.panes.node_tasks import ENDED, FAILED, STARTING, task_look, why_moved
-from swarmtui.console.panes.sorting import SortValues
+from swarmtui.console.panes.sorting import SortValue
 from swarmtui.console.view import View
 from swarmtui.objects.states import TaskState
 from swarmtui.util.durations import format_age
 
 WHY_WIDTH_MIN = 18
+
+
+def _version_cell(task: TaskRow, snapshot: ClusterSnapshot) -> Span:
+    """Highlight the version of a current task that differs from its service's, unless an update is replacing it."""
+    service = snapshot.service(task.service)
+    is_outdated = service is not None and service.version != task.version and not (task.past or task.generation)
+    return one_line(task.version), "strong" if is_outdated else "quiet"
+
+
+def _restarts_cell(task: TaskRow, snapshot: ClusterSnapshot) -> Span:
+    text = "" if task.past else str(task.restarts)
+    return text, "strong" if task.restarts else "quiet"
+
+
+# The columns between a task's age and its reason, from left to right.
+COLUMNS: list[PaneColumn[TaskRow]] = [
+    PaneColumn(
+        title="version",
+        cell=_version_cell,
+        sort_value=lambda task, _: task.version,
+        rank=2,
+        width=7,
+        grows_with=attrgetter("version"),
+        is_number=False,
+        keeps_space=True,
+    ),
+    *usage_columns(lambda task, _: [task]),
+    PaneColumn(
+        title="restarts",
+        cell=_restarts_cell,
+        sort_value=lambda task, _: -1 if task.past else task.restarts,
+        rank=3,
+        width=8,
+        clusters=(LOCAL_CLUSTER,),
+    ),
+    PaneColumn(
+        title="pid",
+        cell=lambda task, _: (str(task.pid) if task.is_running and task.pid else "", "quiet"),
+        sort_value=lambda task, _: task.pid if task.is_running else -1,
+        rank=5,
+        width=7,
+        clusters=(LOCAL_CLUSTER,),
+    ),
+    PaneColumn(
+        title="port",
+        cell=lambda task, _: (str(task.port) if task.address else "", "quiet"),
+        sort_value=lambda task, _: task.port if task.address else -1,
+        rank=4,
+        width=5,
+        clusters=(LOCAL_CLUSTER,),
+    ),
+    PaneColumn(
+        title="path",
+        cell=lambda task, _: (" ".join(task.path[-5:]), "quiet"),
+        sort_value=lambda task, _: task.path,
+        rank=6,
+        width=9,
+        is_number=False,
+        clusters=(LOCAL_CLUSTER,),
+    ),
+]
+# Every row begins with its name, node, state and age, and ends with its reason. The pane lays these out itself.
+SORT_VALUES: dict[str, SortValue[TaskRow]] = {
+    "task": lambda task, _: task.name,
+    "node": lambda task, _: task.node,
+    "state": lambda task, _: task_appearance(task)[1],
+    "age": lambda task, snapshot: snapshot.now - task.since if task.since else -1,
+    **{column.title: column.sort_value for column in COLUMNS},
+    "why": lambda task, _: task.brief_reason,
+}
 
 
 class TaskList(ListPane):
@@ -51,7 +115,7 @@ class TaskList(ListPane):
         self._left_out = 0
         self._in_place = ""  # the ID of the selected task, unless it had already ended when it was selected
         self._now = 0.0
-        self._columns: list[PaneColumn] = []
+        self._layout = ColumnLayout(COLUMNS)
         self._loaded: object = None
         self._longest: dict[str, int] = {}
         self._is_swarm = False
@@ -84,10 +148,11 @@ class TaskList(ListPane):
         if spare:
             self.tasks = [task for task in self.tasks if task.id not in spare]
         self.tasks.sort(key=lambda task: task.past and task.id != self._in_place)
-        self.sorting.sort(self.tasks, lambda task: _sort_values(task, snapshot))
+        self.sorting.sort(self.tasks, SORT_VALUES, snapshot)
+        self._layout.measure(self.tasks)
         self._longest = {
             field: max(map(len, map(attrgetter(field), self.tasks)), default=0)
-            for field in ("name", "node", "version", "generation")
+            for field in ("name", "node", "generation")
         }
 
     def _tasks_to_hide(self) -> set[str]:
@@ -124,19 +189,9 @@ class TaskList(ListPane):
         pen = Pen(width).skip().write_padded("task", self._name_width(width), "quiet").skip()
         pen.write_padded("node", self._node_width(width), "quiet").skip()
         pen.write_padded("state", 12, "quiet").write_number("age", 6, "quiet").skip()
-        longest = max(7, self._longest["version"])
-        columns = [
-            PaneColumn("version", longest, 2, is_number=False),
-            PaneColumn("cpu", 4, 1),
-            PaneColumn("memory", 7, 1),
-            PaneColumn("restarts", 8, 3),
-            PaneColumn("pid", 7, 5),
-            PaneColumn("port", 5, 4),
-            PaneColumn("path", 9, 6, is_number=False),
-        ]
         assert self.view is not None
-        self._columns = fitting_columns(columns, pen.room - max(WHY_WIDTH_MIN, width // 4), self.view.snapshot)
-        return write_columns(pen, self._columns).write("why", "quiet").line()
+        self._layout.fit(width, pen.room - max(WHY_WIDTH_MIN, width // 4), self.view.snapshot.can)
+        return self._layout.write_titles(pen).write("why", "quiet").line()
 
     def row(self, position: int, width: int) -> Line:
         task = self.tasks[position]
@@ -153,20 +208,8 @@ class TaskList(ListPane):
         pen.write_number(format_age(self._now - task.since) if task.since else "", 6, "quiet").skip()
         assert self.view is not None
         snapshot = self.view.snapshot
-        service = snapshot.service(task.service)
-        is_outdated = service is not None and service.version != task.version and not (task.past or task.generation)
-        values = {
-            **format_usage([task], snapshot),
-            "version": (one_line(task.version), "strong" if is_outdated else "quiet"),
-            "restarts": ("" if task.past else str(task.restarts), "strong" if task.restarts else "quiet"),
-            "pid": (str(task.pid) if task.is_running and task.pid else "", "quiet"),
-            "port": (str(task.port) if task.address else "", "quiet"),
-            "path": (" ".join(task.path[-5:]), "quiet"),
-        }
-        columns = self._columns
-        if task.state.is_terminal or not task.node:  # no usage to show, so the reason gets the space
-            columns = [column for column in columns if column.title == "version"]
-        write_columns(pen, columns, values)
+        # A task without a process has no usage to show, so its reason gets the space.
+        self._layout.write_cells(pen, task, snapshot, makes_room=task.state.is_terminal or not task.node)
         moves = (
             f"from {move.source}: {why_moved(move, snapshot)}" for move in snapshot.moves if move.new_id == task.id
         )
@@ -231,19 +274,3 @@ def task_appearance(task: TaskRow) -> tuple[str, str, str]:
     if look is STARTING and task.error:
         return look.glyph, word, "bad" if task.is_waiting else "warn"  # red, to match its stuck service
     return look.glyph, word if look in (STARTING, FAILED, ENDED) else look.word, look.ink
-
-
-def _sort_values(task: TaskRow, snapshot: ClusterSnapshot) -> SortValues:
-    return {
-        **(sum_usage([task], snapshot) or NOT_MEASURED),
-        "task": task.name,
-        "node": task.node,
-        "state": task_appearance(task)[1],
-        "age": snapshot.now - task.since if task.since else -1,
-        "version": task.version,
-        "restarts": -1 if task.past else task.restarts,
-        "pid": task.pid if task.is_running else -1,
-        "port": task.port if task.address else -1,
-        "path": task.path,
-        "why": task.brief_reason,
-    }
