@@ -11,7 +11,7 @@ from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.objects.states import Availability
 
 NOT_KNOWN_YET = (NodeCondition.ASKING, NodeCondition.UNKNOWN)
-PASSING = (*NOT_KNOWN_YET, NodeCondition.PRE_CANDIDATE, NodeCondition.CANDIDATE)
+TRANSIENT = (*NOT_KNOWN_YET, NodeCondition.PRE_CANDIDATE, NodeCondition.CANDIDATE)
 NEW_ROLE_S = 30.0
 
 
@@ -38,7 +38,7 @@ def changed_nodes(snapshot: ClusterSnapshot) -> frozenset[str]:
 def _has_new_role(node: NodeRow, now: float) -> bool:
     """Whether it has just come back, won or lost the lead, or gained or lost its vote."""
     for (_, before, _), (ended_at, _, _) in pairwise(node.role_history):
-        if now - ended_at < NEW_ROLE_S and before is not node.condition and before not in PASSING:
+        if now - ended_at < NEW_ROLE_S and before is not node.condition and before not in TRANSIENT:
             return True
     return False
 

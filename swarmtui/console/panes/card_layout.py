@@ -32,11 +32,11 @@ def nodes_with_cards(snapshot: ClusterSnapshot, width: int, screen_height: int) 
     if not 0 < len(snapshot.managers) <= CARDS_MAX:
         return []
     if not snapshot.can.shows_raft:  # host names can be long, and the table has room for them
-        least = max(WORKER_CARD_WIDTH_MIN, *(len(node.name) + TITLE_EDGES for node in snapshot.nodes))
-        fits = screen_height >= TALL and place_cards([len(snapshot.nodes)], width)[0] >= least
+        width_min = max(WORKER_CARD_WIDTH_MIN, *(len(node.name) + TITLE_EDGES for node in snapshot.nodes))
+        fits = screen_height >= TALL and place_cards([len(snapshot.nodes)], width)[0] >= width_min
         return [list(snapshot.nodes)] if fits else []
-    for nodes, least in ((snapshot.nodes, WORKER_CARD_WIDTH_MIN), (snapshot.managers, CARD_WIDTH_MIN)):
-        if place_cards([len(nodes)], width)[0] >= least:  # as if unpartitioned, to keep the layout stable
+    for nodes, width_min in ((snapshot.nodes, WORKER_CARD_WIDTH_MIN), (snapshot.managers, CARD_WIDTH_MIN)):
+        if place_cards([len(nodes)], width)[0] >= width_min:  # as if unpartitioned, to keep the layout stable
             return [found for side in snapshot.sides if (found := [node for node in nodes if node.name in side])]
     return []
 
@@ -53,8 +53,8 @@ def wanted_rows(snapshot: ClusterSnapshot, screen_height: int) -> StripRows:
 def divide_rows(spare: int, wanted: StripRows) -> StripRows:
     """Give out the rows that empty cards leave, each to the part that needs it most."""
     order = ["tasks", "tasks", "above", "tasks", "tasks", "tasks", "above", *["tasks"] * wanted.tasks]
-    given = dict.fromkeys(StripRows._fields, 0)
+    allotted = dict.fromkeys(StripRows._fields, 0)
     for part in order:
-        if sum(given.values()) < spare and given[part] < getattr(wanted, part):
-            given[part] += 1
-    return StripRows(**given)
+        if sum(allotted.values()) < spare and allotted[part] < getattr(wanted, part):
+            allotted[part] += 1
+    return StripRows(**allotted)

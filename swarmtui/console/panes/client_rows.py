@@ -26,11 +26,11 @@ def client_rows(
     if not requests:
         return []
     rows = [_values_row(requests[-1].key, values, managers, width)]
-    lines = [_request_line(request, requests[:at]) for at, request in enumerate(requests)]
+    lines = [_request_line(request, requests[:position]) for position, request in enumerate(requests)]
     if not is_tall:
         return [*rows, client_row(lines, width)]
-    for at, (request, line) in enumerate(zip(requests[-TALL_ROWS:], lines[-TALL_ROWS:], strict=True)):
-        pen = start_labelled_line("" if at else "client", width).write_spans(line)
+    for position, (request, line) in enumerate(zip(requests[-TALL_ROWS:], lines[-TALL_ROWS:], strict=True)):
+        pen = start_labelled_line("" if position else "client", width).write_spans(line)
         rows.append(pen.skip(2).write(one_line(request.reason), "quiet").line())
     return rows
 
@@ -57,8 +57,8 @@ def _request_line(request: LoggedRequest, earlier: Sequence[LoggedRequest]) -> L
 
 def _is_stale(read: LoggedRequest, earlier: Sequence[LoggedRequest]) -> bool:
     """Whether the read returned an old value, although a newer write had already been acknowledged."""
-    writes = [one for one in earlier if one.key == read.key and one.value_written]
-    sources = [at for at, write in enumerate(writes) if write.value_written == read.value_read]
-    if not sources or any(writes[at].state is not RequestState.ACKNOWLEDGED for at in sources):
+    writes = [request for request in earlier if request.key == read.key and request.value_written]
+    sources = [position for position, write in enumerate(writes) if write.value_written == read.value_read]
+    if not sources or any(writes[position].state is not RequestState.ACKNOWLEDGED for position in sources):
         return False
     return any(write.state is RequestState.ACKNOWLEDGED for write in writes[sources[-1] + 1 :])

@@ -31,21 +31,21 @@ def elections_in(events: Iterable[Event]) -> dict[int, list[Event]]:
 
     An answer that a fault dropped gets the field `dropped`.
     """
-    by_time = sorted((one for one in events if one.kind in ("election", "fault")), key=lambda one: one.time)
-    faults = [one for one in by_time if one.kind == "fault"]
+    by_time = sorted((event for event in events if event.kind in ("election", "fault")), key=lambda event: event.time)
+    faults = [event for event in by_time if event.kind == "fault"]
     terms: defaultdict[int, list[Event]] = defaultdict(list)
-    wanted: dict[str, int] = {}  # the term of each node's latest pre-vote
+    pre_vote_terms: dict[str, int] = {}  # the term of each node's latest pre-vote
     for event in (one for one in by_time if one.kind == "election"):
         step, data = _election_step(event), event.data
-        asked = data.get("asked") or data.get("operands", {}).get("asked")
+        asked_term = data.get("asked") or data.get("operands", {}).get("asked")
         if step in PRE_VOTE_STARTS:
-            term = wanted[event.node] = event.term + 1
-        elif step in ANSWERS and asked:
-            term = asked
+            term = pre_vote_terms[event.node] = event.term + 1
+        elif step in ANSWERS and asked_term:
+            term = asked_term
         elif step.startswith("pre-vote"):
-            term = wanted.get(data.get("to", event.node), event.term + 1)
+            term = pre_vote_terms.get(data.get("to", event.node), event.term + 1)
         elif step == "vote refused":  # a voter in contact with its leader does not adopt the candidate's term
-            term = max(event.term, wanted.get(data.get("to", ""), 0))
+            term = max(event.term, pre_vote_terms.get(data.get("to", ""), 0))
         else:
             term = event.term + (step == "follower" and data.get("rule") in LEADER_LOSSES)
         is_lost = step in ANSWERS and "to" in data and is_dropped(event.node, data["to"], event.time, faults)
@@ -54,7 +54,7 @@ def elections_in(events: Iterable[Event]) -> dict[int, list[Event]]:
     return {
         term: without_earlier_attempts(terms[term], term, terms.get(term - 1, ()))
         for term in sorted(terms)
-        if any(_election_step(one) in contested for one in terms[term])
+        if any(_election_step(event) in contested for event in terms[term])
     }
 
 
@@ -71,7 +71,7 @@ def election_rows(events: Sequence[Event]) -> Iterator[tuple[float, DiagramRow]]
     events = _leader_first(events)
     arrived, repeated = _match_answers(events)
     # Draw the request before the voter's change of term, because the request caused that change.
-    answers = {(one.node, one.seq, one.data.get("to")) for one in events if _election_step(one) in ANSWERS}
+    answers = {(event.node, event.seq, event.data.get("to")) for event in events if _election_step(event) in ANSWERS}
     in_new_term: set[tuple[str, int]] = set()
     for position, event in enumerate(events):
         sender = event.data.get("operands", {}).get("of", "")
@@ -86,10 +86,10 @@ def election_rows(events: Sequence[Event]) -> Iterator[tuple[float, DiagramRow]]
             yield from ((event.time, row) for row in rows)
 
 
-def fold_pre_votes(timed: Iterable[tuple[float, DiagramRow]]) -> list[tuple[float, DiagramRow]]:
+def fold_pre_votes(timed_rows: Iterable[tuple[float, DiagramRow]]) -> list[tuple[float, DiagramRow]]:
     """Draw a node's like requests, or the like answers to them, in the row of the first. Repetitions are counted."""
     groups: dict[Hashable, list[tuple[float, DiagramRow]]] = {}
-    for position, (time, row) in enumerate(timed):
+    for position, (time, row) in enumerate(timed_rows):
         groups.setdefault(row.group or position, []).append((time, row))
     folded = []
     for group in groups.values():
@@ -103,7 +103,9 @@ def fold_pre_votes(timed: Iterable[tuple[float, DiagramRow]]) -> list[tuple[floa
 
 def _match_answers(events: Sequence[Event]) -> tuple[set[int], set[int]]:
     """Return the positions of the answers that the candidate reported, and of its reports that repeat a voter's."""
-    counted = {(voter, one.node) for one in events if new_role(one) == "leader" for voter in one.data.get("votes", ())}
+    counted = {
+        (voter, event.node) for event in events if new_role(event) == "leader" for voter in event.data.get("votes", ())
+    }
     unconfirmed: defaultdict[tuple[str, str, str], list[int]] = defaultdict(list)
     arrived, repeated = set(), set()
     for position, event in enumerate(events):
@@ -123,9 +125,12 @@ def _match_answers(events: Sequence[Event]) -> tuple[set[int], set[int]]:
 
 def _leader_first(events: Sequence[Event]) -> list[Event]:
     """Put the leader's win before its followers' reports, which can have earlier timestamps."""
-    heard = min((one.time for one in events if one.data.get("rule") == "leader-heard"), default=math.inf)
-    moved = [attrs.evolve(one, time=min(one.time, heard)) if _election_step(one) == "leader" else one for one in events]
-    return sorted(moved, key=lambda one: (one.time, one.data.get("rule") == "leader-heard"))
+    first_heard_at = min((event.time for event in events if event.data.get("rule") == "leader-heard"), default=math.inf)
+    retimed = [
+        attrs.evolve(event, time=min(event.time, first_heard_at)) if _election_step(event) == "leader" else event
+        for event in events
+    ]
+    return sorted(retimed, key=lambda event: (event.time, event.data.get("rule") == "leader-heard"))
 
 
 def _election_step(event: Event) -> str:

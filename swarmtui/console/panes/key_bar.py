@@ -79,9 +79,9 @@ class KeyBar(LineWidget):
         search = [self._key_hint(key, key.bar, view) for key in SEARCH_KEYS if self.is_searching]
         remedy_hints = [entry for entry in self._remedy_hints(view) if all(entry)]
         entries: dict[str, KeyHint] = {}
-        for shown, label in (*search, *remedy_hints, *self._key_hints(view)):
-            if shown and label and (shown, label) not in last:
-                entries.setdefault(shown, (shown, label))
+        for key_text, label in (*search, *remedy_hints, *self._key_hints(view)):
+            if key_text and label and (key_text, label) not in last:
+                entries.setdefault(key_text, (key_text, label))
         return [key_row(list(entries.values()), last, width, next(iter(remedy_hints), None))]
 
     def _remedy_hints(self, view: View) -> Iterator[KeyHint]:
@@ -95,15 +95,15 @@ class KeyBar(LineWidget):
 
     async def on_click(self, event: events.Click) -> None:
         spans = self.spans_before_click(event.x, event.y)
-        shown = clicked_key(spans)
-        if not shown or event.button != LEFT_BUTTON or event.chain > 1:  # a second click could undo the first
+        key_text = clicked_key(spans)
+        if not key_text or event.button != LEFT_BUTTON or event.chain > 1:  # a second click could undo the first
             return
         if command := self._clicked_command(spans):
             await self.app.run_action(f"command({command!r})")
             return
         names = {key.shown: key.key for key in KEYS if key.bar}
         names |= {custom.shown: custom.key for custom in self.custom_keys}
-        self.app.simulate_key("down" if shown == ARROWS else names.get(shown, shown))
+        self.app.simulate_key("down" if key_text == ARROWS else names.get(key_text, key_text))
 
     def _clicked_command(self, spans_up_to_click: Line) -> str:
         """Return the command of the remedy that was clicked, or "" for any other key."""
@@ -112,7 +112,7 @@ class KeyBar(LineWidget):
         is_at_right_edge = any(ink == "quiet" for _, ink in spans_up_to_click)
         if clicked_key(spans_up_to_click) != prompt or is_at_right_edge:
             return ""
-        return next((label for shown, label in self._remedy_hints(self.view) if shown == prompt), "")
+        return next((label for key_text, label in self._remedy_hints(self.view) if key_text == prompt), "")
 
     def _key_hints(self, view: View) -> Iterator[KeyHint]:
         """Yield the keys for the selection, the most useful first."""
@@ -132,7 +132,7 @@ class KeyBar(LineWidget):
             pane_keys = ALL_SERVICES_KEYS if self.is_at_all_services else pane_keys
             yield from (self._key_hint(key, key.bar, view) for key in pane_keys)
             return
-        is_named = False
+        is_target_named = False
         keys_by_kind = TARGET_KEYS if view.snapshot.can.injects_faults else SWARM_TARGET_KEYS
         for key in (*keys_by_kind[target.kind], REPLAY, *ANY_TARGET_KEYS):
             if key is REPLAY:
@@ -140,14 +140,14 @@ class KeyBar(LineWidget):
                 continue
             if key is EXPLAIN and self.shows_raft:
                 continue  # it stands at the right edge
-            shown, word = self._key_hint(
+            key_text, label = self._key_hint(
                 key, key_label(key.id, key.bar, target, view) if key.changes else key.bar, view
             )
             if key.id == "service.browse":
-                word = key_label(key.id, word, target, view)
-            if shown and word and not is_named:
-                word, is_named = f"{word} {shorten(one_line(target.name), NAME_WIDTH_MAX)}", True
-            yield shown, word
+                label = key_label(key.id, label, target, view)
+            if key_text and label and not is_target_named:
+                label, is_target_named = f"{label} {shorten(one_line(target.name), NAME_WIDTH_MAX)}", True
+            yield key_text, label
 
     def _key_hint(self, key: Key, label: str, view: View) -> KeyHint:
         return shown_key(key, self.custom_keys), label if key.is_offered(

@@ -105,10 +105,10 @@ class LessonPanel(Vertical):
             return [("PgDn", "restart"), ("PgUp", "back")]
         if page.is_last:
             return [("K", "kill"), ("X", "partition"), ("H", "heal"), (":", "command"), ("PgUp", "back")]
-        onward = "answer" if self.answer.display else "next"
+        next_label = "answer" if self.answer.display else "next"
         if course.is_at_newest and page.commands:
-            onward = "reset" if page.plays is course.lesson.reset else "run it"
-        return [("PgDn", onward), ("PgUp", "back")]
+            next_label = "reset" if page.plays is course.lesson.reset else "run it"
+        return [("PgDn", next_label), ("PgUp", "back")]
 
     def _right_edge_hints(self) -> list[KeyHint]:
         if self.answer.has_focus:

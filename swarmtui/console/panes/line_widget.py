@@ -58,7 +58,7 @@ class LineWidget(Widget):
     def show_lines(self, lines: list[Line]) -> None:
         old, old_cursor, was_current = self._lines, self._cursor, self._was_current
         self._store_lines(lines)
-        changed = {y for y, (before, now) in enumerate(zip_longest(old, lines)) if before != now}
+        changed = {y for y, (before, after) in enumerate(zip_longest(old, lines)) if before != after}
         if self._cursor != old_cursor or self.is_current_pane != was_current:
             changed.update(y for y in (self._cursor, old_cursor) if y is not None)
         width, height = self._drawn_size
@@ -94,31 +94,31 @@ class LineWidget(Widget):
             style = self._base = self.rich_style
         if y >= len(self._lines):
             return Strip.blank(width, style)
-        cursor = y == self._cursor
-        key = (self._lines[y], cursor and self.is_current_pane)
-        strip = self._strips.get(key) if not cursor else None
+        is_cursor = y == self._cursor
+        key = (self._lines[y], is_cursor and self.is_current_pane)
+        strip = self._strips.get(key) if not is_cursor else None
         if strip is None:
-            line_style = self._line_style(cursor, style)
-            strip = self._make_strip(self._lines[y], cursor, style).adjust_cell_length(width, line_style)
+            line_style = self._line_style(is_cursor, style)
+            strip = self._make_strip(self._lines[y], is_cursor, style).adjust_cell_length(width, line_style)
             # Cache two screens of lines, so that scrolling can reuse them.
             if len(self._strips) > 2 * self._drawn_size.height:
                 self._strips.clear()
-            if not cursor:
+            if not is_cursor:
                 self._strips[key] = strip
         return strip
 
-    def _make_strip(self, line: Line, cursor: bool, style: Style) -> Strip:
-        ground = self._line_style(cursor, style)
+    def _make_strip(self, line: Line, is_cursor: bool, style: Style) -> Strip:
+        line_style = self._line_style(is_cursor, style)
         segments = []
         for text, ink in line:
-            base = style if ink.startswith("frame") else ground  # the cursor's highlight excludes the frame
+            base = style if ink.startswith("frame") else line_style  # the cursor's highlight excludes the frame
             segments.append(
                 Segment(to_ascii(text) if self.ascii else text, base + self._style_for(ink) if ink else base)
             )
         return Strip(segments)
 
-    def _line_style(self, cursor: bool, style: Style) -> Style:
-        return style + self._style_for("cursor") if cursor and self.is_current_pane else style
+    def _line_style(self, is_cursor: bool, style: Style) -> Style:
+        return style + self._style_for("cursor") if is_cursor and self.is_current_pane else style
 
     def _style_for(self, name: str) -> Style:
         style = self._inks.get(name)

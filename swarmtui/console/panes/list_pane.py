@@ -76,7 +76,7 @@ class ListPane(FramedPane, can_focus=True):
         return self.object_id(position)
 
     def position_of(self, key: object) -> int | None:
-        return next((at for at in range(self.count) if self.row_key(at) == key), None)
+        return next((position for position in range(self.count) if self.row_key(position) == key), None)
 
     def row_fields(self, position: int) -> tuple[str, ...]:
         """Return the row's untruncated fields, for copying."""
@@ -191,10 +191,17 @@ class ListPane(FramedPane, can_focus=True):
             self._choose(self.cursor)
             return
         likeliest = [self.cursor] if self.cursor < self.count else []
-        found = next((at for at in chain(likeliest, range(self.count)) if self.object_id(at) == self.chosen_id), None)
-        self.is_gone = found is None
-        if found is not None:
-            self.cursor = found
+        chosen_position = next(
+            (
+                position
+                for position in chain(likeliest, range(self.count))
+                if self.object_id(position) == self.chosen_id
+            ),
+            None,
+        )
+        self.is_gone = chosen_position is None
+        if chosen_position is not None:
+            self.cursor = chosen_position
 
     def _choose(self, position: int) -> None:
         self.cursor = min(max(0, position), max(0, self.count - 1))

@@ -24,10 +24,10 @@ from swarmtui.objects.older_wording import without_condition
 
 NAME_WIDTH_MAX = 10
 NOTE_WIDTH = 16
-WORDS_FROM_WIDTH = 110
+TEXT_FROM_WIDTH = 110
 HALF_FROM_WIDTH = 140  # from here on, more boxes would only repeat what the logs agree on
-WORDS_GAP = 2
-WORDS_DEPTH = 60  # how many of the newest entries are described
+TEXT_GAP = 2
+DESCRIBED_MAX = 60  # how many of the newest entries are described
 NEWEST_MIN = 3  # columns reserved for the newest entries
 TERM_CHANGES_SHOWN = 2
 CONFLICTS_DESCRIBED = 3
@@ -52,58 +52,62 @@ def log_figure(view: View, width: int, height: int, previous_end: int = 0) -> Lo
     managers = snapshot.managers
     end = log_cache.last_index
     if view.held_at is None:
-        answering = [node.name for node in managers if node.condition.is_responding]
-        end = min(end, max(previous_end, log_cache.last_index_to_show(answering)))
-    words_width = width // 2 if width >= HALF_FROM_WIDTH else width * 3 // 8 if width >= WORDS_FROM_WIDTH else 0
-    boxes_width = width - words_width
-    labels = max(len("index"), min(NAME_WIDTH_MAX, max((len(node.name) for node in managers), default=0)) + 2)
-    cell = box_width(max((node.term for node in managers), default=0))
-    room = boxes_width - labels - NOTE_WIDTH - WORDS_GAP * bool(words_width)
-    indexes = wanted = shown_indexes(log_cache, managers, end, room, cell)
+        responding = [node.name for node in managers if node.condition.is_responding]
+        end = min(end, max(previous_end, log_cache.last_index_to_show(responding)))
+    text_width = width // 2 if width >= HALF_FROM_WIDTH else width * 3 // 8 if width >= TEXT_FROM_WIDTH else 0
+    boxes_width = width - text_width
+    label_width = max(len("index"), min(NAME_WIDTH_MAX, max((len(node.name) for node in managers), default=0)) + 2)
+    cell_width = box_width(max((node.term for node in managers), default=0))
+    room = boxes_width - label_width - NOTE_WIDTH - TEXT_GAP * bool(text_width)
+    indexes = wanted_indexes = shown_indexes(log_cache, managers, end, room, cell_width)
     if view.held_at is not None:  # a recording cannot fetch the older entries that it lacks
-        indexes = [index for index in wanted if index > end - NEWEST_MIN or _is_reported(log_cache, index)]
+        indexes = [index for index in wanted_indexes if index > end - NEWEST_MIN or _is_reported(log_cache, index)]
     columns = _pale_where_uneventful([_boxes_at_index(log_cache, snapshot, index) for index in indexes])
     rows: list[BoxRow] = []
     for side in snapshot.sides:  # in the same order as the cards
-        on_side = ((at, node) for at, node in enumerate(managers) if node.name in side)
-        own = [_node_box_row(node, [column[at] for column in columns], snapshot, end) for at, node in on_side]
-        rows += [attrs.evolve(row, is_behind_wall=bool(rows) and row is own[0]) for row in own]
+        on_side = ((position, node) for position, node in enumerate(managers) if node.name in side)
+        side_rows = [
+            _node_box_row(node, [column[position] for column in columns], snapshot, end) for position, node in on_side
+        ]
+        rows += [attrs.evolve(row, is_behind_wall=bool(rows) and row is side_rows[0]) for row in side_rows]
     lines = log_boxes(indexes, rows, boxes_width, spaced=height >= 2 * len(rows))
-    if not words_width:
+    if not text_width:
         return LogFigure(
-            wanted,
+            wanted_indexes,
             indexes,
             rows,
             lines,
             next(iter(_describe_newest_entries(log_cache, snapshot, end, width - 12, 1)), ()),
         )
-    words = _describe_conflicts(log_cache, snapshot, words_width - 1, height - 2)
-    words.append((("newest entries", "quiet"),))
-    words += _describe_newest_entries(log_cache, snapshot, end, words_width - 1, height - len(words))
-    lines += [()] * (len(words) - len(lines))
-    beside = [(*padded(line, boxes_width), *word) for line, word in zip(lines, words, strict=False)]
-    return LogFigure(wanted, indexes, rows, beside + lines[len(words) :], ())
+    text_lines = _describe_conflicts(log_cache, snapshot, text_width - 1, height - 2)
+    text_lines.append((("newest entries", "quiet"),))
+    text_lines += _describe_newest_entries(log_cache, snapshot, end, text_width - 1, height - len(text_lines))
+    lines += [()] * (len(text_lines) - len(lines))
+    beside = [(*padded(line, boxes_width), *word) for line, word in zip(lines, text_lines, strict=False)]
+    return LogFigure(wanted_indexes, indexes, rows, beside + lines[len(text_lines) :], ())
 
 
 def shown_indexes(log_cache: LogCache, managers: Sequence[NodeRow], end: int, width: int, cell_width: int) -> list[int]:
     """Choose the most informative indexes that fit in `width`, in ascending order."""
     first = max(1, log_cache.first_index)
     logs = [log for node in managers if (log := log_cache.nodes.get(node.name)) is not None and log.last]
-    parted = [(log.commit, log.commit + 1, min(log.last, log.commit + 2)) for log in logs if log.last > log.commit]
-    ended = [(log.last, log.last + 1) for log in logs]
-    starts = sorted(log_cache.term_starts.values(), reverse=True)[:TERM_CHANGES_SHOWN]
+    uncommitted_starts = [
+        (log.commit, log.commit + 1, min(log.last, log.commit + 2)) for log in logs if log.last > log.commit
+    ]
+    log_ends = [(log.last, log.last + 1) for log in logs]
+    term_starts = sorted(log_cache.term_starts.values(), reverse=True)[:TERM_CHANGES_SHOWN]
     compacted = max((log.first for log in logs), default=1) - 1  # the newest entry that a snapshot has replaced
-    places = [*parted, *ended, *((start - 1, start) for start in starts)]
+    landmarks = [*uncommitted_starts, *log_ends, *((start - 1, start) for start in term_starts)]
     if compacted >= first:
-        places.append((compacted, compacted + 1))
-    context = [(place[0] - 1, place[-1] + 1) for place in places]
+        landmarks.append((compacted, compacted + 1))
+    context = [(landmark[0] - 1, landmark[-1] + 1) for landmark in landmarks]
 
     def fits(indexes: set[int]) -> bool:
         gaps = sum(index - 1 not in indexes for index in indexes) - 1
         return len(indexes) * cell_width + gaps * len(ELISION) <= width
 
     shown: set[int] = set()
-    for group in chain([range(end - NEWEST_MIN + 1, end + 1)], places, context):
+    for group in chain([range(end - NEWEST_MIN + 1, end + 1)], landmarks, context):
         if fits(more := shown.union(index for index in group if first <= index <= end)):
             shown = more
     for index in range(end, first - 1, -1):
@@ -131,10 +135,10 @@ def _boxes_at_index(log_cache: LogCache, snapshot: ClusterSnapshot, index: int) 
 
     def only_minority_has_entry() -> bool:
         lacking = (EntryState.MISSING, EntryState.CONFLICTING)
-        without = sum(
-            one.name in snapshot.voters and box.entry in lacking for one, box in zip(managers, boxes, strict=True)
+        lacking_count = sum(
+            node.name in snapshot.voters and box.entry in lacking for node, box in zip(managers, boxes, strict=True)
         )
-        return len(snapshot.voters) - without < snapshot.quorum.needed
+        return len(snapshot.voters) - lacking_count < snapshot.quorum.needed
 
     if row.committed and only_minority_has_entry():  # an unresponsive node may have the entry, so show it as unknown
         boxes = [
@@ -172,20 +176,22 @@ def _cell_to_box(cell: Cell, row: LogRow, node: NodeRow) -> Box:
 
 
 def _node_box_row(node: NodeRow, boxes: Sequence[Box], snapshot: ClusterSnapshot, end: int) -> BoxRow:
-    look, answers = LOOKS[node.condition], node.condition.is_responding
+    look, is_responding = LOOKS[node.condition], node.condition.is_responding
     is_usual = node.condition is NodeCondition.FOLLOWER
     name = shorten(one_line(node.name), NAME_WIDTH_MAX)
     label = (f"  {name}", "") if is_usual else (f"{look.glyph} {name}", look.ink)
-    if not answers:  # an unresponsive node may have received more entries, so show the missing ones as unknown
-        known = next((at for at, box in enumerate(boxes) if box.entry is EntryState.UNKNOWN), len(boxes))
+    if not is_responding:  # an unresponsive node may have received more entries, so show the missing ones as unknown
+        known_count = next(
+            (position for position, box in enumerate(boxes) if box.entry is EntryState.UNKNOWN), len(boxes)
+        )
         boxes = [
-            *boxes[:known],
-            *(Box(EntryState.UNKNOWN) if box.entry is EntryState.MISSING else box for box in boxes[known:]),
+            *boxes[:known_count],
+            *(Box(EntryState.UNKNOWN) if box.entry is EntryState.MISSING else box for box in boxes[known_count:]),
         ]
     note: Span = ("", "")
     if any(box.entry is EntryState.CONFLICTING for box in boxes):
         note = "! conflicts", "bad"
-    elif not answers:
+    elif not is_responding:
         note = look.word.lower(), look.ink
     elif node.cut_off:
         note = "cut off", "bad"
@@ -195,7 +201,7 @@ def _node_box_row(node: NodeRow, boxes: Sequence[Box], snapshot: ClusterSnapshot
         note = f"{missing:,} behind", "warn"
     elif node.condition is NodeCondition.LEADER:
         note = "leader", "leader"
-    return BoxRow((label,), tuple(boxes), (note,), is_faded=not answers)
+    return BoxRow((label,), tuple(boxes), (note,), is_faded=not is_responding)
 
 
 def _index_to_reach(snapshot: ClusterSnapshot) -> int:
@@ -226,7 +232,7 @@ def _describe_newest_entries(
     runs: list[list[tuple[int, int, str]]] = []
     shape = None
     manager_names = [node.name for node in snapshot.managers]
-    for index, term, text in log_cache.known_entries(manager_names, snapshot.leadership.name, end, WORDS_DEPTH):
+    for index, term, text in log_cache.known_entries(manager_names, snapshot.leadership.name, end, DESCRIBED_MAX):
         if shape != (shape := (term, _NUMBER.sub("", text))):
             if len(runs) == count:
                 break
@@ -234,7 +240,7 @@ def _describe_newest_entries(
         runs[-1].append((index, term, text))
     lines: list[Line] = []
     for run in runs:
-        (index, term, text), is_longer = run[0], run[-1][0] == end - WORDS_DEPTH + 1
+        (index, term, text), is_longer = run[0], run[-1][0] == end - DESCRIBED_MAX + 1
         more = "" if len(run) == 1 else " (and more like it)" if is_longer else f" (+{len(run) - 1} similar)"
         pen = Pen(width).write(f"{index:>{len(str(end))}} ", term_ink(term))
         words, room, indent = one_line(without_condition(text)), max(1, pen.room - len(more)), pen.column

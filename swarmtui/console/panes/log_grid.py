@@ -24,7 +24,7 @@ from swarmtui.objects.membership import majority
 
 ENTRY_WIDTH_MIN, ENTRY_WIDTH_MAX = 14, 90
 ENTRY_WIDTH_FAIR = 20  # the node columns are narrowed to keep the entry's text this wide
-_INDEX, _STATE = 8, 13
+INDEX_WIDTH, STATE_WIDTH = 8, 13
 TERM_DIGITS_MAX = 4  # only the last digits are shown, because --force-new-cluster makes terms long
 FOLLOWED_MARGIN = 60  # extra entries to fetch, so that the ranges fetched from different nodes overlap
 FILTER_DEPTH = 1000  # the number of newest rows that a filter searches
@@ -106,7 +106,9 @@ class LogGrid(StreamPane):
         self._answering = tuple(node.name for node in snapshot.managers if node.condition.is_responding)
         self._voters = snapshot.voters
         leading = snapshot.leadership.name
-        self._leader = leading or next((n.name for n in snapshot.managers if n.condition is NodeCondition.LEADER), "")
+        self._leader = leading or next(
+            (node.name for node in snapshot.managers if node.condition is NodeCondition.LEADER), ""
+        )
         self._rows = {}
         last, first = view.log.last_index, view.log.first_index
         conflicts = view.log.conflicts(self._managers, self._leader)
@@ -114,7 +116,7 @@ class LogGrid(StreamPane):
             rows = view.log.rows(self._managers, self._voters, self._leader, last, FILTER_DEPTH)
             rows = sorted([*rows, *conflicts], key=row_key)
             # If one entry at an index matches, also show those that conflict with it.
-            indexes = {row.index for row in row_filter(self.filter).select(rows, _columns)}
+            indexes = {row.index for row in row_filter(self.filter).select(rows, _filtered_texts)}
             self._found = [row for row in rows if row.index in indexes]
             return len(self._found)
         # A live log can grow faster than it is fetched, so stop at the last fetched entry.
@@ -142,9 +144,9 @@ class LogGrid(StreamPane):
     def row_fields(self, position: int) -> tuple[str, ...]:
         assert self._log_cache is not None
         if row := self._found[position] if self.filter else self._conflicts.get(position):
-            return _columns(row)
+            return _filtered_texts(row)
         rows = self._log_cache.rows(self._managers, self._voters, self._leader, self.row_key(position)[0], 1)
-        return _columns(rows[0]) if rows else ()
+        return _filtered_texts(rows[0]) if rows else ()
 
     def line_starts(self, rows: range) -> range:
         return rows[-FILTER_DEPTH:]
@@ -192,20 +194,26 @@ class LogGrid(StreamPane):
             term = max(4, digits + 1)
             cell, gap, entry = max(2, digits), 0, ENTRY_WIDTH_MIN
             for cell, gap in ((preferred, 1), (max(3, digits), 1), (max(3, digits), 0), (max(2, digits), 0)):
-                entry = width - _INDEX - term - _STATE - 5 - count * (cell + gap)
+                entry = width - INDEX_WIDTH - term - STATE_WIDTH - 5 - count * (cell + gap)
                 if entry >= ENTRY_WIDTH_FAIR:
                     break
             self._fields = GridWidths(width, term, min(ENTRY_WIDTH_MAX, max(ENTRY_WIDTH_MIN, entry)), cell, gap)
         return self._fields
 
     def header(self, width: int) -> Line:
-        fields = self._column_widths(width)
-        pen = Pen(width).write_number("index", _INDEX, "quiet").skip().write_padded("term", fields.term, "quiet").skip()
-        pen.write_padded("entry", fields.entry, "quiet").skip()
+        widths = self._column_widths(width)
+        pen = (
+            Pen(width)
+            .write_number("index", INDEX_WIDTH, "quiet")
+            .skip()
+            .write_padded("term", widths.term, "quiet")
+            .skip()
+        )
+        pen.write_padded("entry", widths.entry, "quiet").skip()
         for name in self._managers:
             ink = "leader" if name == self._leader else "quiet"
-            pen.write(name[: fields.cell].center(fields.cell), ink).skip(fields.gap)
-        return pen.skip().write_padded("state", _STATE, "quiet").line()
+            pen.write(name[: widths.cell].center(widths.cell), ink).skip(widths.gap)
+        return pen.skip().write_padded("state", STATE_WIDTH, "quiet").line()
 
     def row(self, position: int, width: int) -> Line:
         if self.filter:
@@ -228,7 +236,7 @@ def _split_legend(figure: LogFigure, top_width: int) -> tuple[list[Span], list[S
     return top, bottom
 
 
-def _columns(row: LogRow) -> tuple[str, ...]:
+def _filtered_texts(row: LogRow) -> tuple[str, ...]:
     return str(row.index), f"t{row.term}", one_line(entry_text(row)), state_text(row)
 
 
@@ -237,23 +245,28 @@ def row_key(row: LogRow) -> tuple[int, int]:
     return row.index, (row.term or 0) if row.is_conflict else 0
 
 
-def log_line(row: LogRow, fields: GridWidths, shift: int = 0, pointer: Span = (" ", "")) -> Line:
+def log_line(row: LogRow, widths: GridWidths, shift: int = 0, pointer: Span = (" ", "")) -> Line:
     """Draw one index across all nodes. `shift` scrolls the entry's text by that many characters."""
-    agreed = is_committed_everywhere(row)
-    ink = "quiet" if agreed else ""
-    pen = Pen(fields.width).write(*pointer).write_number(last_digits(row.index, _INDEX - 1), _INDEX - 1, ink).skip()
+    is_agreed = is_committed_everywhere(row)
+    ink = "quiet" if is_agreed else ""
+    pen = (
+        Pen(widths.width)
+        .write(*pointer)
+        .write_number(last_digits(row.index, INDEX_WIDTH - 1), INDEX_WIDTH - 1, ink)
+        .skip()
+    )
     if row.term is None:
-        pen.write_padded("", fields.term)
+        pen.write_padded("", widths.term)
     else:
-        pen.write_padded(f"t{last_digits(row.term, fields.term - 1)}", fields.term, term_ink(row.term))
-    entry = fit_to_width(entry_text(row)[shift:], fields.entry)
+        pen.write_padded(f"t{last_digits(row.term, widths.term - 1)}", widths.term, term_ink(row.term))
+    entry = fit_to_width(entry_text(row)[shift:], widths.entry)
     if row.is_overwritten:
         pen.skip().write(entry.rstrip(), "struck").skip(len(entry) - len(entry.rstrip()) + 1)
     else:
         pen.skip().write(entry, ink).skip()
-    for place in row.cells:
-        text, own = cell_span(place, fields.cell)
-        pen.write(text, "quiet" if agreed else own).skip(fields.gap)
+    for cell in row.cells:
+        text, cell_ink = cell_span(cell, widths.cell)
+        pen.write(text, "quiet" if is_agreed else cell_ink).skip(widths.gap)
     pen.skip()
     if row.note:
         return pen.write_padded(row.note, pen.room, "bad").line()

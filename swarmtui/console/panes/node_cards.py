@@ -15,7 +15,7 @@ from swarmtui.util.durations import format_age
 
 VOTES_SHOWN_S = 60.0  # votes stay visible this long, because an election is too fast to watch
 
-STANDINGS = {
+CARD_STYLES = {
     NodeCondition.LEADER: CardStyle.LEADER,
     NodeCondition.DOUBTED: CardStyle.CANDIDATE,
     NodeCondition.CANDIDATE: CardStyle.CANDIDATE,
@@ -41,7 +41,7 @@ def build_card(
 ) -> Card:
     condition = node.condition
     if condition.is_responding:
-        standing = STANDINGS.get(condition, CardStyle.FOLLOWER)
+        standing = CARD_STYLES.get(condition, CardStyle.FOLLOWER)
     elif condition is NodeCondition.EXCLUDED:
         standing = CardStyle.EXCLUDED
     else:

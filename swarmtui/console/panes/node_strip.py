@@ -63,13 +63,13 @@ class NodeStrip(FramedPane, can_focus=True):
         """Return the heights that suit the nodes, and how many more rows their tasks can use."""
         sides = nodes_with_cards(snapshot, width, self.screen_height)
         if not sides:
-            most = max(TABLE_ROWS_MIN, self.screen_height // (4 if snapshot.can.shows_raft else 5))
-            rows = TABLE_EDGES + max(1, min(len(snapshot.nodes), most))
+            rows_max = max(TABLE_ROWS_MIN, self.screen_height // (4 if snapshot.can.shows_raft else 5))
+            rows = TABLE_EDGES + max(1, min(len(snapshot.nodes), rows_max))
             return range(min(rows, TABLE_EDGES + TABLE_ROWS_MIN), rows + 1), 0
-        least = CARD_ROWS + 1 + (sum(map(len, sides)) < len(snapshot.nodes))
-        wanted = wanted_rows(snapshot, self.screen_height)
-        usual = min(TASK_ROWS_MIN, wanted.tasks) + 1  # with the row for the arrow
-        return range(least, least + usual + 1), sum(wanted) - usual
+        rows_min = CARD_ROWS + 1 + (sum(map(len, sides)) < len(snapshot.nodes))
+        wanted_strip_rows = wanted_rows(snapshot, self.screen_height)
+        usual = min(TASK_ROWS_MIN, wanted_strip_rows.tasks) + 1  # with the row for the arrow
+        return range(rows_min, rows_min + usual + 1), sum(wanted_strip_rows) - usual
 
     def show(self, view: View) -> None:
         self._names = tuple(node.name for node in view.snapshot.nodes)
@@ -150,10 +150,10 @@ class NodeStrip(FramedPane, can_focus=True):
         if _line_hides_trouble(workers, width):
             workers = broken_first(workers)
         self._names = (*names, *(node.name for node in workers))
-        wanted = wanted_rows(snapshot, self.screen_height)
+        wanted_strip_rows = wanted_rows(snapshot, self.screen_height)
         if self.is_full:
-            wanted = wanted._replace(tasks=height)
-        rows = divide_rows(height - CARD_ROWS - 1 - bool(workers), wanted)
+            wanted_strip_rows = wanted_strip_rows._replace(tasks=height)
+        rows = divide_rows(height - CARD_ROWS - 1 - bool(workers), wanted_strip_rows)
         card_width, columns = place_cards(list(map(len, sides)), width)
         for name, x in zip(names, columns, strict=True):
             self._places[name] = Region(x, rows.above, card_width, CARD_ROWS + rows.tasks)
@@ -201,8 +201,8 @@ class NodeStrip(FramedPane, can_focus=True):
         rows, count = max(1, height - TABLE_EDGES), len(self._names)
         nodes = self._order_nodes(snapshot, is_crowded=count > rows)
         if self.chosen and self._shows_chosen:
-            at = self._names.index(self.chosen)
-            self.top = max(min(self.top, at), at - rows + 1)
+            position = self._names.index(self.chosen)
+            self.top = max(min(self.top, position), position - rows + 1)
         self.top = max(0, min(self.top, count - rows))
         shown = nodes[self.top : self.top + rows]
         self._places = {node.name: Region(0, y, width, 1) for y, node in enumerate(shown, 2)}
@@ -232,9 +232,9 @@ class NodeStrip(FramedPane, can_focus=True):
         at = next((at for at, node in enumerate(nodes) if node.name == self.chosen), 0)
         first = at if self._shows_chosen and sum(map(line_width, entries[: at + 1])) > pen.room - len(" +99") else 0
         for position in range(first, len(nodes)):
-            left, length = len(nodes) - position, line_width(entries[position])
-            if position > first and length + len(f" +{left}") * (left > 1) > pen.room:
-                return pen.write(f" +{left}", "quiet").line()
+            remaining, length = len(nodes) - position, line_width(entries[position])
+            if position > first and length + len(f" +{remaining}") * (remaining > 1) > pen.room:
+                return pen.write(f" +{remaining}", "quiet").line()
             self._places[nodes[position].name] = Region(pen.column, y, length, 1)
             pen.write_spans(entries[position])
             if tasks := self._draw_inline_tasks(nodes[position], snapshot, Region(pen.column + 1, y, room, 1)):
@@ -274,15 +274,17 @@ class NodeStrip(FramedPane, can_focus=True):
 
     def _step(self, steps: int, *, through_tasks: bool) -> None:
         stops = self._nodes_and_tasks() if through_tasks else [(name, "") for name in self._names]
-        at = next((at for at, (_, task_id) in enumerate(stops) if task_id and task_id == self.chosen_task), None)
-        if at is None and (self.chosen, "") in stops:
-            at = stops.index((self.chosen, ""))
+        position = next(
+            (position for position, (_, task_id) in enumerate(stops) if task_id and task_id == self.chosen_task), None
+        )
+        if position is None and (self.chosen, "") in stops:
+            position = stops.index((self.chosen, ""))
             if through_tasks and self.chosen_task:  # the task is gone, so a step back leads to its node
                 steps = max(0, steps)
-        if at is None:
-            at = -1 if steps > 0 else 1
+        if position is None:
+            position = -1 if steps > 0 else 1
         if stops:
-            self.choose(*stops[min(len(stops) - 1, max(0, at + steps))])
+            self.choose(*stops[min(len(stops) - 1, max(0, position + steps))])
 
     def _nodes_and_tasks(self) -> list[tuple[str, str]]:
         """Return the (node, task ID) of all that can be selected: each node and its tasks, then the waiting tasks."""

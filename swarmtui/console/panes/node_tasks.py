@@ -90,9 +90,9 @@ class NodeTasks:
         if node.name not in self._boxes:
             placed = (task for task in node.tasks if not task.is_waiting)
             boxes = [_task_box(task, node, self._snapshot, self._moves) for task in placed]
-            present = {box.id for box in boxes}
+            present_ids = {box.id for box in boxes}
             for move, task in self.arrivals:
-                if move.source == node.name and move.old_id not in present:
+                if move.source == node.name and move.old_id not in present_ids:
                     boxes.append(_departed_box(move, task))
             boxes.sort(key=lambda box: (box.is_global, natural_sort_key(box.name)))
             self._boxes[node.name] = tuple(with_selection(box, self._selected_id) for box in boxes)

@@ -71,9 +71,11 @@ class OutputView(StreamPane):
         self._target, self._left_out, self._utc = output.target, output.left_out, view.utc
         self._missing = [f"{label}: {why}" for label, why in output.missing.items()]
         self._labels = min(LABEL_WIDTH_MAX, output.label_width, self.size.width // LABEL_SHARE)
-        found = row_filter(self.filter).select(output.rows, _columns)
-        self._line_count, self._is_full = len(found), len(output.rows) == OUTPUT_LINES_MAX
-        newest = found[max(0, len(found) - self.size.height) :] if self.following and not self.filter else found
+        matching = row_filter(self.filter).select(output.rows, _filtered_texts)
+        self._line_count, self._is_full = len(matching), len(output.rows) == OUTPUT_LINES_MAX
+        newest = (
+            matching[max(0, len(matching) - self.size.height) :] if self.following and not self.filter else matching
+        )
         self._now = view.now
         oldest = min((row.time for row in newest if row.has_time), default=view.now)
         self._time_width = len(view.format_time(oldest))  # all rows make room for a day if one needs it
@@ -97,7 +99,7 @@ class OutputView(StreamPane):
         return clock_text(row.time, self._now, utc=self._utc) if row.has_time else " " * TIME_WIDTH
 
     def searched_fields(self, position: int) -> tuple[str, ...]:
-        return _columns(self.rows[position][0])
+        return _filtered_texts(self.rows[position][0])
 
     @property
     def line_count(self) -> int:
@@ -172,7 +174,7 @@ class OutputView(StreamPane):
         return pen.write("· " if row.error else "  ", "faint").write_spans(spans).line()
 
 
-def _columns(row: OutputRow) -> tuple[str, str]:
+def _filtered_texts(row: OutputRow) -> tuple[str, str]:
     return row.label, row.text
 
 

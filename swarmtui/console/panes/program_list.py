@@ -15,8 +15,8 @@ USAGE_FROM_WIDTH = 120
 
 
 def program_list_width(snapshot: ClusterSnapshot, screen_width: int) -> int:
-    names = min(NAME_WIDTH_MAX, screen_width // 6, max([7, *(len(service.name) for service in snapshot.services)]))
-    return EDGES + names + STATE_WIDTH + USAGE_WIDTH * (screen_width >= USAGE_FROM_WIDTH)
+    name_width = min(NAME_WIDTH_MAX, screen_width // 6, max([7, *(len(service.name) for service in snapshot.services)]))
+    return EDGES + name_width + STATE_WIDTH + USAGE_WIDTH * (screen_width >= USAGE_FROM_WIDTH)
 
 
 def program_header(pen: Pen) -> Line:
@@ -32,8 +32,8 @@ def program_header(pen: Pen) -> Line:
 
 def program_line(service: ServiceRow, snapshot: ClusterSnapshot, look: Span, pen: Pen, *, with_usage: bool) -> Line:
     glyph, ink = look
-    names = pen.room - STATE_WIDTH - USAGE_WIDTH * with_usage - 4
-    pen.write(f" {glyph} ", ink).write(fit_name(one_line(service.name), names), service_ink(service.ink)).skip()
+    name_width = pen.room - STATE_WIDTH - USAGE_WIDTH * with_usage - 4
+    pen.write(f" {glyph} ", ink).write(fit_name(one_line(service.name), name_width), service_ink(service.ink)).skip()
     if service.state is ServiceState.RUNNING and (
         marks := snapshot.traffic_summary(snapshot.tasks_by_service[service.name])
     ):

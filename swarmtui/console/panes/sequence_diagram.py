@@ -29,13 +29,13 @@ class DiagramRow:
 
 
 def sequence_diagram(names: Sequence[str], rows: Iterable[DiagramRow], width: int) -> list[Line]:
-    lane = max(LANE_WIDTH_MIN, min(LANE_WIDTH_MAX, width // 3 // max(1, len(names))))
+    spacing = max(LANE_WIDTH_MIN, min(LANE_WIDTH_MAX, width // 3 // max(1, len(names))))
     columns: dict[str, int] = {}
     heading = Pen(width).skip()
     for name in names:
         columns[name] = heading.column
         heading.write(fit_to_width(one_line(name), LANE_WIDTH_MAX - 1).rstrip() + " ", "strong").move_to(
-            columns[name] + lane
+            columns[name] + spacing
         )
     return [heading.line(), *(_draw_row(row, columns, width) for row in rows)]
 

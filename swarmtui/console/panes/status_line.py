@@ -74,13 +74,15 @@ def _with_faults(clauses: list[Clause], snapshot: ClusterSnapshot, room: int) ->
     if [text.lower() for text in texts] == [str(headline).lower()] and not updating_service(snapshot):
         return clauses  # the badge says it all
     newest_and_rest = [f"{texts[0]}, +{len(texts) - 1} more"] if len(texts) > 1 else []
-    listed = _clause(", ".join(texts), *newest_and_rest, f"{len(texts)} fault{'s' * (len(texts) > 1)}", ink="warn")
+    fault_clause = _clause(
+        ", ".join(texts), *newest_and_rest, f"{len(texts)} fault{'s' * (len(texts) > 1)}", ink="warn"
+    )
     if headline.cause not in (HeadlineCause.FAULT, HeadlineCause.PAUSED_TASK):
-        return [*clauses, listed]
+        return [*clauses, fault_clause]
     if len(texts) > 1:  # leave room for the first two statements: who leads, and whether writes work
         room -= len("  ") + sum(len(" · ") + line_width(clause[0]) for clause in clauses[:2])
-        listed = [form for form in listed if line_width(form) <= room] or listed[-1:]
-    return [listed, *clauses]
+        fault_clause = [form for form in fault_clause if line_width(form) <= room] or fault_clause[-1:]
+    return [fault_clause, *clauses]
 
 
 def trouble_badge(view: View, width: int) -> Span | None:
@@ -168,9 +170,9 @@ def _cluster_clauses(snapshot: ClusterSnapshot) -> list[Clause]:
 
 
 def _leader_clause(snapshot: ClusterSnapshot) -> Clause:
-    lead = snapshot.leadership
-    term = [(f" term {lead.term}", term_ink(lead.term))] if snapshot.can.shows_raft else []
-    return [[(f"{one_line(lead.name)} leads", "leader"), *term]]
+    leader = snapshot.leadership
+    term = [(f" term {leader.term}", term_ink(leader.term))] if snapshot.can.shows_raft else []
+    return [[(f"{one_line(leader.name)} leads", "leader"), *term]]
 
 
 def _clause(*texts: str, ink: str = "") -> Clause:

@@ -104,8 +104,8 @@ class StreamPane(ListPane):
 
     def set_filter(self, words: str) -> None:
         """Set the filter. Clearing it keeps the selected row, and shows the rows around it."""
-        stays = bool(self.filter) and not words.strip() and self.chosen_row is not None
-        self.following, self._wants_cursor = not stays, stays
+        keeps_row = bool(self.filter) and not words.strip() and self.chosen_row is not None
+        self.following, self._wants_cursor = not keeps_row, keeps_row
         super().set_filter(words)
-        if stays:
+        if keeps_row:
             self.jump_to(self.cursor)

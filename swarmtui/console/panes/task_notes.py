@@ -70,7 +70,9 @@ def _waiting_rows(tasks: Sequence[TaskRow], selected_id: str, width: int, height
     for task in tasks:
         by_reason[_why_waiting(task)].append(task)
     groups = list(by_reason.values())
-    selected = next((at for at, group in enumerate(groups) if any(task.id == selected_id for task in group)), 0)
+    selected = next(
+        (position for position, group in enumerate(groups) if any(task.id == selected_id for task in group)), 0
+    )
     shown = groups[max(0, selected - height + 1) :][:height]
     hidden = len(tasks) - sum(map(len, shown))
     return [_waiting_row(group, selected_id, width, hidden if group is shown[-1] else 0) for group in shown]

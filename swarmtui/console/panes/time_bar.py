@@ -41,9 +41,9 @@ def keys_line(time: TimeView, width: int, *, is_swarm: bool) -> Line:
         ("m", "marker"),
     ]
     pen = Pen(width)
-    for shown, word in keys:
-        if len(shown) + len(word) + 2 <= pen.room:
-            pen.write(f" {shown} ", "key").write(word, "quiet").skip()
+    for key_text, label in keys:
+        if len(key_text) + len(label) + 2 <= pen.room:
+            pen.write(f" {key_text} ", "key").write(label, "quiet").skip()
     return pen.line()
 
 
@@ -55,12 +55,12 @@ def draw_timeline(time: TimeView, width: int, *, utc: bool) -> Line:
     def column_at(fraction: float) -> int:
         return min(max(int(fraction * length), 0), length - 1)
 
-    here = column_at(time.place)
-    cells: list[Span] = [("━", "key") if at < here else ("─", "quiet") for at in range(length)]
+    cursor = column_at(time.place)
+    cells: list[Span] = [("━", "key") if column < cursor else ("─", "quiet") for column in range(length)]
     for kind, sign in LANDMARKS.items():
         for place in (place for place, of in time.landmarks if of == kind):
             cells[column_at(place)] = sign
-    cells[here] = ("●", "held-fill")
+    cells[cursor] = ("●", "held-fill")
     return (
         pen.write_spans((text * len(list(run)), ink) for (text, ink), run in groupby(cells)).write(end, "quiet").line()
     )

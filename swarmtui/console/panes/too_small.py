@@ -14,10 +14,10 @@ class TooSmall(LineWidget):
     """Replaces all other widgets while the window is too small."""
 
     def draw(self, view: View, width: int, height: int) -> list[Line]:
-        lead = view.snapshot.leadership
+        leader = view.snapshot.leadership
         first = Pen(width).write(*health_badge(view.snapshot, any_node_responds=view.answers))
         if len(view.snapshot.managers) > 1:
-            first.write(f" {lead.name} t{lead.term}" if lead.name else " no leader")
+            first.write(f" {leader.name} t{leader.term}" if leader.name else " no leader")
         size = self.app.size
         text = f"make the window {WIDTH_MIN}x{HEIGHT_MIN} or larger (now {size.width}x{size.height})"
         lines = [first.line()]

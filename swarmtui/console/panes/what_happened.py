@@ -55,7 +55,7 @@ class WhatHappenedPane(FramedPane):
         earlier = [banner for banner in reversed(view.snapshot.earlier) if self._is_shown(banner, view)]
         earlier = [banner for banner in earlier if not _has_fault_row(banner, view.snapshot)]
         fitting = earlier[: max(0, room - len(self.rows(view, width - FRAME_CELLS, room)))]
-        rows = self.rows(view, width - FRAME_CELLS, room, told=[id for banner in fitting for id in banner.faults])
+        rows = self.rows(view, width - FRAME_CELLS, room, faults_below=[id for banner in fitting for id in banner.faults])
         rows += [()] * (bool(rows and earlier) and len(rows) + 1 < room)
         for position, banner in enumerate(earlier[: max(0, room - len(rows))], 1):
             own = max(1, room - len(rows) - len(earlier) + position)
@@ -65,28 +65,32 @@ class WhatHappenedPane(FramedPane):
         return self.draw_framed(rows or [((" nothing yet", "quiet"),)], (width, height), "What happened")
 
     def rows(
-        self, view: View, width: int, room: int, *, is_notice: bool = False, told: Sequence[int] = ()
+        self, view: View, width: int, room: int, *, is_notice: bool = False, faults_below: Sequence[int] = ()
     ) -> list[Line]:
         """Draw the present state. `told` has the IDs of the faults that have a row below it."""
         snapshot = view.snapshot
         # If faults have stopped every node, the host still reports them.
-        is_told_by_host = snapshot.host_answers and snapshot.can_heal and snapshot.quorum.health.stops_writes
-        if snapshot.connection is not ConnectionState.LIVE and not is_told_by_host:
+        is_explained_by_host = snapshot.host_answers and snapshot.can_heal and snapshot.quorum.health.stops_writes
+        if snapshot.connection is not ConnectionState.LIVE and not is_explained_by_host:
             glyph, ink, parts = _connection_notice(view)
             return _draw_paragraph(glyph, list(map(one_line, parts)), ink, width, room)
         banner = snapshot.banner if snapshot.banner is not None and self._is_shown(snapshot.banner, view) else None
         if is_notice and banner is not None and _is_overtaken(banner, snapshot):
             banner = None
-        faults = _active_faults(snapshot, banner, told)
+        faults = _active_faults(snapshot, banner, faults_below)
         if banner is not None and _has_fault_row(banner, snapshot):
             banner = None
-        is_news = banner is None or any(fault.since > banner.since for fault in faults)
-        least = 0 if is_news else 1  # rows reserved for the banner
-        trouble = self._trouble_rows(snapshot, banner, width, room - least - bool(faults))
-        standing = _fault_rows(faults, view, width, room - least - len(trouble))
-        left = room - len(trouble) - len(standing)
-        banner_rows = _banner_rows(banner, view, width, left) if banner is not None and left > 0 else []
-        return [*standing, *trouble, *banner_rows] if is_news else [*banner_rows, *trouble, *standing]
+        are_faults_first = banner is None or any(fault.since > banner.since for fault in faults)
+        reserved = 0 if are_faults_first else 1  # rows reserved for the banner
+        trouble_rows = self._trouble_rows(snapshot, banner, width, room - reserved - bool(faults))
+        fault_rows = _fault_rows(faults, view, width, room - reserved - len(trouble_rows))
+        remaining = room - len(trouble_rows) - len(fault_rows)
+        banner_rows = _banner_rows(banner, view, width, remaining) if banner is not None and remaining > 0 else []
+        return (
+            [*fault_rows, *trouble_rows, *banner_rows]
+            if are_faults_first
+            else [*banner_rows, *trouble_rows, *fault_rows]
+        )
 
     def notice_height(self, view: View, width: int) -> int:
         """Return the height needed when shown as a notice above the other panes, including any frame."""
@@ -107,8 +111,12 @@ class WhatHappenedPane(FramedPane):
         if room <= 0:
             return []
         if service is None:
-            held = next((task for task in snapshot.tasks if task.waits_for_volume), None)
-            return _draw_paragraph("◐", [one_line(f"{held.service} {held.error}")], "warn", width, room) if held else []
+            waiting = next((task for task in snapshot.tasks if task.waits_for_volume), None)
+            return (
+                _draw_paragraph("◐", [one_line(f"{waiting.service} {waiting.error}")], "warn", width, room)
+                if waiting
+                else []
+            )
         text = one_line(f"{service.name}: {service.text}")
         return _draw_paragraph("✗", [text], "error", width, min(room, NOTICE_ROWS_MAX))
 
@@ -149,8 +157,8 @@ def _connection_notice(view: View) -> tuple[str, str, list[str]]:
         )
     match snapshot.connection:
         case ConnectionState.STALE:
-            then = [snapshot.gone] if snapshot.gone else ["retrying", "`swarmtui up` starts the nodes"]
-            return "?", "bad", [f"all nodes unreachable since {since}", "showing the last known state", *then]
+            next_steps = [snapshot.gone] if snapshot.gone else ["retrying", "`swarmtui up` starts the nodes"]
+            return "?", "bad", [f"all nodes unreachable since {since}", "showing the last known state", *next_steps]
         case ConnectionState.DOWN:
             stopped = f"stopped at {since} with swarmtui down" if since else "stopped with swarmtui down"
             return "■", "strong", [stopped, snapshot.gone or "`swarmtui up` starts it again"]
@@ -189,13 +197,17 @@ def _is_overtaken(banner: Banner, snapshot: ClusterSnapshot) -> bool:
     after = banner.since + CONSEQUENCE_S
     versions = {service.name: service.version for service in snapshot.services}
     # The crash of a version that has been rolled back is what the rollback's row reports.
-    later = (task for task in snapshot.tasks if task.since > after and task.version == versions.get(task.service))
-    return any(task.name == banner.task or (task.exit_code and task.state is TaskState.FAILED) for task in later)
+    changed_tasks = (
+        task for task in snapshot.tasks if task.since > after and task.version == versions.get(task.service)
+    )
+    return any(
+        task.name == banner.task or (task.exit_code and task.state is TaskState.FAILED) for task in changed_tasks
+    )
 
 
-def _active_faults(snapshot: ClusterSnapshot, banner: Banner | None, told_below: Sequence[int]) -> list[ActiveFault]:
+def _active_faults(snapshot: ClusterSnapshot, banner: Banner | None, faults_below: Sequence[int]) -> list[ActiveFault]:
     """Return the active faults that the cards and the banner do not fully describe."""
-    told = () if banner is None else (*banner.faults, *told_below)
+    told = () if banner is None else (*banner.faults, *faults_below)
     return [
         fault
         for fault in snapshot.faults
@@ -255,30 +267,30 @@ def _banner_rows(banner: Banner, view: View, width: int, room: int, *, is_over: 
     head.write(cause, "" if is_over else "strong")
     if banner.steps and (room == 1 or len(f" → {steps[0][0]}") < head.room):
         head.write(" → ", "quiet").write(*steps.pop(0))
-    lines, listed = [head.line()], _fit_steps(steps, text_width - 2, room - 1)
-    for number, (rows, own_ink) in enumerate(listed, 1):
-        signs = "╰ " if number == len(listed) else "├│"
+    lines, wrapped_steps = [head.line()], _fit_steps(steps, text_width - 2, room - 1)
+    for number, (rows, step_ink) in enumerate(wrapped_steps, 1):
+        signs = "╰ " if number == len(wrapped_steps) else "├│"
         for position, text in enumerate(rows):
             lines.append(
-                Pen(width).move_to(TIME_WIDTH).write(f"{signs[position > 0]} ", "frame").write(text, own_ink).line()
+                Pen(width).move_to(TIME_WIDTH).write(f"{signs[position > 0]} ", "frame").write(text, step_ink).line()
             )
     return lines[:room]
 
 
 def _fit_steps(steps: Sequence[Span], width: int, room: int) -> list[tuple[list[str], str]]:
     """Wrap each step, and return (rows, style) for those that fit. Steps share a row if space is short."""
-    listed = [(textwrap.wrap(text, max(width, 9)), ink) for text, ink in steps]
+    wrapped_steps = [(textwrap.wrap(text, max(width, 9)), ink) for text, ink in steps]
     position = 0
-    while sum(len(rows) for rows, _ in listed) > room and position + 1 < len(listed):
-        (first, ink), (second, other_ink) = listed[position : position + 2]
-        both = "; ".join([*first, *second])
-        if ink == other_ink and len(first) == len(second) == 1 and len(both) <= width:
-            listed[position : position + 2] = [([both], ink)]
+    while sum(len(rows) for rows, _ in wrapped_steps) > room and position + 1 < len(wrapped_steps):
+        (first, ink), (second, other_ink) = wrapped_steps[position : position + 2]
+        joined = "; ".join([*first, *second])
+        if ink == other_ink and len(first) == len(second) == 1 and len(joined) <= width:
+            wrapped_steps[position : position + 2] = [([joined], ink)]
         else:
             position += 1
-    while sum(len(rows) for rows, _ in listed) > max(0, room):
-        listed.pop()
-    return listed
+    while sum(len(rows) for rows, _ in wrapped_steps) > max(0, room):
+        wrapped_steps.pop()
+    return wrapped_steps
 
 
 def _draw_paragraph(glyph: str, parts: Sequence[str], ink: str, width: int, max_rows: int) -> list[Line]:

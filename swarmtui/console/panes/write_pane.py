@@ -46,23 +46,23 @@ class WritePane(FramedPane):
             graph_width = min(graph_width, GRAPH_SECONDS)
         legend = [(f"{_write_rate(seconds)}/s", ""), *_last_outage_legend(snapshot)]
         rows = [_labelled("writes", bar_rows(seconds, graph_width, 1)[0], legend, row_width)]
-        shown = seconds_shown(len(seconds), graph_width)
+        shown_seconds = seconds_shown(len(seconds), graph_width)
         if has_connections:
             connections = connection_seconds(snapshot)
             graph = connection_row(connections, graph_width)
-            rows.append(_labelled("connections", graph, connection_legend(connections[-shown:]), row_width))
+            rows.append(_labelled("connections", graph, connection_legend(connections[-shown_seconds:]), row_width))
         if not is_framed:
             return rows
         rows.append(_labelled("", leader_row(seconds, graph_width), (), row_width))
-        return self.draw_framed(rows, (width, height), f"Writes and users' connections in the last {shown} s")
+        return self.draw_framed(rows, (width, height), f"Writes and users' connections in the last {shown_seconds} s")
 
     def _draw_writes_alone(self, snapshot: ClusterSnapshot, width: int, height: int) -> list[Line]:
         seconds = graph_seconds(snapshot)
         rows = [*bar_rows(seconds, width - 4, height - 3), leader_row(seconds, width - 4)]
-        shown = seconds_shown(len(seconds), width - 4)
-        peak = max((second.writes or 0 for second in seconds[-shown:]), default=0)
+        shown_seconds = seconds_shown(len(seconds), width - 4)
+        peak = max((second.writes or 0 for second in seconds[-shown_seconds:]), default=0)
         detail = [(f" now {_write_rate(seconds)} per second, peak {peak:,} ", ""), *_last_outage_legend(snapshot)]
-        title = f"Writes in the last {shown} s"
+        title = f"Writes in the last {shown_seconds} s"
         return self.draw_framed([((" ", ""), *row) for row in rows], (width, height), title, detail=detail)
 
 
@@ -80,10 +80,14 @@ def graph_seconds(snapshot: ClusterSnapshot) -> list[Second]:
     """Return the data for each complete second, oldest first. An outage that just began is shown in the last one."""
     axis = snapshot.last_minute
     seconds = []
-    for at in axis:
-        name, term = next(((name, term) for name, term, since in reversed(snapshot.leaders) if since < at + 1), ("", 0))
-        is_outage = any(min(int(began), axis[-1]) <= at <= (ended or snapshot.now) for began, ended in snapshot.outages)
-        seconds.append(Second(snapshot.writes.get(at), one_line(name), term, is_outage))
+    for second in axis:
+        name, term = next(
+            ((name, term) for name, term, since in reversed(snapshot.leaders) if since < second + 1), ("", 0)
+        )
+        is_outage = any(
+            min(int(began), axis[-1]) <= second <= (ended or snapshot.now) for began, ended in snapshot.outages
+        )
+        seconds.append(Second(snapshot.writes.get(second), one_line(name), term, is_outage))
     return seconds
 
 
@@ -91,7 +95,9 @@ def connection_seconds(snapshot: ClusterSnapshot) -> list[ByService | None]:
     """Return the connections of the same seconds. None means that the host may not have been counting."""
     first = min(snapshot.connections)
     last = snapshot.now if snapshot.host_answers else max(snapshot.connections)
-    return [snapshot.connections.get(at, {}) if first <= at <= last else None for at in snapshot.last_minute]
+    return [
+        snapshot.connections.get(second, {}) if first <= second <= last else None for second in snapshot.last_minute
+    ]
 
 
 def _last_outage_legend(snapshot: ClusterSnapshot) -> list[Span]:
