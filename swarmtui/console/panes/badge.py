@@ -39,11 +39,9 @@ def updating_service(snapshot: ClusterSnapshot) -> ServiceRow | None:
         return None
     if any(service.is_below_desired and not service.update for service in snapshot.services):
         return None
-    return (
-        updating
-        if snapshot.headline.cause in (HeadlineCause.QUORUM, HeadlineCause.MISSING_TASKS, HeadlineCause.FAULT)
-        else None
-    )
+    if snapshot.headline.cause in (HeadlineCause.QUORUM, HeadlineCause.MISSING_TASKS, HeadlineCause.FAULT):
+        return updating
+    return None
 
 
 def health_badge(snapshot: ClusterSnapshot, *, any_node_responds: bool = True) -> Span:
@@ -51,18 +49,20 @@ def health_badge(snapshot: ClusterSnapshot, *, any_node_responds: bool = True) -
     if snapshot.connection is ConnectionState.DOWN:
         return " ■ STOPPED ", "quiet-fill"
     if snapshot.swarm and snapshot.swarm.failure:
-        return " ✗ NO LEADER " if snapshot.swarm.is_leaderless else " ? NO CONNECTION ", "bad-fill"
+        text = " ✗ NO LEADER " if snapshot.swarm.is_leaderless else " ? NO CONNECTION "
+        return text, "bad-fill"
     if not any_node_responds:
         return f" ? {QuorumHealth.UNKNOWN.value} ", "quiet-fill"
-    if (service := updating_service(snapshot)) is not None and service.update is not None:
+    service = updating_service(snapshot)
+    if service is not None and service.update is not None:
         return f" ◐ {shorten(service.name, SERVICE_NAME_MAX)} {service.update.summary.upper()} ", "warn-fill"
     headline = snapshot.headline
     if headline.cause is HeadlineCause.QUORUM:
         glyph, ink = HEALTH_LOOKS[snapshot.quorum.health]
         return f" {glyph} {headline.word} ", ink
-    glyph, ink = (
-        (fault_glyph(snapshot.faults[0]), "warn-fill")
-        if headline.cause is HeadlineCause.FAULT
-        else CAUSE_LOOKS[headline.cause]
-    )
-    return f" {glyph} {replace(headline, subject=shorten(headline.subject, SERVICE_NAME_MAX))} ", ink
+    if headline.cause is HeadlineCause.FAULT:
+        glyph, ink = fault_glyph(snapshot.faults[0]), "warn-fill"
+    else:
+        glyph, ink = CAUSE_LOOKS[headline.cause]
+    shortened = replace(headline, subject=shorten(headline.subject, SERVICE_NAME_MAX))
+    return f" {glyph} {shortened} ", ink

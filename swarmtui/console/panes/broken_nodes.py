@@ -1,4 +1,4 @@
-"""Decides which nodes must stay in sight when not all of them fit."""
+"""Decides which nodes must stay visible when not all of them fit."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from swarmtui.objects.states import Availability
 
 NOT_KNOWN_YET = (NodeCondition.ASKING, NodeCondition.UNKNOWN)
 TRANSIENT = (*NOT_KNOWN_YET, NodeCondition.PRE_CANDIDATE, NodeCondition.CANDIDATE)
-NEW_ROLE_S = 30.0
+NEW_ROLE_S = 30.0  # how long a node's role counts as new
 
 
 def is_broken(node: NodeRow) -> bool:
@@ -36,7 +36,7 @@ def changed_nodes(snapshot: ClusterSnapshot) -> frozenset[str]:
 
 
 def _has_new_role(node: NodeRow, now: float) -> bool:
-    """Whether it has just come back, won or lost the lead, or gained or lost its vote."""
+    """Whether the node has just come back, won or lost the leadership, or gained or lost its vote."""
     for (_, before, _), (ended_at, _, _) in pairwise(node.role_history):
         if now - ended_at < NEW_ROLE_S and before is not node.condition and before not in TRANSIENT:
             return True
@@ -44,7 +44,10 @@ def _has_new_role(node: NodeRow, now: float) -> bool:
 
 
 def broken_first(nodes: Iterable[NodeRow], changed: Collection[str] = ()) -> list[NodeRow]:
-    """If any nodes are broken or `changed`, put the broken ones first by state, then the leader, then those changed."""
+    """Order the nodes: the broken ones by state, then the leader, then the `changed` ones, then the others.
+
+    If no node is broken or changed, the order stays as it is.
+    """
     ordered = list(nodes)
     if changed or any(map(is_broken, ordered)):
         ordered.sort(key=lambda node: (node.condition is not NodeCondition.LEADER, node.name not in changed))

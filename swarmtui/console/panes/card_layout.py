@@ -1,5 +1,6 @@
-"""Decides which nodes get a card, and divides the node strip's rows. Neither depends on where the tasks are now, so
-that nothing on the screen jumps when a task moves.
+"""Decides which nodes get a card, and divides the node strip's rows.
+
+Neither depends on where the tasks are now, so that nothing on the screen jumps when a task moves.
 """
 
 from __future__ import annotations
@@ -21,7 +22,7 @@ TWO_ROWS_ABOVE_HEIGHT = 40  # from this screen height, waiting tasks do not disp
 
 
 class StripRows(NamedTuple):
-    """The rows for waiting tasks and the arrow `above` the cards, and for `tasks` on them."""
+    """How many rows are `above` the cards, for waiting tasks and the arrow, and how many on them, for `tasks`."""
 
     above: int
     tasks: int
@@ -37,11 +38,13 @@ def nodes_with_cards(snapshot: ClusterSnapshot, width: int, screen_height: int) 
         return [list(snapshot.nodes)] if fits else []
     for nodes, width_min in ((snapshot.nodes, WORKER_CARD_WIDTH_MIN), (snapshot.managers, CARD_WIDTH_MIN)):
         if place_cards([len(nodes)], width)[0] >= width_min:  # as if unpartitioned, to keep the layout stable
-            return [found for side in snapshot.sides if (found := [node for node in nodes if node.name in side])]
+            sides = ([node for node in nodes if node.name in side] for side in snapshot.sides)
+            return [side for side in sides if side]
     return []
 
 
 def wanted_rows(snapshot: ClusterSnapshot, screen_height: int) -> StripRows:
+    """Return the rows that the strip would use if the screen had room for them."""
     if snapshot.has_records and not snapshot.services:
         return StripRows(1, 1)
     replicas = [service.wanted for service in snapshot.services if not service.mode.startswith("global")]
@@ -51,7 +54,7 @@ def wanted_rows(snapshot: ClusterSnapshot, screen_height: int) -> StripRows:
 
 
 def divide_rows(spare: int, wanted: StripRows) -> StripRows:
-    """Give out the rows that empty cards leave, each to the part that needs it most."""
+    """Divide the `spare` rows between the two parts, one at a time and in order of need."""
     order = ["tasks", "tasks", "above", "tasks", "tasks", "tasks", "above", *["tasks"] * wanted.tasks]
     allotted = dict.fromkeys(StripRows._fields, 0)
     for part in order:

@@ -42,9 +42,14 @@ def _values_row(key: str, values: NodeValues, managers: Sequence[str], width: in
         value = values.get(name, key)
         is_old = bool(value.text) and not value.is_current
         has_old_value |= is_old
-        text, ink = (value.text or "no answer") + "?" * is_old, "strong" if value.is_current else "quiet"
+        text = value.text or "no answer"
+        if is_old:
+            text += "?"
+        ink = "strong" if value.is_current else "quiet"
         pen.write(f"{name}: ", "quiet").write(one_line(text), ink).skip(2)
-    return pen.write_right([("? = last seen ", "quiet")] if has_old_value else []).line()
+    if has_old_value:
+        pen.write_right([("? = last seen ", "quiet")])
+    return pen.line()
 
 
 def _request_line(request: LoggedRequest, earlier: Sequence[LoggedRequest]) -> Line:

@@ -35,8 +35,11 @@ def elections_in(events: Iterable[Event]) -> dict[int, list[Event]]:
     faults = [event for event in by_time if event.kind == "fault"]
     terms: defaultdict[int, list[Event]] = defaultdict(list)
     pre_vote_terms: dict[str, int] = {}  # the term of each node's latest pre-vote
-    for event in (one for one in by_time if one.kind == "election"):
-        step, data = _election_step(event), event.data
+    for event in by_time:
+        if event.kind != "election":
+            continue
+        step = _election_step(event)
+        data = event.data
         asked_term = data.get("asked") or data.get("operands", {}).get("asked")
         if step in PRE_VOTE_STARTS:
             term = pre_vote_terms[event.node] = event.term + 1
@@ -46,16 +49,18 @@ def elections_in(events: Iterable[Event]) -> dict[int, list[Event]]:
             term = pre_vote_terms.get(data.get("to", event.node), event.term + 1)
         elif step == "vote refused":  # a voter in contact with its leader does not adopt the candidate's term
             term = max(event.term, pre_vote_terms.get(data.get("to", ""), 0))
+        elif step == "follower" and data.get("rule") in LEADER_LOSSES:  # it has lost the leader of the term before
+            term = event.term + 1
         else:
-            term = event.term + (step == "follower" and data.get("rule") in LEADER_LOSSES)
+            term = event.term
         is_lost = step in ANSWERS and "to" in data and is_dropped(event.node, data["to"], event.time, faults)
         terms[term].append(attrs.evolve(event, data={**data, "dropped": True}) if is_lost else event)
     contested = (*PRE_VOTE_STARTS, *ANSWERS, "candidate", "leader")
-    return {
-        term: without_earlier_attempts(terms[term], term, terms.get(term - 1, ()))
-        for term in sorted(terms)
-        if any(_election_step(event) in contested for event in terms[term])
-    }
+    elections = {}
+    for term in sorted(terms):
+        if any(_election_step(event) in contested for event in terms[term]):
+            elections[term] = without_earlier_attempts(terms[term], term, terms.get(term - 1, ()))
+    return elections
 
 
 def participants(events: Sequence[Event]) -> list[str]:
@@ -87,7 +92,10 @@ def election_rows(events: Sequence[Event]) -> Iterator[tuple[float, DiagramRow]]
 
 
 def fold_pre_votes(timed_rows: Iterable[tuple[float, DiagramRow]]) -> list[tuple[float, DiagramRow]]:
-    """Draw a node's like requests, or the like answers to them, in the row of the first. Repetitions are counted."""
+    """Merge the rows of each group into its first row, which then has all their arrows and counts the repetitions.
+
+    A group is one node's pre-vote requests, or the answers to them that have the same outcome.
+    """
     groups: dict[Hashable, list[tuple[float, DiagramRow]]] = {}
     for position, (time, row) in enumerate(timed_rows):
         groups.setdefault(row.group or position, []).append((time, row))
@@ -103,13 +111,14 @@ def fold_pre_votes(timed_rows: Iterable[tuple[float, DiagramRow]]) -> list[tuple
 
 def _match_answers(events: Sequence[Event]) -> tuple[set[int], set[int]]:
     """Return the positions of the answers that the candidate reported, and of its reports that repeat a voter's."""
-    counted = {
-        (voter, event.node) for event in events if new_role(event) == "leader" for voter in event.data.get("votes", ())
-    }
+    wins = (event for event in events if new_role(event) == "leader")
+    counted = {(voter, win.node) for win in wins for voter in win.data.get("votes", ())}
     unconfirmed: defaultdict[tuple[str, str, str], list[int]] = defaultdict(list)
-    arrived, repeated = set(), set()
+    arrived: set[int] = set()
+    repeated: set[int] = set()
     for position, event in enumerate(events):
-        step, data = _election_step(event), event.data
+        step = _election_step(event)
+        data = event.data
         if step not in ANSWERS:
             continue
         if "by" in data:
@@ -126,21 +135,25 @@ def _match_answers(events: Sequence[Event]) -> tuple[set[int], set[int]]:
 def _leader_first(events: Sequence[Event]) -> list[Event]:
     """Put the leader's win before its followers' reports, which can have earlier timestamps."""
     first_heard_at = min((event.time for event in events if event.data.get("rule") == "leader-heard"), default=math.inf)
-    retimed = [
-        attrs.evolve(event, time=min(event.time, first_heard_at)) if _election_step(event) == "leader" else event
-        for event in events
-    ]
+    retimed = []
+    for event in events:
+        is_win = _election_step(event) == "leader"
+        retimed.append(attrs.evolve(event, time=min(event.time, first_heard_at)) if is_win else event)
     return sorted(retimed, key=lambda event: (event.time, event.data.get("rule") == "leader-heard"))
 
 
 def _election_step(event: Event) -> str:
+    """Return the node's new role, or else what it did, such as `vote granted`."""
     return new_role(event) or str(event.data.get("what", ""))
 
 
 def _event_to_rows(event: Event, *, has_arrived: bool) -> list[DiagramRow]:
-    node, step, data = event.node, _election_step(event), event.data
+    node = event.node
+    step = _election_step(event)
+    data = event.data
     if step in ANSWERS:
-        voter, candidate = data.get("by", node), data.get("to", node)
+        voter = data.get("by", node)
+        candidate = data.get("to", node)
         request = DiagramRow(candidate, voter, "PreVote" if step.startswith("pre-") else "RequestVote")
         answer = DiagramRow(voter, candidate, step, ink="good")
         if not step.endswith("granted"):
@@ -153,17 +166,15 @@ def _event_to_rows(event: Event, *, has_arrived: bool) -> list[DiagramRow]:
         group = candidate, refusal, answer.lost, answer.in_flight
         return [attrs.evolve(request, group=(candidate, "request")), attrs.evolve(answer, group=group)]
     if step in PRE_VOTE_STARTS:
-        return [
-            DiagramRow(
-                node, "", f"{node} starts a pre-vote:", describe_reason(event), "candidate", glyph="△", group=node
-            )
-        ]
+        text = f"{node} starts a pre-vote:"
+        return [DiagramRow(node, "", text, describe_reason(event), "candidate", glyph="△", group=node)]
     if step == "candidate":
         return [DiagramRow(node, "", f"{node} becomes a candidate", "and votes for itself", "candidate", glyph="▲")]
     if step == "leader":
         votes = f"with the votes of {join_names(data['votes'])}" if data.get("votes") else ""
         return [DiagramRow(node, "", f"{node} becomes leader", votes, "leader", glyph="◆")]
-    if data.get("rule") == "leader-heard" and (leader := data.get("operands", {}).get("leader")):
+    leader = data.get("operands", {}).get("leader") if data.get("rule") == "leader-heard" else None
+    if leader:
         return [DiagramRow(leader, node, f"{node} hears from leader {leader}", ink="follower")]
     if new_role(event):
         return [DiagramRow(node, "", f"{node} is a {step}:", describe_reason(event), "follower")]

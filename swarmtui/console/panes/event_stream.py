@@ -44,7 +44,8 @@ class EventStream(StreamPane):
         if self.following and not self.filter:  # load only the visible rows, for speed
             self.events, self._repeats = merge_repeats(view.events, max(1, self.size.height))
         else:
-            self.events, self._repeats = filter_events(view.events, self.filter, EVENTS_MAX), {}
+            self.events = filter_events(view.events, self.filter, EVENTS_MAX)
+            self._repeats = {}
         return len(self.events)
 
     def row_key(self, position: int) -> object:

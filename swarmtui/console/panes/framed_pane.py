@@ -36,11 +36,16 @@ class FramedPane(LineWidget):
         detail: Sequence[Span] = (),
         footer: Sequence[Span] = (),
     ) -> list[Line]:
+        """Draw the rows in a frame, with `detail` at its top right and `footer` at its bottom left."""
         if self.is_current_pane:
             heading = [(f" {title} ", "title-focus")]
         else:
-            heading = [(f" {title} ", "title"), *([] if number is None else [(f"<{number}> ", "key")])]
-        tabs = [span for key, name in self.hidden_tabs for span in ((f" {name} ", "quiet"), (f"<{key}> ", "key"))]
+            heading = [(f" {title} ", "title")]
+            if number is not None:
+                heading.append((f"<{number}> ", "key"))
+        tabs: list[Span] = []
+        for key, name in self.hidden_tabs:
+            tabs += [(f" {name} ", "quiet"), (f"<{key}> ", "key")]
         if self.shows_echo and self.view is not None and self.view.echo:
             footer = [(f" $ {shorten(self.view.echo, max(1, size[0] - 8))} ", self.view.echo_ink)]
         while tabs and line_width([*footer, *tabs]) + 5 > size[0]:
@@ -50,7 +55,12 @@ class FramedPane(LineWidget):
 
     @on(events.Click)
     def _pick_clicked_pane(self, event: events.Click) -> None:
-        if event.y == self.size.height - 1 and (hit := self.spans_before_click(event.x, event.y)):
-            for number, name in self.hidden_tabs:
-                if hit[-1][0].strip() in (name, f"<{number}>"):
-                    self.post_message(self.Picked(number))
+        if event.y != self.size.height - 1:
+            return
+        spans = self.spans_before_click(event.x, event.y)
+        if not spans:
+            return
+        clicked_text = spans[-1][0].strip()
+        for number, name in self.hidden_tabs:
+            if clicked_text in (name, f"<{number}>"):
+                self.post_message(self.Picked(number))

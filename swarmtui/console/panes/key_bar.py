@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 
 from textual import events
 
@@ -74,15 +74,15 @@ class KeyBar(LineWidget):
         self.custom_keys: Sequence[CustomKey] = ()
 
     def draw(self, view: View, width: int, height: int) -> list[Line]:
-        always = (EXPLAIN, *ALWAYS) if self.shows_raft else ALWAYS
-        last = [entry for key in always if all(entry := self._key_hint(key, key.bar, view))]
-        search = [self._key_hint(key, key.bar, view) for key in SEARCH_KEYS if self.is_searching]
-        remedy_hints = [entry for entry in self._remedy_hints(view) if all(entry)]
-        entries: dict[str, KeyHint] = {}
-        for key_text, label in (*search, *remedy_hints, *self._key_hints(view)):
-            if key_text and label and (key_text, label) not in last:
-                entries.setdefault(key_text, (key_text, label))
-        return [key_row(list(entries.values()), last, width, next(iter(remedy_hints), None))]
+        right_keys = (EXPLAIN, *ALWAYS) if self.shows_raft else ALWAYS
+        right_hints = _offered(self._key_hint(key, key.bar, view) for key in right_keys)
+        search_hints = [self._key_hint(key, key.bar, view) for key in SEARCH_KEYS] if self.is_searching else []
+        remedy_hints = _offered(self._remedy_hints(view))
+        left_hints: dict[str, KeyHint] = {}  # the first hint of each key
+        for key_text, label in _offered((*search_hints, *remedy_hints, *self._key_hints(view))):
+            if (key_text, label) not in right_hints:
+                left_hints.setdefault(key_text, (key_text, label))
+        return [key_row(list(left_hints.values()), right_hints, width, next(iter(remedy_hints), None))]
 
     def _remedy_hints(self, view: View) -> Iterator[KeyHint]:
         if view.watch or view.snapshot.connection is ConnectionState.DOWN:
@@ -128,8 +128,12 @@ class KeyBar(LineWidget):
                 yield ARROWS, "select"
             elif not self.is_output:
                 yield "0", "nodes"
-            pane_keys = OUTPUT_PANE_KEYS if self.is_output else LIST_PANE_KEYS
-            pane_keys = ALL_SERVICES_KEYS if self.is_at_all_services else pane_keys
+            if self.is_at_all_services:
+                pane_keys = ALL_SERVICES_KEYS
+            elif self.is_output:
+                pane_keys = OUTPUT_PANE_KEYS
+            else:
+                pane_keys = LIST_PANE_KEYS
             yield from (self._key_hint(key, key.bar, view) for key in pane_keys)
             return
         is_target_named = False
@@ -139,20 +143,25 @@ class KeyBar(LineWidget):
                 yield replay
                 continue
             if key is EXPLAIN and self.shows_raft:
-                continue  # it stands at the right edge
-            key_text, label = self._key_hint(
-                key, key_label(key.id, key.bar, target, view) if key.changes else key.bar, view
-            )
+                continue  # it is shown at the right edge
+            label = key_label(key.id, key.bar, target, view) if key.changes else key.bar
+            key_text, label = self._key_hint(key, label, view)
             if key.id == "service.browse":
                 label = key_label(key.id, label, target, view)
             if key_text and label and not is_target_named:
-                label, is_target_named = f"{label} {shorten(one_line(target.name), NAME_WIDTH_MAX)}", True
+                label = f"{label} {shorten(one_line(target.name), NAME_WIDTH_MAX)}"
+                is_target_named = True
             yield key_text, label
 
     def _key_hint(self, key: Key, label: str, view: View) -> KeyHint:
-        return shown_key(key, self.custom_keys), label if key.is_offered(
-            read_only=view.watch, capabilities=view.snapshot.can
-        ) else ""
+        """Return the key as it is shown and its label, which is "" if the key is not offered in this view."""
+        is_offered = key.is_offered(read_only=view.watch, capabilities=view.snapshot.can)
+        return shown_key(key, self.custom_keys), label if is_offered else ""
+
+
+def _offered(hints: Iterable[KeyHint]) -> list[KeyHint]:
+    """Return the hints that have both a key and a label."""
+    return [(key_text, label) for key_text, label in hints if key_text and label]
 
 
 def key_label(key_id: str, default_label: str, target: KeyTarget | None, view: View) -> str:
@@ -183,7 +192,9 @@ def key_label(key_id: str, default_label: str, target: KeyTarget | None, view: V
         return "demote" if node.is_manager else default_label
     if key_id == "node.drain":  # offered for dead swarm nodes too, to keep tasks off them when they return
         is_useless = view.snapshot.quorum.health.stops_writes or (node.condition.is_dead and view.snapshot.can.is_local)
-        return "" if is_useless else "drain" if node.availability is Availability.ACTIVE else "activate"
+        if is_useless:
+            return ""
+        return "drain" if node.availability is Availability.ACTIVE else "activate"
     if node.condition is NodeCondition.EXCLUDED:
         return ""
     if node.condition.is_dead:

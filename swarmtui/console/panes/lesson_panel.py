@@ -47,20 +47,27 @@ class LessonPanel(Vertical):
 
     def __init__(self, course: Course, player: Player, *, notes: bool) -> None:
         super().__init__()
-        self.is_busy = self.is_automatic = False
-        self.text, self.client, self.keys = _Lines(), _Lines(id="lesson-client"), _Keys(id="lesson-keys")
+        self.is_busy = False
+        self.is_automatic = False
+        self.text = _Lines()
+        self.client = _Lines(id="lesson-client")
+        self.keys = _Keys(id="lesson-keys")
         for part in (self, self.client, self.keys):
             part.add_class("lesson")
         self.answer = Input(compact=True, max_length=ANSWER_LETTERS_MAX)
-        self.answer.display = self.answer.cursor_blink = False
-        self._course, self._player, self._notes = course, player, notes
+        self.answer.display = False
+        self.answer.cursor_blink = False
+        self._course = course
+        self._player = player
+        self._notes = notes
 
     def compose(self) -> ComposeResult:
         yield from (self.text, self.answer)
 
     def show(self, view: View) -> None:
         if width := self.size.width:
-            requests, managers = list(self._player.request_log.requests), [node.name for node in view.snapshot.managers]
+            requests = list(self._player.request_log.requests)
+            managers = [node.name for node in view.snapshot.managers]
             client = client_rows(requests, self._player.values, managers, width, is_tall=self.app.size.height >= TALL)
             caption = self._caption(width)
             self.styles.height = len(caption)
@@ -70,12 +77,14 @@ class LessonPanel(Vertical):
             self.keys.set_lines([key_row(self._key_hints(), self._right_edge_hints(), width)], view)
 
     def _caption(self, width: int) -> list[Line]:
-        lesson, page = self._course.lesson, self._course.page
+        lesson = self._course.lesson
+        page = self._course.page
         ink = "strong" if page.asks else ""
         rows = wrap_paragraph(page.text, width, ink, (page.verdict, "good" if page.is_good else "warn"))
         footer = self._footer()
         if line_width(footer) + FOOTER_MARGIN > width and not self.is_busy:
-            rows, footer = rows + wrap_paragraph(page.commands, width, "key", ("runs:", "quiet")), []
+            rows = rows + wrap_paragraph(page.commands, width, "key", ("runs:", "quiet"))
+            footer = []
         if self._notes and page.notes:
             rows += wrap_paragraph(page.notes, width, "quiet", ("notes:", "title"))
         if self.answer.display:  # leave the last row free for the answer field
@@ -94,7 +103,8 @@ class LessonPanel(Vertical):
         return [(f" {lead}: ", "quiet"), (f"{one_line(page.commands)} ", "key")]
 
     def _key_hints(self) -> list[KeyHint]:
-        course, page = self._course, self._course.page
+        course = self._course
+        page = self._course.page
         if self.is_automatic:
             return [("any key", "take over")]
         if self.is_busy:

@@ -56,7 +56,9 @@ class LineWidget(Widget):
             self.show_lines(self.draw(view, width, height)[:height])
 
     def show_lines(self, lines: list[Line]) -> None:
-        old, old_cursor, was_current = self._lines, self._cursor, self._was_current
+        old = self._lines
+        old_cursor = self._cursor
+        was_current = self._was_current
         self._store_lines(lines)
         changed = {y for y, (before, after) in enumerate(zip_longest(old, lines)) if before != after}
         if self._cursor != old_cursor or self.is_current_pane != was_current:
@@ -68,8 +70,10 @@ class LineWidget(Widget):
     def _store_lines(self, lines: list[Line]) -> None:
         if (size := self.size) != self._drawn_size:
             self._strips.clear()
-        self._lines, self._drawn_size = lines, size
-        self._cursor, self._was_current = self.cursor_line(), self.is_current_pane
+        self._lines = lines
+        self._drawn_size = size
+        self._cursor = self.cursor_line()
+        self._was_current = self.is_current_pane
 
     def redraw(self) -> None:
         """Draw the last view again, after a change to the selection or a display setting."""
@@ -112,9 +116,9 @@ class LineWidget(Widget):
         segments = []
         for text, ink in line:
             base = style if ink.startswith("frame") else line_style  # the cursor's highlight excludes the frame
-            segments.append(
-                Segment(to_ascii(text) if self.ascii else text, base + self._style_for(ink) if ink else base)
-            )
+            if ink:
+                base += self._style_for(ink)
+            segments.append(Segment(to_ascii(text) if self.ascii else text, base))
         return Strip(segments)
 
     def _line_style(self, is_cursor: bool, style: Style) -> Style:

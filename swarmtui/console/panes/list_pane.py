@@ -61,7 +61,7 @@ class ListPane(FramedPane, can_focus=True):
         self.window = 0  # the number of visible rows
         self.shift = 0  # the horizontal scroll offset of each row's last field, in characters
 
-    # ------------------------------------------------------------------------------------ what a pane must answer
+    # ------------------------------------------------------------------------------------ what a subclass provides
 
     def load(self, view: View) -> int:
         """Read the rows from the view and return their number after filtering."""
@@ -119,9 +119,9 @@ class ListPane(FramedPane, can_focus=True):
         elif self.HAS_CURSOR and self.count > self.window > 0:
             spans.append((f" {self.top + 1:,}–{min(self.count, self.top + self.window):,} of {self.count:,} ", "quiet"))
         if self.search:
-            is_current = self.hit_key is None or (
-                self.chosen_row is not None and self.row_key(self.cursor) == self.hit_key
-            )
+            is_current = self.hit_key is None
+            if not is_current and self.chosen_row is not None:
+                is_current = self.row_key(self.cursor) == self.hit_key
             result = f": {self.hit_text}" if is_current else ""
             spans.insert(0, (f" {shorten(self.search, SEARCH_SHOWN_MAX)}{result} ", "warn"))
         if self.selection_start is not None:
@@ -187,6 +187,7 @@ class ListPane(FramedPane, can_focus=True):
         self.top = max(0, min(self.top, self.count - self.window))
 
     def _track_selection(self) -> None:
+        """Move the cursor to the selected object's row, or note that the object has disappeared."""
         if not self.chosen_id:
             self._choose(self.cursor)
             return
@@ -260,7 +261,8 @@ class ListPane(FramedPane, can_focus=True):
             self.select_row(position)
         elif self.SORTS and self.has_header and event.y == self._head - 1:
             spans = self.spans_before_click(event.x, event.y)
-            if spans and (title := spans[-1][0].strip()).isalpha():  # ignore spaces and truncated titles
+            title = spans[-1][0].strip() if spans else ""
+            if title.isalpha():  # ignore spaces and truncated titles
                 self.sorting.choose_column(title)
                 self._after_sort()
 
@@ -280,7 +282,8 @@ class ListPane(FramedPane, can_focus=True):
 
     def set_filter(self, words: str) -> None:
         """Show only the rows that match the filter. If that hides the selected row, select the first one."""
-        self.filter, self.selection_start = words.strip(), None
+        self.filter = words.strip()
+        self.selection_start = None
         if self.view is not None and self.HAS_CURSOR:
             self.count = self.load(self.view)
             if self.chosen_id not in map(self.object_id, range(self.count)):
@@ -317,7 +320,8 @@ class ListPane(FramedPane, can_focus=True):
         row = self.chosen_row
         if row is None:
             row = -1 if self.HAS_CURSOR else min(self.count, self.top + self.window) - 1
-        return list(map(self.selected_text, self.line_starts(self.selection() or range(max(0, row), row + 1))))
+        rows = self.selection() or range(max(0, row), row + 1)
+        return [self.selected_text(position) for position in self.line_starts(rows)]
 
     def all_lines(self) -> list[str]:
         return list(map(self.full_text, self.line_starts(range(self.count))))

@@ -25,7 +25,7 @@ from swarmtui.objects.older_wording import without_condition
 NAME_WIDTH_MAX = 10
 NOTE_WIDTH = 16
 TEXT_FROM_WIDTH = 110
-HALF_FROM_WIDTH = 140  # from here on, more boxes would only repeat what the logs agree on
+HALF_FROM_WIDTH = 140  # from this width the text gets half, as more boxes would only show where the logs agree
 TEXT_GAP = 2
 DESCRIBED_MAX = 60  # how many of the newest entries are described
 NEWEST_MIN = 3  # columns reserved for the newest entries
@@ -48,49 +48,59 @@ class LogFigure:
 
 def log_figure(view: View, width: int, height: int, previous_end: int = 0) -> LogFigure:
     """Draw the log diagram. `previous_end` is the last index drawn previously; the diagram never scrolls back."""
-    snapshot, log_cache = view.snapshot, view.log
+    snapshot = view.snapshot
+    log_cache = view.log
     managers = snapshot.managers
     end = log_cache.last_index
     if view.held_at is None:
         responding = [node.name for node in managers if node.condition.is_responding]
         end = min(end, max(previous_end, log_cache.last_index_to_show(responding)))
-    text_width = width // 2 if width >= HALF_FROM_WIDTH else width * 3 // 8 if width >= TEXT_FROM_WIDTH else 0
+    text_width = _text_width(width)
     boxes_width = width - text_width
     label_width = max(len("index"), min(NAME_WIDTH_MAX, max((len(node.name) for node in managers), default=0)) + 2)
     cell_width = box_width(max((node.term for node in managers), default=0))
-    room = boxes_width - label_width - NOTE_WIDTH - TEXT_GAP * bool(text_width)
-    indexes = wanted_indexes = shown_indexes(log_cache, managers, end, room, cell_width)
+    room = boxes_width - label_width - NOTE_WIDTH
+    if text_width:
+        room -= TEXT_GAP
+    wanted_indexes = shown_indexes(log_cache, managers, end, room, cell_width)
+    indexes = wanted_indexes
     if view.held_at is not None:  # a recording cannot fetch the older entries that it lacks
         indexes = [index for index in wanted_indexes if index > end - NEWEST_MIN or _is_reported(log_cache, index)]
     columns = _pale_where_uneventful([_boxes_at_index(log_cache, snapshot, index) for index in indexes])
     rows: list[BoxRow] = []
     for side in snapshot.sides:  # in the same order as the cards
-        on_side = ((position, node) for position, node in enumerate(managers) if node.name in side)
-        side_rows = [
-            _node_box_row(node, [column[position] for column in columns], snapshot, end) for position, node in on_side
-        ]
-        rows += [attrs.evolve(row, is_behind_wall=bool(rows) and row is side_rows[0]) for row in side_rows]
+        is_behind_wall = bool(rows)  # a wall is drawn above the first row of each further side
+        for position, node in enumerate(managers):
+            if node.name in side:
+                row = _node_box_row(node, [column[position] for column in columns], snapshot, end)
+                rows.append(attrs.evolve(row, is_behind_wall=is_behind_wall))
+                is_behind_wall = False
     lines = log_boxes(indexes, rows, boxes_width, spaced=height >= 2 * len(rows))
     if not text_width:
-        return LogFigure(
-            wanted_indexes,
-            indexes,
-            rows,
-            lines,
-            next(iter(_describe_newest_entries(log_cache, snapshot, end, width - 12, 1)), ()),
-        )
+        newest = _describe_newest_entries(log_cache, snapshot, end, width - 12, 1)
+        return LogFigure(wanted_indexes, indexes, rows, lines, newest[0] if newest else ())
     text_lines = _describe_conflicts(log_cache, snapshot, text_width - 1, height - 2)
     text_lines.append((("newest entries", "quiet"),))
     text_lines += _describe_newest_entries(log_cache, snapshot, end, text_width - 1, height - len(text_lines))
     lines += [()] * (len(text_lines) - len(lines))
-    beside = [(*padded(line, boxes_width), *word) for line, word in zip(lines, text_lines, strict=False)]
+    beside = [(*padded(line, boxes_width), *text) for line, text in zip(lines, text_lines, strict=False)]
     return LogFigure(wanted_indexes, indexes, rows, beside + lines[len(text_lines) :], ())
+
+
+def _text_width(width: int) -> int:
+    """Return the width of the descriptions beside the boxes, or 0 if the pane is too narrow for them."""
+    if width >= HALF_FROM_WIDTH:
+        return width // 2
+    if width >= TEXT_FROM_WIDTH:
+        return width * 3 // 8
+    return 0
 
 
 def shown_indexes(log_cache: LogCache, managers: Sequence[NodeRow], end: int, width: int, cell_width: int) -> list[int]:
     """Choose the most informative indexes that fit in `width`, in ascending order."""
     first = max(1, log_cache.first_index)
-    logs = [log for node in managers if (log := log_cache.nodes.get(node.name)) is not None and log.last]
+    known_logs = (log_cache.nodes[node.name] for node in managers if node.name in log_cache.nodes)
+    logs = [log for log in known_logs if log.last]
     uncommitted_starts = [
         (log.commit, log.commit + 1, min(log.last, log.commit + 2)) for log in logs if log.last > log.commit
     ]
@@ -108,8 +118,9 @@ def shown_indexes(log_cache: LogCache, managers: Sequence[NodeRow], end: int, wi
 
     shown: set[int] = set()
     for group in chain([range(end - NEWEST_MIN + 1, end + 1)], landmarks, context):
-        if fits(more := shown.union(index for index in group if first <= index <= end)):
-            shown = more
+        extended = shown.union(index for index in group if first <= index <= end)
+        if fits(extended):
+            shown = extended
     for index in range(end, first - 1, -1):
         if index not in shown:
             if not fits(shown | {index}):
@@ -151,13 +162,12 @@ def _boxes_at_index(log_cache: LogCache, snapshot: ClusterSnapshot, index: int) 
 
 
 def _pale_where_uneventful(columns: Sequence[list[Box]]) -> list[list[Box]]:
-    """Keep the full colour for the columns at which the logs begin to differ, or to differ in another way."""
-    return [
-        [Box(box.entry, box.term, is_pale=True) for box in column]
-        if column == before or all(box.entry is EntryState.COMMITTED for box in column)
-        else column
-        for before, column in pairwise([[], *columns])
-    ]
+    """Make the columns pale, except where the logs begin to differ or differ otherwise than in the column before."""
+    result = []
+    for before, column in pairwise([[], *columns]):
+        is_uneventful = column == before or all(box.entry is EntryState.COMMITTED for box in column)
+        result.append([Box(box.entry, box.term, is_pale=True) for box in column] if is_uneventful else column)
+    return result
 
 
 def _cell_to_box(cell: Cell, row: LogRow, node: NodeRow) -> Box:
@@ -176,7 +186,8 @@ def _cell_to_box(cell: Cell, row: LogRow, node: NodeRow) -> Box:
 
 
 def _node_box_row(node: NodeRow, boxes: Sequence[Box], snapshot: ClusterSnapshot, end: int) -> BoxRow:
-    look, is_responding = LOOKS[node.condition], node.condition.is_responding
+    look = LOOKS[node.condition]
+    is_responding = node.condition.is_responding
     is_usual = node.condition is NodeCondition.FOLLOWER
     name = shorten(one_line(node.name), NAME_WIDTH_MAX)
     label = (f"  {name}", "") if is_usual else (f"{look.glyph} {name}", look.ink)
@@ -233,20 +244,30 @@ def _describe_newest_entries(
     shape = None
     manager_names = [node.name for node in snapshot.managers]
     for index, term, text in log_cache.known_entries(manager_names, snapshot.leadership.name, end, DESCRIBED_MAX):
-        if shape != (shape := (term, _NUMBER.sub("", text))):
+        previous_shape = shape
+        shape = term, _NUMBER.sub("", text)
+        if shape != previous_shape:
             if len(runs) == count:
                 break
             runs.append([])
         runs[-1].append((index, term, text))
     lines: list[Line] = []
     for run in runs:
-        (index, term, text), is_longer = run[0], run[-1][0] == end - DESCRIBED_MAX + 1
-        more = "" if len(run) == 1 else " (and more like it)" if is_longer else f" (+{len(run) - 1} similar)"
+        index, term, text = run[0]
+        if len(run) == 1:
+            more = ""
+        elif run[-1][0] == end - DESCRIBED_MAX + 1:  # the run may continue beyond the entries that were read
+            more = " (and more like it)"
+        else:
+            more = f" (+{len(run) - 1} similar)"
         pen = Pen(width).write(f"{index:>{len(str(end))}} ", term_ink(term))
-        words, room, indent = one_line(without_condition(text)), max(1, pen.room - len(more)), pen.column
-        if len(words) > room and len(lines) + 1 < count:  # a second row, because the reason comes last
-            first = textwrap.wrap(words, room)[0]
+        description = one_line(without_condition(text))
+        room = max(1, pen.room - len(more))
+        indent = pen.column
+        if len(description) > room and len(lines) + 1 < count:  # a second row, because the reason comes last
+            first = textwrap.wrap(description, room)[0]
             lines.append(pen.write(first).line())
-            pen, words = Pen(width).move_to(indent), words[len(first) :].lstrip()
-        lines.append(pen.write(shorten(words, room)).write(more, "quiet").line())
+            pen = Pen(width).move_to(indent)
+            description = description[len(first) :].lstrip()
+        lines.append(pen.write(shorten(description, room)).write(more, "quiet").line())
     return lines[:count]

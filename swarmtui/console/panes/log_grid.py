@@ -22,9 +22,11 @@ from swarmtui.console.panes.stream_pane import StreamPane
 from swarmtui.console.view import View
 from swarmtui.objects.membership import majority
 
-ENTRY_WIDTH_MIN, ENTRY_WIDTH_MAX = 14, 90
+ENTRY_WIDTH_MIN = 14
+ENTRY_WIDTH_MAX = 90
 ENTRY_WIDTH_FAIR = 20  # the node columns are narrowed to keep the entry's text this wide
-INDEX_WIDTH, STATE_WIDTH = 8, 13
+INDEX_WIDTH = 8
+STATE_WIDTH = 13
 TERM_DIGITS_MAX = 4  # only the last digits are shown, because --force-new-cluster makes terms long
 FOLLOWED_MARGIN = 60  # extra entries to fetch, so that the ranges fetched from different nodes overlap
 FILTER_DEPTH = 1000  # the number of newest rows that a filter searches
@@ -75,7 +77,8 @@ class LogGrid(StreamPane):
         if self.shows_list or not view.log.last_index:
             self._boxed = ()
             return super().draw(view, width, height)
-        snapshot, self._log_cache = view.snapshot, view.log
+        snapshot = view.snapshot
+        self._log_cache = view.log
         self._answering = tuple(node.name for node in snapshot.managers if node.condition.is_responding)
         nodes = [(node.name, node.condition, node.cut_off) for node in snapshot.managers]
         leader = snapshot.leadership.name
@@ -83,12 +86,14 @@ class LogGrid(StreamPane):
         if self._figure is None or self._figure[0] != inputs:
             self._figure = inputs, log_figure(view, width - 4, height - 2, max(self._boxed, default=0))
         figure = self._figure[1]
-        self._boxed, self.window = figure.wanted, 0
+        self._boxed = figure.wanted
+        self.window = 0
         rows = [((" ", ""), *line) for line in figure.lines]
         top, footer = _split_legend(figure, width - len(f"╭─ {self.title} <1> ──╮"))
         room = width - line_width(footer) - len("╰─ newest:  ───╯")
         if (unseen := len(figure.rows) - (height - 3)) > 0:  # the frame and the indexes take three rows
-            footer.insert(0, (f" {unseen} more manager{'s' * (unseen > 1)} ", "warn"))
+            noun = "managers" if unseen > 1 else "manager"
+            footer.insert(0, (f" {unseen} more {noun} ", "warn"))
         elif figure.newest and room >= ENTRY_WIDTH_FAIR:
             footer = [
                 (" newest: ", "quiet"),
@@ -105,12 +110,12 @@ class LogGrid(StreamPane):
         self._managers = tuple(node.name for node in snapshot.managers)
         self._answering = tuple(node.name for node in snapshot.managers if node.condition.is_responding)
         self._voters = snapshot.voters
-        leading = snapshot.leadership.name
-        self._leader = leading or next(
+        self._leader = snapshot.leadership.name or next(
             (node.name for node in snapshot.managers if node.condition is NodeCondition.LEADER), ""
         )
         self._rows = {}
-        last, first = view.log.last_index, view.log.first_index
+        last = view.log.last_index
+        first = view.log.first_index
         conflicts = view.log.conflicts(self._managers, self._leader)
         if self.filter:
             rows = view.log.rows(self._managers, self._voters, self._leader, last, FILTER_DEPTH)
@@ -123,15 +128,18 @@ class LogGrid(StreamPane):
         end = view.log.last_index_to_show(self._answering) if self.following and view.held_at is None else last
         count = max(0, end - first + 1) if last else 0
         self._first = first
-        self._conflicts = {
-            min(row.index - first + 1, count) + earlier: row
-            for earlier, row in enumerate(conflicts)
-            if row.index <= end or end == last
-        }
+        self._conflicts = {}
+        for conflicts_before, row in enumerate(conflicts):
+            if row.index <= end or end == last:
+                self._conflicts[min(row.index - first + 1, count) + conflicts_before] = row
         return count + len(self._conflicts)
 
+    def _listed_row(self, position: int) -> LogRow | None:
+        """Return the filter's match or the conflicting entry at this position, or None for an ordinary row."""
+        return self._found[position] if self.filter else self._conflicts.get(position)
+
     def row_key(self, position: int) -> tuple[int, int]:
-        row = self._found[position] if self.filter else self._conflicts.get(position)
+        row = self._listed_row(position)
         if row is not None:
             return row_key(row)
         return self._first + position - bisect_left(list(self._conflicts), position), 0
@@ -143,7 +151,7 @@ class LogGrid(StreamPane):
 
     def row_fields(self, position: int) -> tuple[str, ...]:
         assert self._log_cache is not None
-        if row := self._found[position] if self.filter else self._conflicts.get(position):
+        if row := self._listed_row(position):
             return _filtered_texts(row)
         rows = self._log_cache.rows(self._managers, self._voters, self._leader, self.row_key(position)[0], 1)
         return _filtered_texts(rows[0]) if rows else ()
@@ -188,11 +196,14 @@ class LogGrid(StreamPane):
         """Return the widest columns that fit. The result is cached until the next tick."""
         if self._fields is None or self._fields.width != width:
             count = max(1, len(self._managers))
-            longest = max([1, *(len(str(cell.term)) for row in self._rows.values() for cell in row.cells if cell.term)])
+            terms = (cell.term for row in self._rows.values() for cell in row.cells)
+            longest = max((len(str(term)) for term in terms if term), default=1)
             digits = min(longest, TERM_DIGITS_MAX)
             preferred = max(3, digits + 2, min(5, max((len(name) for name in self._managers), default=2)))
             term = max(4, digits + 1)
-            cell, gap, entry = max(2, digits), 0, ENTRY_WIDTH_MIN
+            cell = max(2, digits)
+            gap = 0
+            entry = ENTRY_WIDTH_MIN
             for cell, gap in ((preferred, 1), (max(3, digits), 1), (max(3, digits), 0), (max(2, digits), 0)):
                 entry = width - INDEX_WIDTH - term - STATE_WIDTH - 5 - count * (cell + gap)
                 if entry >= ENTRY_WIDTH_FAIR:
@@ -216,14 +227,9 @@ class LogGrid(StreamPane):
         return pen.skip().write_padded("state", STATE_WIDTH, "quiet").line()
 
     def row(self, position: int, width: int) -> Line:
-        if self.filter:
-            row = self._found[position]
-        else:
-            assert self._log_cache is not None
-            found = self._conflicts.get(position) or self._rows.get(self.row_key(position)[0])
-            if found is None:
-                return ()
-            row = found
+        row = self._listed_row(position) or self._rows.get(self.row_key(position)[0])
+        if row is None:
+            return ()
         return log_line(row, self._column_widths(width), self.shift, self.cursor_marker(position))
 
 
@@ -232,7 +238,10 @@ def _split_legend(figure: LogFigure, top_width: int) -> tuple[list[Span], list[S
     top = legend(figure.rows)
     bottom: list[Span] = []
     for span in legend_of_signs(figure.indexes, figure.rows):
-        (top if line_width([*top, span]) <= top_width else bottom).append(span)
+        if line_width([*top, span]) <= top_width:
+            top.append(span)
+        else:
+            bottom.append(span)
     return top, bottom
 
 
@@ -279,7 +288,9 @@ def is_committed_everywhere(row: LogRow) -> bool:
 
 def entry_text(row: LogRow) -> str:
     """Return the entry's text, or `…` if it has not been fetched yet."""
-    return one_line(row.text) if row.text else "…" if row.term is None else row.kind
+    if row.text:
+        return one_line(row.text)
+    return "…" if row.term is None else row.kind
 
 
 def state_text(row: LogRow) -> str:
@@ -288,7 +299,8 @@ def state_text(row: LogRow) -> str:
         return "waiting"
     if row.committed and not row.note and row.holders < majority(row.voters):
         return "committed"  # omit the count: some nodes that have the entry have not reported it yet
-    return row.note or f"{'committed' if row.committed else 'waiting'} {row.holders}/{row.voters}"
+    state = "committed" if row.committed else "waiting"
+    return row.note or f"{state} {row.holders}/{row.voters}"
 
 
 def cell_span(node_cell: Cell, width: int) -> Span:

@@ -47,7 +47,11 @@ def build_card(
     else:
         standing = CardStyle.DEAD if condition.is_dead else CardStyle.UNKNOWN
     source = _followed_node(node, snapshot)
-    is_recent = source is not None and (source.condition is NodeCondition.CANDIDATE or _is_leader_new(snapshot))
+    link_label = ""
+    if source is not None and node.name in source.votes:
+        is_recent_vote = source.condition is NodeCondition.CANDIDATE or _is_leader_new(snapshot)
+        if is_recent_vote:
+            link_label = f"voted for {one_line(source.name)}"
     return Card(
         name=one_line(node.name),
         standing=standing,
@@ -60,9 +64,7 @@ def build_card(
         body=body,
         arrow_ink=arrow_ink,
         follows="" if source is None else one_line(source.name),
-        link_label=f"voted for {one_line(source.name)}"
-        if is_recent and source is not None and node.name in source.votes
-        else "",
+        link_label=link_label,
         is_selected=is_selected,
     )
 
@@ -83,23 +85,26 @@ def _followed_node(node: NodeRow, snapshot: ClusterSnapshot) -> NodeRow | None:
 
 
 def _status_note(node: NodeRow, snapshot: ClusterSnapshot) -> Span | None:
+    """Return the note for a node's card, or None to show its votes or election timer instead."""
     if not snapshot.can.shows_raft:
         return _swarm_note(node)
     if node.condition.is_dead and _has_led_until_lately(node, snapshot):
         return "was leader", "quiet"
     if not node.condition.is_responding:
-        form = "{} ago" if node.condition.is_dead else "for {}"
-        return ("" if node.since is None else form.format(format_age(snapshot.now - node.since))), "quiet"
+        if node.since is None:
+            return "", "quiet"
+        age = format_age(snapshot.now - node.since)
+        return f"{age} ago" if node.condition.is_dead else f"for {age}", "quiet"
     if node.condition is NodeCondition.DOUBTED:
         return "no quorum", "warn"
-    is_asking = node.condition is NodeCondition.PRE_CANDIDATE  # being cut off is why it asks in vain
+    is_asking = node.condition is NodeCondition.PRE_CANDIDATE  # the note explains why its pre-votes fail
     if node.cut_off and (len(snapshot.sides) == 1 or not node.is_manager or is_asking):
         return "cut off", "bad"
     votes = node.votes.intersection(node.electorate or snapshot.voters)
     if node.condition is NodeCondition.CANDIDATE and len(votes) >= snapshot.quorum.needed:
-        return "votes sent", ""  # they are cast, but it would lead if they had arrived
+        return "votes sent", ""  # the votes were cast but have not arrived, or it would lead
     if node.condition is NodeCondition.LEADER and (len(votes) < snapshot.quorum.needed or not _is_leader_new(snapshot)):
-        return "", ""  # its votes are not known, or are no news
+        return "", ""  # its votes are unknown, or too old to be of interest
     return None
 
 
@@ -131,6 +136,7 @@ def _swarm_note(node: NodeRow) -> Span:
 
 
 def role_change(node: NodeRow) -> str:
+    """Return `promoting` or `demoting` while a node's role differs from its spec, and otherwise ""."""
     if node.record is None or node.record.spec.role is node.record.role or not node.condition.is_responding:
         return ""
     return "demoting" if node.is_manager else "promoting"

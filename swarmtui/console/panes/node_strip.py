@@ -26,7 +26,7 @@ from swarmtui.console.panes.node_tasks import NodeTasks
 from swarmtui.console.panes.task_notes import WaitingRows, move_arrow, waiting_tasks
 from swarmtui.console.view import View
 
-NO_NODE = ""  # stands for the node of the tasks that wait for one
+NO_NODE = ""  # takes the place of a node's name for the tasks that wait for a node
 INLINE_TASKS_WIDTH_MIN = 3
 TABLE_EDGES = 3  # the frame and the header
 TABLE_ROWS_MIN = 3
@@ -66,7 +66,8 @@ class NodeStrip(FramedPane, can_focus=True):
             rows_max = max(TABLE_ROWS_MIN, self.screen_height // (4 if snapshot.can.shows_raft else 5))
             rows = TABLE_EDGES + max(1, min(len(snapshot.nodes), rows_max))
             return range(min(rows, TABLE_EDGES + TABLE_ROWS_MIN), rows + 1), 0
-        rows_min = CARD_ROWS + 1 + (sum(map(len, sides)) < len(snapshot.nodes))
+        has_worker_line = sum(map(len, sides)) < len(snapshot.nodes)
+        rows_min = CARD_ROWS + (2 if has_worker_line else 1)
         wanted_strip_rows = wanted_rows(snapshot, self.screen_height)
         usual = min(TASK_ROWS_MIN, wanted_strip_rows.tasks) + 1  # with the row for the arrow
         return range(rows_min, rows_min + usual + 1), sum(wanted_strip_rows) - usual
@@ -108,8 +109,10 @@ class NodeStrip(FramedPane, can_focus=True):
 
     def draw(self, view: View, width: int, height: int) -> list[Line]:
         snapshot = view.snapshot
-        self._places, self._cursor_line = {}, None
-        self._task_rows, self._with_tasks = [], set()
+        self._places = {}
+        self._cursor_line = None
+        self._task_rows = []
+        self._with_tasks = set()
         sides = nodes_with_cards(snapshot, width, self.screen_height)
         if self.is_full and 2 * sum(map(len, sides)) < len(snapshot.nodes):
             sides = []  # most nodes would have to share one line
@@ -135,6 +138,7 @@ class NodeStrip(FramedPane, can_focus=True):
         return line_of(row)
 
     def _notes(self, snapshot: ClusterSnapshot, width: int, height: int) -> list[Row]:
+        """Return up to `height` rows about the tasks that wait for a node."""
         if height:
             self._with_tasks.add(NO_NODE)
         return self._waiting_rows.rows(snapshot, self._highlighted_task, width, height)
@@ -153,7 +157,8 @@ class NodeStrip(FramedPane, can_focus=True):
         wanted_strip_rows = wanted_rows(snapshot, self.screen_height)
         if self.is_full:
             wanted_strip_rows = wanted_strip_rows._replace(tasks=height)
-        rows = divide_rows(height - CARD_ROWS - 1 - bool(workers), wanted_strip_rows)
+        worker_rows = 1 if workers else 0
+        rows = divide_rows(height - CARD_ROWS - 1 - worker_rows, wanted_strip_rows)
         card_width, columns = place_cards(list(map(len, sides)), width)
         for name, x in zip(names, columns, strict=True):
             self._places[name] = Region(x, rows.above, card_width, CARD_ROWS + rows.tasks)
@@ -198,7 +203,8 @@ class NodeStrip(FramedPane, can_focus=True):
         return nodes
 
     def _draw_table(self, snapshot: ClusterSnapshot, width: int, height: int) -> list[Line]:
-        rows, count = max(1, height - TABLE_EDGES), len(self._names)
+        rows = max(1, height - TABLE_EDGES)
+        count = len(self._names)
         nodes = self._order_nodes(snapshot, is_crowded=count > rows)
         if self.chosen and self._shows_chosen:
             position = self._names.index(self.chosen)
@@ -207,9 +213,11 @@ class NodeStrip(FramedPane, can_focus=True):
         shown = nodes[self.top : self.top + rows]
         self._places = {node.name: Region(0, y, width, 1) for y, node in enumerate(shown, 2)}
         self._cursor_line = self._places[self.chosen].y if self.chosen in self._places else None
-        detail = [(f" {self.top + 1}–{self.top + rows} of {count} ", "quiet")] if count > rows else []
-        if count > rows and (summary := ", ".join(broken_counts(nodes).values())):
-            detail.insert(0, (f" {summary};", "bad"))
+        detail = []
+        if count > rows:
+            if summary := ", ".join(broken_counts(nodes).values()):
+                detail.append((f" {summary};", "bad"))
+            detail.append((f" {self.top + 1}–{self.top + rows} of {count} ", "quiet"))
 
         def draw_tasks(node: NodeRow, place: Region) -> Line:
             return self._draw_inline_tasks(node, snapshot, place.translate((1, 1)))
@@ -228,16 +236,22 @@ class NodeStrip(FramedPane, can_focus=True):
         entries = [_node_spans(node, is_selected=self._is_highlighted(node)) for node in nodes]
         if _line_hides_trouble(nodes, width):
             entries = _grouped_entries(nodes, entries)
-        room = (pen.room - sum(map(line_width, entries))) // max(1, len(nodes)) - 1 if with_tasks else 0
-        at = next((at for at, node in enumerate(nodes) if node.name == self.chosen), 0)
-        first = at if self._shows_chosen and sum(map(line_width, entries[: at + 1])) > pen.room - len(" +99") else 0
+        tasks_width = 0
+        if with_tasks:
+            tasks_width = (pen.room - sum(map(line_width, entries))) // max(1, len(nodes)) - 1
+        chosen = next((position for position, node in enumerate(nodes) if node.name == self.chosen), 0)
+        first = 0
+        if self._shows_chosen and sum(map(line_width, entries[: chosen + 1])) > pen.room - len(" +99"):
+            first = chosen
         for position in range(first, len(nodes)):
-            remaining, length = len(nodes) - position, line_width(entries[position])
-            if position > first and length + len(f" +{remaining}") * (remaining > 1) > pen.room:
+            remaining = len(nodes) - position
+            length = line_width(entries[position])
+            count_width = len(f" +{remaining}") if remaining > 1 else 0
+            if position > first and length + count_width > pen.room:
                 return pen.write(f" +{remaining}", "quiet").line()
             self._places[nodes[position].name] = Region(pen.column, y, length, 1)
             pen.write_spans(entries[position])
-            if tasks := self._draw_inline_tasks(nodes[position], snapshot, Region(pen.column + 1, y, room, 1)):
+            if tasks := self._draw_inline_tasks(nodes[position], snapshot, Region(pen.column + 1, y, tasks_width, 1)):
                 pen.skip().write_spans(tasks)
         return pen.line()
 
@@ -251,7 +265,7 @@ class NodeStrip(FramedPane, can_focus=True):
 
     @property
     def target(self) -> KeyTarget | None:
-        """The selected node or task. If the task is gone, there is none, or a second K would kill its node."""
+        """The selected node or task. None if the task is gone, because a second K must not kill its node."""
         if not self.chosen_task:
             return KeyTarget("node", self.chosen) if self.chosen else None
         is_drawn = self.chosen_task in self.drawn_tasks
@@ -260,9 +274,11 @@ class NodeStrip(FramedPane, can_focus=True):
 
     def choose(self, name: str, task_id: str = "") -> None:
         """Select a node or one of its tasks, and stop selecting the leader automatically."""
-        self._selects_leader, self._shows_chosen = False, True
+        self._selects_leader = False
+        self._shows_chosen = True
         if (task_id or name in self._names) and (name, task_id) != (self.chosen, self.chosen_task):
-            self.chosen, self.chosen_task = name, task_id
+            self.chosen = name
+            self.chosen_task = task_id
             self.redraw()
             self.post_message(self.Chosen())
 
@@ -273,6 +289,7 @@ class NodeStrip(FramedPane, can_focus=True):
         self._step(steps, through_tasks=self._is_table)
 
     def _step(self, steps: int, *, through_tasks: bool) -> None:
+        """Move the selection by `steps` nodes or, with `through_tasks`, nodes and tasks."""
         stops = self._nodes_and_tasks() if through_tasks else [(name, "") for name in self._names]
         position = next(
             (position for position, (_, task_id) in enumerate(stops) if task_id and task_id == self.chosen_task), None
@@ -294,7 +311,8 @@ class NodeStrip(FramedPane, can_focus=True):
         stops = []
         for name in self._names:
             stops.append((name, ""))
-            if name in self._with_tasks and (node := snapshot.node(name)) is not None:
+            node = snapshot.node(name) if name in self._with_tasks else None
+            if node is not None:
                 stops += [(name, box.id) for box in self._tasks(snapshot).boxes(node) if box.id]
         if NO_NODE in self._with_tasks:
             stops += [(NO_NODE, task.id) for task in waiting_tasks(snapshot)]
@@ -312,7 +330,9 @@ class NodeStrip(FramedPane, can_focus=True):
 
     def on_click(self, event: events.Click) -> None:
         for x, y, row in self._task_rows:
-            if y == event.y and self.view is not None and (task := self.view.snapshot.task(task_at(row, event.x - x))):
+            if y != event.y or self.view is None:
+                continue
+            if task := self.view.snapshot.task(task_at(row, event.x - x)):
                 self.choose(task.node, task.id)
                 return
         self.choose(next((name for name, place in self._places.items() if place.contains(event.x, event.y)), ""))
@@ -326,19 +346,27 @@ def _line_hides_trouble(nodes: Sequence[NodeRow], width: int) -> bool:
 
 def _grouped_entries(nodes: Sequence[NodeRow], entries: Sequence[list[Span]]) -> list[list[Span]]:
     """Name each state once, before the nodes that are in it, so that more broken nodes fit on the line."""
-    counts, grouped, previous = broken_counts(nodes), [], None
+    counts = broken_counts(nodes)
+    grouped = []
+    previous = None
     for node, entry in zip(nodes, entries, strict=True):
         state = broken_state(node)
-        heading = (f"  {counts[state]}:", "bad") if state else ("   others:", "quiet")
         _, name, *details = entry
-        grouped.append([*[heading] * (state != previous), name, *([] if state else details)])
+        spans = []
+        if state != previous:
+            spans.append((f"  {counts[state]}:", "bad") if state else ("   others:", "quiet"))
+        spans.append(name)
+        if not state:
+            spans += details
+        grouped.append(spans)
         previous = state
     return grouped
 
 
 def _node_spans(node: NodeRow, *, is_selected: bool) -> list[Span]:
     """Draw a node's name, and its condition if that is unusual."""
-    look, name = LOOKS[node.condition], one_line(node.name)
+    look = LOOKS[node.condition]
+    name = one_line(node.name)
     spans = [(" ", ""), (f" ▸ {name} ", "title-focus") if is_selected else (f" {name}", "strong")]
     if node.condition not in USUAL:
         spans.append((f" {look.glyph} {look.word}", look.ink))

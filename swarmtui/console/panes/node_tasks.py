@@ -30,7 +30,9 @@ OVERRIDE_LOOKS = {
     Override.PAUSED: Look("‖", "paused", "paused"),
     Override.UNKNOWN: Look("?", "unknown", "unsure"),
 }
-OLD_GLYPH, ARRIVED_GLYPH, LEFT_GLYPH = "◎", "▼", "↑"
+OLD_GLYPH = "◎"
+ARRIVED_GLYPH = "▼"
+LEFT_GLYPH = "↑"
 
 
 class Arrival(NamedTuple):
@@ -41,7 +43,7 @@ class Arrival(NamedTuple):
 
 
 def recent_arrivals(snapshot: ClusterSnapshot) -> list[Arrival]:
-    """Return the recent moves whose new task still has its slot, oldest first. A failing slot's retry is no move."""
+    """Return the recent moves whose new task still has its slot, oldest first, except the retries of failing slots."""
     if not snapshot.moves:
         return []
     current = {task.id: task for task in snapshot.tasks if not task.past and not task.is_failing(snapshot.now)}
@@ -125,7 +127,8 @@ def _task_box(task: TaskRow, node: NodeRow, snapshot: ClusterSnapshot, moves: Ma
     if look is RUNNING and task.restarts and task.id not in moves and snapshot.now - task.since < MOVE_SHOWN_S:
         tags += ("restarted",)
     rank = Rank.GLOBAL if task.is_global else Rank.STEADY
-    if state or len(tags) > bool(task.generation):
+    has_other_tags = len(tags) > (1 if task.generation else 0)  # besides `old` or `new`
+    if state or has_other_tags:
         rank = Rank.CHANGED
     if look in (CRASHING, FAILED):
         rank = Rank.FAILING
@@ -164,7 +167,8 @@ def _box_ink(task: TaskRow, look: Look, *, has_arrived: bool) -> str:
     ink = service_ink(task.ink)
     if look in (UNHEALTHY, CRASHING, FAILED):
         return "bad-fill"
-    if look is RUNNING and (task.generation is Generation.NEW or (has_arrived and not task.generation)):
+    is_new = task.generation is Generation.NEW or (has_arrived and not task.generation)
+    if look is RUNNING and is_new:
         return f"{ink}-fill"
     if task.is_global:
         return f"{ink}-faded" if look in (RUNNING, STARTING) else "quiet"
@@ -183,9 +187,11 @@ def _departed_box(move: TaskMove, successor: TaskRow) -> TaskBox:
 
 def _with_move(box: TaskBox, move: TaskMove) -> TaskBox:
     if box.id == move.new_id:
-        tag, brief = f"from {move.source}", f"←{move.source}"
+        tag = f"from {move.source}"
+        brief = f"←{move.source}"
     else:
-        tag, brief = f"to {move.target}", f"→{move.target}"
+        tag = f"to {move.target}"
+        brief = f"→{move.target}"
     box = box._replace(tags=(*box.tags, one_line(tag)))
     if move.reason is MoveReason.UPDATED:  # an update moves many tasks, and their version matters more
         return box._replace(brief=box.brief or one_line(brief))

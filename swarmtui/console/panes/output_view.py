@@ -68,23 +68,26 @@ class OutputView(StreamPane):
 
     def load(self, view: View) -> int:
         output = view.output
-        self._target, self._left_out, self._utc = output.target, output.left_out, view.utc
+        self._target = output.target
+        self._left_out = output.left_out
+        self._utc = view.utc
         self._missing = [f"{label}: {why}" for label, why in output.missing.items()]
         self._labels = min(LABEL_WIDTH_MAX, output.label_width, self.size.width // LABEL_SHARE)
         matching = row_filter(self.filter).select(output.rows, _filtered_texts)
-        self._line_count, self._is_full = len(matching), len(output.rows) == OUTPUT_LINES_MAX
-        newest = (
-            matching[max(0, len(matching) - self.size.height) :] if self.following and not self.filter else matching
-        )
+        self._line_count = len(matching)
+        self._is_full = len(output.rows) == OUTPUT_LINES_MAX
+        newest = matching
+        if self.following and not self.filter:
+            newest = matching[max(0, len(matching) - self.size.height) :]
         self._now = view.now
         oldest = min((row.time for row in newest if row.has_time), default=view.now)
         self._time_width = len(view.format_time(oldest))  # all rows make room for a day if one needs it
         room = self._text_width
-        self.rows = [
-            (row, number, piece)
-            for row in newest
-            for number, piece in enumerate(wrap_line(row.text, room) if self.wraps else (self.scrolled_text(row.text),))
-        ]
+        self.rows = []
+        for row in newest:
+            pieces = wrap_line(row.text, room) if self.wraps else (self.scrolled_text(row.text),)
+            for number, piece in enumerate(pieces):
+                self.rows.append((row, number, piece))
         return len(self.rows)
 
     def row_key(self, position: int) -> object:
@@ -109,8 +112,12 @@ class OutputView(StreamPane):
         """Jump to a matching row, and scroll the matching part of a long line into view."""
         offset = row_filter(self.search).match_offset(self.rows[position][0].text)
         if self.wraps:
-            while position + 1 < self.count and self.rows[position + 1][1] and offset >= len(self.rows[position][2]):
-                offset -= len(self.rows[position][2])
+            while position + 1 < self.count:
+                _, _, piece = self.rows[position]
+                _, next_piece_number, _ = self.rows[position + 1]
+                if not next_piece_number or offset < len(piece):
+                    break
+                offset -= len(piece)
                 position += 1
         else:
             self.shift = max(0, offset - self._text_width // 2) if offset >= self._text_width - SHIFT_LETTERS else 0
@@ -126,7 +133,8 @@ class OutputView(StreamPane):
 
     @property
     def _prefix_width(self) -> int:
-        return PREFIX_WIDTH + (self._time_width + 1) * self._shows_time + self._labels
+        time_width = self._time_width + 1 if self._shows_time else 0
+        return PREFIX_WIDTH + time_width + self._labels
 
     @property
     def title(self) -> str:
@@ -139,7 +147,8 @@ class OutputView(StreamPane):
         return list(dict.fromkeys(position - self.rows[position][1] for position in rows))
 
     def toggle_wrap(self) -> None:
-        self.wraps, self.shift = not self.wraps, 0
+        self.wraps = not self.wraps
+        self.shift = 0
         self.redraw()
 
     def action_move_sideways(self, steps: int) -> None:
@@ -148,20 +157,25 @@ class OutputView(StreamPane):
 
     def title_detail(self) -> list[Span]:
         left_out = [(f" {counted(self._left_out, 'task')} not shown ", "warn")] if self._left_out else []
-        detail, queries = super().title_detail(), bool(self.filter) + bool(self.search)
-        if self._is_full and (queries or not (self.following or self.top)):
-            detail.insert(queries, (" older: swarmtui logs ", "warn"))  # a narrow frame drops the last spans
+        detail = super().title_detail()
+        query_count = len([text for text in (self.filter, self.search) if text])
+        is_at_oldest = not self.following and self.top == 0
+        if self._is_full and (query_count or is_at_oldest):
+            detail.insert(query_count, (" older: swarmtui logs ", "warn"))  # a narrow frame drops the last spans
         return [*left_out, *detail] or self.key_hints
 
     def empty_text(self) -> str:
-        if self.view is not None and self.view.time is not None and self.view.time.speed is not None:
+        time = self.view.time if self.view is not None else None
+        is_replay = time is not None and time.speed is not None
+        if is_replay:
             return "recordings do not include task output"
         return one_line(self._missing[0]) if self._missing else "no output yet"
 
     def row(self, position: int, width: int) -> Line:
         row, number, text = self.rows[position]
         start = self.shift + sum(len(piece) for _, _, piece in self.rows[position - number : position])
-        pen, spans = Pen(width), coloured_spans(row, start, start + len(text))
+        pen = Pen(width)
+        spans = coloured_spans(row, start, start + len(text))
         if row.mark_ink:
             spans = [(text if len(text) + len(RULE) > self._text_width else f"{RULE}{text}", row.mark_ink)]
             spans.append((" ".ljust(self._text_width - line_width(spans), "─"), row.mark_ink))
@@ -169,7 +183,9 @@ class OutputView(StreamPane):
             pen.write(*self.cursor_marker(position))
         if number and position != self.top:
             return pen.move_to(self._prefix_width).write_spans(spans).line()
-        pen.move_to(1).write(f"{self._time_text(row):>{self._time_width}} " * self._shows_time, "quiet")
+        pen.move_to(1)
+        if self._shows_time:
+            pen.write(f"{self._time_text(row):>{self._time_width}} ", "quiet")
         pen.write(fit_name(row.label, self._labels), service_ink(row.ink))
         return pen.write("· " if row.error else "  ", "faint").write_spans(spans).line()
 
@@ -185,17 +201,21 @@ def wrap_line(text: str, width: int) -> tuple[str, ...]:
     start = 0
     while start < len(text):
         piece = next(filter(None, chop_cells(text[start : start + width], width)))
-        if start + len(piece) < len(text) and (space := piece.rfind(" ", len(piece) // 2)) >= 0:
-            piece = piece[: space + 1]
+        if start + len(piece) < len(text):
+            space = piece.rfind(" ", len(piece) // 2)
+            if space >= 0:
+                piece = piece[: space + 1]
         pieces.append(piece)
         start += len(piece)
     return tuple(pieces) or ("",)
 
 
 def coloured_spans(row: OutputRow, start: int, end: int) -> list[Span]:
+    """Return the row's text from `start` to `end`, in the colours that the task gave it."""
     spans = []
     for first, last, ink in _colour_runs(row.coloured):
-        first, last = max(first, start), min(last, end)
+        first = max(first, start)
+        last = min(last, end)
         if first < last:
             spans += [(row.text[start:first], PLAIN), (row.text[first:last], ink)]
             start = last

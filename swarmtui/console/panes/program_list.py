@@ -16,33 +16,31 @@ USAGE_FROM_WIDTH = 120
 
 def program_list_width(snapshot: ClusterSnapshot, screen_width: int) -> int:
     name_width = min(NAME_WIDTH_MAX, screen_width // 6, max([7, *(len(service.name) for service in snapshot.services)]))
-    return EDGES + name_width + STATE_WIDTH + USAGE_WIDTH * (screen_width >= USAGE_FROM_WIDTH)
+    usage_width = USAGE_WIDTH if screen_width >= USAGE_FROM_WIDTH else 0
+    return EDGES + name_width + STATE_WIDTH + usage_width
 
 
 def program_header(pen: Pen) -> Line:
     """Draw the header, which is shown only with the usage columns."""
     pen.skip(4).write_padded("service", pen.room - STATE_WIDTH - USAGE_WIDTH - 1, "quiet").skip()
-    return (
-        pen.write_padded("state", STATE_WIDTH, "quiet")
-        .write_number("cpu", 5, "quiet")
-        .write_number("memory", 7, "quiet")
-        .line()
-    )
+    pen.write_padded("state", STATE_WIDTH, "quiet")
+    return pen.write_number("cpu", 5, "quiet").write_number("memory", 7, "quiet").line()
 
 
 def program_line(service: ServiceRow, snapshot: ClusterSnapshot, look: Span, pen: Pen, *, with_usage: bool) -> Line:
     glyph, ink = look
-    name_width = pen.room - STATE_WIDTH - USAGE_WIDTH * with_usage - 4
+    usage_width = USAGE_WIDTH if with_usage else 0
+    name_width = pen.room - STATE_WIDTH - usage_width - 4
     pen.write(f" {glyph} ", ink).write(fit_name(one_line(service.name), name_width), service_ink(service.ink)).skip()
-    if service.state is ServiceState.RUNNING and (
-        marks := snapshot.traffic_summary(snapshot.tasks_by_service[service.name])
-    ):
+    tasks = snapshot.tasks_by_service[service.name]
+    if service.state is not ServiceState.RUNNING:
+        pen.write_padded(state_text(service, snapshot), STATE_WIDTH, ink)
+    elif marks := snapshot.traffic_summary(tasks):
         pen.write_padded(marks, STATE_WIDTH, "warn")
     else:
-        pen.write_padded(
-            state_text(service, snapshot), STATE_WIDTH, "" if service.state is ServiceState.RUNNING else ink
-        )
-    if with_usage and (usage := format_usage(snapshot.tasks_by_service[service.name], snapshot)):
+        pen.write_padded(state_text(service, snapshot), STATE_WIDTH)
+    usage = format_usage(tasks, snapshot) if with_usage else {}
+    if usage:
         pen.write_number(usage["cpu"][0], 5, "quiet").write_number(usage["memory"][0], 7, "quiet")
     return pen.line()
 
@@ -61,10 +59,8 @@ def state_text(service: ServiceRow, snapshot: ClusterSnapshot) -> str:
         return f"exit {code}" if code and not service.running else str(service.trouble.kind.value)
     if service.state is ServiceState.RUNNING:
         replicas = f"×{service.running}" if service.running > 1 else ""
-        return (
-            f"{service.ports.partition(' ')[0] if uses_its_port(service, snapshot) else ''} {replicas}".strip()
-            or "running"
-        )
+        port = service.ports.partition(" ")[0] if uses_its_port(service, snapshot) else ""
+        return f"{port} {replicas}".strip() or "running"
     is_starting_several = service.state is ServiceState.STARTING and service.wanted > 1
     if is_starting_several or _waits_for_a_node(service, snapshot):
         return f"{service.running}/{service.wanted}"

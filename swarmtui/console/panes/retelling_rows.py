@@ -1,4 +1,4 @@
-"""Draws the steps of an election that is played again: the time since the first, the messages and a sentence."""
+"""Draws the replay of an election. Each step has the time since the first one, its messages and a sentence."""
 
 from __future__ import annotations
 
@@ -12,7 +12,8 @@ from swarmtui.console.view import Retelling
 
 TIME_WIDTH = len(" ▸ 12,345 ms ")
 TEXT_WIDTH_MIN = 9
-DIAGRAM_TEXT_WIDTH_MIN, DIAGRAM_ROWS_MIN = 36, 5
+DIAGRAM_TEXT_WIDTH_MIN = 36
+DIAGRAM_ROWS_MIN = 5
 LOOKS = {
     Act.OTHER: ("●", "follower"),
     Act.WAIT: ("▯", "follower"),

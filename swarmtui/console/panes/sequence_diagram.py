@@ -9,7 +9,8 @@ import attrs
 
 from swarmtui.console.drawing.ink import PLAIN, Line, Pen, fit_to_width, line_width, one_line
 
-LANE_WIDTH_MIN, LANE_WIDTH_MAX = 4, 14
+LANE_WIDTH_MIN = 4  # a lane reaches from one lifeline to the next
+LANE_WIDTH_MAX = 14
 
 
 @attrs.frozen
@@ -24,19 +25,18 @@ class DiagramRow:
     lost: bool = False  # the message never arrived
     in_flight: bool = False  # the message is not known to have arrived
     glyph: str = "●"  # marks an event on its lifeline
-    more: tuple[tuple[str, str], ...] = ()  # the (source, target) of like messages that share the row
+    more: tuple[tuple[str, str], ...] = ()  # the (source, target) of similar messages that share the row
     group: Hashable = None  # rows of the same group may be folded into one
 
 
 def sequence_diagram(names: Sequence[str], rows: Iterable[DiagramRow], width: int) -> list[Line]:
-    spacing = max(LANE_WIDTH_MIN, min(LANE_WIDTH_MAX, width // 3 // max(1, len(names))))
+    lane_width = max(LANE_WIDTH_MIN, min(LANE_WIDTH_MAX, width // 3 // max(1, len(names))))
     columns: dict[str, int] = {}
     heading = Pen(width).skip()
     for name in names:
         columns[name] = heading.column
-        heading.write(fit_to_width(one_line(name), LANE_WIDTH_MAX - 1).rstrip() + " ", "strong").move_to(
-            columns[name] + spacing
-        )
+        label = fit_to_width(one_line(name), LANE_WIDTH_MAX - 1).rstrip()
+        heading.write(f"{label} ", "strong").move_to(columns[name] + lane_width)
     return [heading.line(), *(_draw_row(row, columns, width) for row in rows)]
 
 
@@ -56,7 +56,12 @@ def _draw_row(row: DiagramRow, columns: dict[str, int], width: int) -> Line:
 
 def _marks(row: DiagramRow, columns: dict[str, int]) -> dict[int, str]:
     """Return the characters of a row's arrows and glyphs, by column."""
-    shaft, right_head, left_head = tuple("┄✗✗" if row.lost else "╌▹◃" if row.in_flight else "─▸◂")
+    if row.lost:
+        shaft, right_head, left_head = "┄", "✗", "✗"
+    elif row.in_flight:
+        shaft, right_head, left_head = "╌", "▹", "◃"
+    else:
+        shaft, right_head, left_head = "─", "▸", "◂"
     marks: dict[int, str] = {}
     pairs = ((row.source, row.target), *row.more)
     arrows = [(columns[source], columns.get(target, columns[source])) for source, target in pairs if source in columns]

@@ -45,14 +45,13 @@ def service_glyph_and_ink(service: ServiceRow) -> tuple[str, str]:
 
 
 def has_crashed(service: ServiceRow, snapshot: ClusterSnapshot) -> bool:
-    """Whether a task that failed is not replaced yet. In a crash loop, this also holds between the crashes."""
+    """Whether a failed task has not been replaced yet. In a crash loop, this also holds between the crashes."""
     if not service.is_failing and not service.is_below_desired:
         return False
     started = [task for task in snapshot.tasks_by_service[service.name] if task.state >= TaskState.STARTING]
     newest = {task.name: task for task in reversed(started)}.values()
-    return any(
-        task.state in (TaskState.FAILED, TaskState.REJECTED) for task in (started if service.is_failing else newest)
-    )
+    relevant = started if service.is_failing else newest
+    return any(task.state in (TaskState.FAILED, TaskState.REJECTED) for task in relevant)
 
 
 def _tasks_cell(service: ServiceRow, snapshot: ClusterSnapshot) -> Span:
@@ -159,7 +158,7 @@ SORT_VALUES: dict[str, SortValue[ServiceRow]] = {
 
 
 class ServiceList(ListPane):
-    """One row for each service, grouped by stack. With `offers_all`, several get a first row for all."""
+    """One row for each service, grouped by stack. With `offers_all`, a first row stands for all of them."""
 
     HAS_CURSOR: ClassVar[bool] = True
     SORTS = True
@@ -209,12 +208,15 @@ class ServiceList(ListPane):
         return len(self._rows)
 
     def object_id(self, position: int) -> str:
-        return EVERYTHING.name if (service := self._rows[position]) is None else service.id
+        service = self._rows[position]
+        return EVERYTHING.name if service is None else service.id
 
     def row_fields(self, position: int) -> tuple[str, ...]:
-        if (one := self._rows[position]) is None:
+        service = self._rows[position]
+        if service is None:
             return (EVERYTHING.name,)
-        return one.name, f"{one.running}/{one.wanted}", one.mode, one.version, one.address or one.ports, one.text
+        tasks = f"{service.running}/{service.wanted}"
+        return service.name, tasks, service.mode, service.version, service.address or service.ports, service.text
 
     def chosen(self) -> ServiceRow | None:
         return self._rows[self.chosen_row] if self.chosen_row is not None else None
@@ -228,16 +230,19 @@ class ServiceList(ListPane):
 
     def offer_all(self, offers_all: bool) -> None:
         """Add or remove the row for all services, and select the first row."""
-        self.offers_all, self.chosen_id, self.cursor = offers_all, "", 0
+        self.offers_all = offers_all
+        self.chosen_id = ""
+        self.cursor = 0
 
     def select_new_crash(self, view: View, *, may_move: bool) -> None:
         """Select a service that has just crashed, unless the user has chosen one or an earlier crash is selected."""
         crashed = [service.id for service in view.snapshot.services if has_crashed(service, view.snapshot)]
-        new, self._crashed = [id for id in crashed if id not in self._crashed], set(crashed)
+        newly_crashed = [id for id in crashed if id not in self._crashed]
+        self._crashed = set(crashed)
         is_free = self.chosen_id in ("", EVERYTHING.name, self._selected_for_crash) and self.chosen_id not in crashed
-        if new and is_free and may_move:
+        if newly_crashed and is_free and may_move:
             self.count = self.load(view)
-            if (position := self.position_of(new[0])) is not None:
+            if (position := self.position_of(newly_crashed[0])) is not None:
                 self._choose(position)
                 self._selected_for_crash = self.chosen_id
 
@@ -248,7 +253,10 @@ class ServiceList(ListPane):
     def title_detail(self) -> list[Span]:
         unseen = (*self._rows[: self.top], *self._rows[self.top + self.window :])
         failing = sum(service is not None and service.is_failing for service in unseen)
-        return [*[(f" ✗ {failing} more ", "bad")] * bool(failing), *super().title_detail()]
+        spans = super().title_detail()
+        if failing:
+            spans.insert(0, (f" ✗ {failing} more ", "bad"))
+        return spans
 
     def empty_text(self) -> str:
         if self.view is not None and not self.view.snapshot.can.is_local:
@@ -266,7 +274,8 @@ class ServiceList(ListPane):
 
     def row(self, position: int, width: int) -> Line:
         assert self.view is not None
-        snapshot, pen = self.view.snapshot, Pen(width).write(*self.cursor_marker(position))
+        snapshot = self.view.snapshot
+        pen = Pen(width).write(*self.cursor_marker(position))
         if (service := self._rows[position]) is None:
             return pen.skip(2 if self._is_table else 3).write(EVERYTHING.name).line()
         glyph, ink = service_glyph_and_ink(service)
@@ -274,8 +283,10 @@ class ServiceList(ListPane):
             return program_line(service, snapshot, (glyph, ink), pen, with_usage=self._has_usage)
         pen.write(f"{glyph} ", ink)
         above = self._rows[position - 1] if position > self.top else None
-        continues = above is not None and above.stack == service.stack
-        stack = ("│" if service.stack else "", "faint") if continues else (service.stack or "–", "title")
+        if above is not None and above.stack == service.stack:
+            stack = "│" if service.stack else "", "faint"
+        else:
+            stack = service.stack or "–", "title"
         self._write_names(pen, stack, (service.short_name, service_ink(service.ink)))
         self._layout.write_cells(pen, service, snapshot)
         if marks := snapshot.traffic_summary(snapshot.tasks_by_service[service.name]):

@@ -28,15 +28,16 @@ class StatusLine(LineWidget):
 
     def __init__(self, *, id: str | None = None) -> None:
         super().__init__(id=id)
-        self.shows_raft = self.shows_health = True
+        self.shows_raft = True
+        self.shows_health = True
 
     def draw(self, view: View, width: int, height: int) -> list[Line]:
         snapshot = view.snapshot
-        pen, corner = _draw_cluster_name(view, width), _corner_spans(view, shows_live=self.shows_raft)
+        pen = _draw_cluster_name(view, width)
+        corner = _corner_spans(view, shows_live=self.shows_raft)
         if not self.shows_health and snapshot.connection is ConnectionState.LIVE:
-            return [
-                header_row(pen.line(), [_leader_clause(snapshot)] if snapshot.leadership.name else [], corner, width)
-            ]
+            clauses = [_leader_clause(snapshot)] if snapshot.leadership.name else []
+            return [header_row(pen.line(), clauses, corner, width)]
         trouble = None if self.shows_raft else trouble_badge(view, width)
         pen.write(*trouble or health_badge(snapshot, any_node_responds=view.answers))
         clauses = _cluster_clauses(snapshot) if self.shows_raft else _service_clauses(snapshot)
@@ -48,7 +49,7 @@ class StatusLine(LineWidget):
 
 def _with_updates(clauses: list[Clause], snapshot: ClusterSnapshot, room: int) -> list[Clause]:
     """Add the progress of each update that the badge leaves out. "What happened" has the cause of a failure."""
-    # An update can stay paused for days, so it gives way to the leader and the count of managers.
+    # An update can stay paused for days, so the leader and the count of managers have priority over it.
     room -= len("  ") + sum(len(" · ") + line_width(clause[0]) for clause in clauses[:3])
     before: list[Clause] = []
     after: list[Clause] = []
@@ -70,13 +71,13 @@ def _with_faults(clauses: list[Clause], snapshot: ClusterSnapshot, room: int) ->
     faults = [fault for fault in snapshot.faults if fault.kind != "pace"]  # the corner shows slow motion
     if not faults or snapshot.connection is not ConnectionState.LIVE:
         return clauses
-    headline, texts = snapshot.headline, [one_line(fault.summary) for fault in faults]
+    headline = snapshot.headline
+    texts = [one_line(fault.summary) for fault in faults]
     if [text.lower() for text in texts] == [str(headline).lower()] and not updating_service(snapshot):
-        return clauses  # the badge says it all
+        return clauses  # the badge already says the same
     newest_and_rest = [f"{texts[0]}, +{len(texts) - 1} more"] if len(texts) > 1 else []
-    fault_clause = _clause(
-        ", ".join(texts), *newest_and_rest, f"{len(texts)} fault{'s' * (len(texts) > 1)}", ink="warn"
-    )
+    count = f"{len(texts)} faults" if len(texts) > 1 else "1 fault"
+    fault_clause = _clause(", ".join(texts), *newest_and_rest, count, ink="warn")
     if headline.cause not in (HeadlineCause.FAULT, HeadlineCause.PAUSED_TASK):
         return [*clauses, fault_clause]
     if len(texts) > 1:  # leave room for the first two statements: who leads, and whether writes work
@@ -92,15 +93,13 @@ def trouble_badge(view: View, width: int) -> Span | None:
         return None
     (service,) = troubled
     text = f"{service.name}: {service.text}"
-    errors = (task.brief_error for task in view.snapshot.tasks_by_service[service.name] if task.past and task.error)
-    if service.trouble is not None and service.trouble.kind is TroubleKind.FAILED and (error := next(errors, "")):
-        text = f"{service.name} failed: {error}"
-    span = one_line(f" ✗ {text} "), "bad-fill"
-    return (
-        span
-        if line_width([span, *_corner_spans(view, shows_live=False)]) < _draw_cluster_name(view, width).room
-        else None
-    )
+    if service.trouble is not None and service.trouble.kind is TroubleKind.FAILED:
+        errors = (task.brief_error for task in view.snapshot.tasks_by_service[service.name] if task.past and task.error)
+        if error := next(errors, ""):
+            text = f"{service.name} failed: {error}"
+    badge = one_line(f" ✗ {text} "), "bad-fill"
+    needed_width = line_width([badge, *_corner_spans(view, shows_live=False)])
+    return badge if needed_width < _draw_cluster_name(view, width).room else None
 
 
 def _draw_cluster_name(view: View, width: int) -> Pen:
@@ -109,7 +108,9 @@ def _draw_cluster_name(view: View, width: int) -> Pen:
 
 
 def _corner_spans(view: View, *, shows_live: bool) -> list[Span]:
-    snapshot, spans = view.snapshot, []
+    """Return the labels for the header's right corner, such as `REC` or `LIVE`."""
+    snapshot = view.snapshot
+    spans = []
     if not snapshot.host_answers and snapshot.host_reason and snapshot.connection is not ConnectionState.DOWN:
         spans.append((" ? host silent ", "warn"))
     if view.dropped:
@@ -121,7 +122,11 @@ def _corner_spans(view: View, *, shows_live: bool) -> list[Span]:
             spans.append((" WRITE ", "warn-fill"))
     if view.is_recording:
         spans.append((" REC ", "bad-fill"))
-    return spans + ([state] if (state := connection_span(view)) else [(" LIVE ", "quiet")] * (shows_live and not spans))
+    if connection := connection_span(view):
+        spans.append(connection)
+    elif shows_live and not spans:
+        spans.append((" LIVE ", "quiet"))
+    return spans
 
 
 def connection_span(view: View) -> Span | None:
@@ -130,8 +135,12 @@ def connection_span(view: View) -> Span | None:
     if view.time is not None and view.time.is_past:
         return history_label(view, view.time)
     if view.held_at is not None:
-        behind = f" · {view.behind:,} behind" if view.behind else ""
-        behind = behind if view.answers else " · nodes unreachable"
+        if not view.answers:
+            behind = " · nodes unreachable"
+        elif view.behind:
+            behind = f" · {view.behind:,} behind"
+        else:
+            behind = ""
         today = view.now if view.time is None else view.time.live_now
         return f" ‖ HELD {clock_text(view.held_at, today, utc=view.utc)}{behind} ", "held-fill"
     if snapshot.connection is ConnectionState.LIVE:
@@ -150,8 +159,9 @@ def _cluster_clauses(snapshot: ClusterSnapshot) -> list[Clause]:
     quorum = snapshot.quorum
     if snapshot.connection is not ConnectionState.LIVE:
         since = snapshot.connection_since
-        is_stale = since is not None and snapshot.connection is ConnectionState.STALE
-        return [_clause(f"last update {format_age(snapshot.now - (since or 0))} ago")] if is_stale else []
+        if since is not None and snapshot.connection is ConnectionState.STALE:
+            return [_clause(f"last update {format_age(snapshot.now - since)} ago")]
+        return []
     if quorum.health is QuorumHealth.UNKNOWN:
         return [_clause(quorum.description)]
     running = sum(node.name in snapshot.voters and node.condition.is_responding for node in snapshot.managers)
@@ -165,7 +175,8 @@ def _cluster_clauses(snapshot: ClusterSnapshot) -> list[Clause]:
     if quorum.risk and (quorum.health is QuorumHealth.AT_RISK or snapshot.connectivity.has_cuts):
         clauses.append(_clause(quorum.risk, ink="warn"))
     elif quorum.may_fail:
-        clauses.append(_clause(f"survives {quorum.may_fail} more failure{'s' * (quorum.may_fail > 1)}", ink="quiet"))
+        noun = "failures" if quorum.may_fail > 1 else "failure"
+        clauses.append(_clause(f"survives {quorum.may_fail} more {noun}", ink="quiet"))
     return clauses
 
 
@@ -176,6 +187,7 @@ def _leader_clause(snapshot: ClusterSnapshot) -> Clause:
 
 
 def _clause(*texts: str, ink: str = "") -> Clause:
+    """Make a clause from its alternative wordings, the longest first."""
     return [[(text, ink)] for text in texts]
 
 

@@ -44,10 +44,13 @@ class StreamPane(ListPane):
 
     def _clamp_position(self) -> None:
         if self.following:
-            self.top = self.cursor = self.count
-            self._wants_cursor, self.selection_start = False, None
+            self.top = self.count
+            self.cursor = self.count
+            self._wants_cursor = False
+            self.selection_start = None
         else:
-            top, cursor = self.position_of(self._top_key), self.position_of(self._cursor_key)
+            top = self.position_of(self._top_key)
+            cursor = self.position_of(self._cursor_key)
             self.top = self.top if top is None else top
             self.cursor = self.cursor if cursor is None else cursor
         self._remember_position()
@@ -56,7 +59,8 @@ class StreamPane(ListPane):
         self.cursor = max(0, min(self.cursor, self.count - 1))
         self._scroll_into_view(self.cursor if self._has_cursor else None)
         if self.count:
-            self._top_key, self._cursor_key = self.row_key(min(self.top, self.count - 1)), self.row_key(self.cursor)
+            self._top_key = self.row_key(min(self.top, self.count - 1))
+            self._cursor_key = self.row_key(self.cursor)
 
     def follow(self, following: bool) -> None:
         self.following = following
@@ -87,12 +91,14 @@ class StreamPane(ListPane):
     def select_row(self, position: int) -> None:
         # If the pane is following new rows and has no cursor, a click focuses it but selects nothing.
         if self._has_cursor or not self.following or self.selection_start is not None:
-            self._wants_cursor, self._cursor_key = True, self.row_key(position)
+            self._wants_cursor = True
+            self._cursor_key = self.row_key(position)
             self.follow(False)
 
     def ensure_cursor(self) -> None:
         if self.chosen_row is None and self.count:
-            self._wants_cursor, self._cursor_key = True, self.row_key(min(self.count, self.top + self.window) - 1)
+            self._wants_cursor = True
+            self._cursor_key = self.row_key(min(self.count, self.top + self.window) - 1)
             self.follow(False)
 
     def all_lines(self) -> list[str]:
@@ -105,7 +111,8 @@ class StreamPane(ListPane):
     def set_filter(self, words: str) -> None:
         """Set the filter. Clearing it keeps the selected row, and shows the rows around it."""
         keeps_row = bool(self.filter) and not words.strip() and self.chosen_row is not None
-        self.following, self._wants_cursor = not keeps_row, keeps_row
+        self.following = not keeps_row
+        self._wants_cursor = keeps_row
         super().set_filter(words)
         if keeps_row:
             self.jump_to(self.cursor)

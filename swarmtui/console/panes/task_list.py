@@ -98,7 +98,7 @@ class TaskList(ListPane):
     """One row per task, with the finished ones last. `a` toggles those.
 
     If the rows do not fit, the oldest finished tasks are hidden until `a` or a filter requests them.
-    A task that ends while it is selected keeps its place, or the list would scroll to its end.
+    A task that ends while it is selected keeps its place, so that the list does not scroll to its end.
     """
 
     HAS_CURSOR: ClassVar[bool] = True
@@ -122,12 +122,13 @@ class TaskList(ListPane):
 
     def load(self, view: View) -> int:
         snapshot = view.snapshot
-        self._now, self._is_swarm = view.now, not snapshot.can.is_local
+        self._now = view.now
+        self._is_swarm = not snapshot.can.is_local
         chosen = self.chosen()
         if chosen is not None and chosen.id != self._in_place:
             self._in_place = "" if chosen.past else chosen.id
-        kept = chosen.id if self.is_current_pane and chosen is not None and chosen.past else ""
-        settings = (self.filter, self.sorting.order, self.with_past, self._shows_all, self.window, kept)
+        ended_id = chosen.id if self.is_current_pane and chosen is not None and chosen.past else ""
+        settings = (self.filter, self.sorting.order, self.with_past, self._shows_all, self.window, ended_id)
         if (inputs := (snapshot.tasks, snapshot.usage, settings)) != self._loaded:
             self._loaded = inputs
             self._filter_and_sort(snapshot)
@@ -143,10 +144,10 @@ class TaskList(ListPane):
     def _filter_and_sort(self, snapshot: ClusterSnapshot) -> None:
         tasks = (task for task in snapshot.tasks if self.with_past or not task.past)
         self.tasks = row_filter(self.filter).select(tasks, self._filter_columns)
-        spare = self._tasks_to_hide()
-        self._left_out = len(spare)
-        if spare:
-            self.tasks = [task for task in self.tasks if task.id not in spare]
+        hidden_ids = self._tasks_to_hide()
+        self._left_out = len(hidden_ids)
+        if hidden_ids:
+            self.tasks = [task for task in self.tasks if task.id not in hidden_ids]
         self.tasks.sort(key=lambda task: task.past and task.id != self._in_place)
         self.sorting.sort(self.tasks, SORT_VALUES, snapshot)
         self._layout.measure(self.tasks)
@@ -156,13 +157,15 @@ class TaskList(ListPane):
         }
 
     def _tasks_to_hide(self) -> set[str]:
+        """Return the IDs of the oldest finished tasks, as many as must go for the others to fit."""
         too_many = len(self.tasks) - self.window
         if self._shows_all or self.filter or not self.window or too_many <= 0:
             return set()
-        kept = self.chosen_id if self.is_current_pane else ""
+        selected_id = self.chosen_id if self.is_current_pane else ""
         newest = {task.name: task for task in reversed(self.tasks)}
         unreplaced = {task.id for task in newest.values() if task_look(task) is FAILED}  # these still need attention
-        ended = [task for task in self.tasks if _is_finished(task) and task.id != kept and task.id not in unreplaced]
+        protected = unreplaced | {selected_id}
+        ended = [task for task in self.tasks if _is_finished(task) and task.id not in protected]
         return {task.id for task in sorted(ended, key=lambda task: task.since)[:too_many]}
 
     def object_id(self, position: int) -> str:
@@ -227,7 +230,7 @@ class TaskList(ListPane):
         return max(6, min(self._longest["node"], width // 6))
 
     def scroll_to_service(self, service: str) -> None:
-        first = next((at for at, task in enumerate(self.tasks) if task.service == service), None)
+        first = next((position for position, task in enumerate(self.tasks) if task.service == service), None)
         if first is not None:
             self.top = first
             self._choose(first)
@@ -238,7 +241,8 @@ class TaskList(ListPane):
             self.scroll_to_service(selected.name)
             return
         task = next((task for task in self.tasks if selected is not None and task.id == selected.id), None)
-        if task := task or _latest_change(self.tasks, snapshot):
+        task = task or _latest_change(self.tasks, snapshot)
+        if task is not None:
             self.scroll_to_service(task.service)
             self._choose(self.tasks.index(task))
 
@@ -254,7 +258,7 @@ def _is_finished(task: TaskRow) -> bool:
 
 
 def _latest_change(tasks: Sequence[TaskRow], snapshot: ClusterSnapshot) -> TaskRow | None:
-    """Return the current task that changed last. One that waits, has just moved or is being updated goes first."""
+    """Return the task that changed last. Tasks that are current, then those that wait, move or update, come first."""
     moved = {move.new_id for move in snapshot.moves}
 
     def recency(task: TaskRow) -> tuple[bool, bool, float]:

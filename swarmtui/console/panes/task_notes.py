@@ -1,4 +1,4 @@
-"""Words the rows above the nodes: which tasks wait for a node and why, and which have moved."""
+"""Builds the rows above the nodes: which tasks wait for a node and why, and which have moved."""
 
 from __future__ import annotations
 
@@ -48,7 +48,10 @@ class WaitingRows:
 
 
 def move_arrow(arrivals: Sequence[Arrival], cards: Mapping[str, Region]) -> tuple[Arrow | None, set[str]]:
-    """Return the arrow for these moves, and the nodes that get its heads. An update has none: most tasks move in it."""
+    """Return the arrow for these moves, and the nodes that get its heads.
+
+    The moves of an update get no arrow, because it moves most tasks.
+    """
     moved = [arrival for arrival in arrivals if arrival.move.reason is not MoveReason.UPDATED]
     drawn = [arrival for arrival in moved if arrival.move.source in cards and arrival.move.target in cards]
     if not drawn:
@@ -59,7 +62,8 @@ def move_arrow(arrivals: Sequence[Arrival], cards: Mapping[str, Region]) -> tupl
     if len(drawn) < len(moved):  # the other nodes have no cards
         labels = [f"{len(drawn)} of {len(moved)} moves", f"{len(drawn)} of {len(moved)}"]
     else:
-        labels = [", ".join(task.name for _, task in drawn), f"{len(drawn)} task{'s' * (len(drawn) > 1)}"]
+        count = f"{len(drawn)} tasks" if len(drawn) > 1 else "1 task"
+        labels = [", ".join(task.name for _, task in drawn), count]
     ascii_labels = tuple(to_ascii(one_line(label)) for label in labels)
     return Arrow(tuple(sorted(columns)), ascii_labels, service_ink(drawn[0].task.ink)), targets
 

@@ -29,17 +29,24 @@ class TimeBar(LineWidget):
 
 
 def keys_line(time: TimeView, width: int, *, is_swarm: bool) -> Line:
-    keys = [
-        ("space", "live" if time.speed is None else "pause" if time.is_playing else "play"),
-        ("[ ]", "event"),
-        ("{ }", "node, outage" if is_swarm else "election, fault" if time.speed is None else "election"),
-        ("@", "go to"),
-        *([] if time.speed is None else [("+ -", "speed")]),
-        ("enter", "detail") if is_swarm else ("e", "why"),
-        ("q", "quit"),
-        ("?", "help"),
-        ("m", "marker"),
-    ]
+    is_replay = time.speed is not None
+    if not is_replay:
+        space_label = "live"
+    elif time.is_playing:
+        space_label = "pause"
+    else:
+        space_label = "play"
+    if is_swarm:
+        landmarks_label = "node, outage"
+    elif is_replay:
+        landmarks_label = "election"
+    else:
+        landmarks_label = "election, fault"
+    keys = [("space", space_label), ("[ ]", "event"), ("{ }", landmarks_label), ("@", "go to")]
+    if is_replay:
+        keys.append(("+ -", "speed"))
+    keys.append(("enter", "detail") if is_swarm else ("e", "why"))
+    keys += [("q", "quit"), ("?", "help"), ("m", "marker")]
     pen = Pen(width)
     for key_text, label in keys:
         if len(key_text) + len(label) + 2 <= pen.room:
@@ -48,7 +55,8 @@ def keys_line(time: TimeView, width: int, *, is_swarm: bool) -> Line:
 
 
 def draw_timeline(time: TimeView, width: int, *, utc: bool) -> Line:
-    end = f" {clock_text(time.ends, time.live_now, utc=utc)}{'…' if time.has_more else ' '}"
+    ellipsis = "…" if time.has_more else " "
+    end = f" {clock_text(time.ends, time.live_now, utc=utc)}{ellipsis}"
     pen = Pen(width).write(f" {clock_text(time.begins, time.live_now, utc=utc)} ", "quiet")
     length = max(1, pen.room - len(end))
 
@@ -58,19 +66,24 @@ def draw_timeline(time: TimeView, width: int, *, utc: bool) -> Line:
     cursor = column_at(time.place)
     cells: list[Span] = [("━", "key") if column < cursor else ("─", "quiet") for column in range(length)]
     for kind, sign in LANDMARKS.items():
-        for place in (place for place, of in time.landmarks if of == kind):
-            cells[column_at(place)] = sign
+        for place, landmark_kind in time.landmarks:
+            if landmark_kind == kind:
+                cells[column_at(place)] = sign
     cells[cursor] = ("●", "held-fill")
-    return (
-        pen.write_spans((text * len(list(run)), ink) for (text, ink), run in groupby(cells)).write(end, "quiet").line()
-    )
+    return pen.write_spans(_merge_runs(cells)).write(end, "quiet").line()
+
+
+def _merge_runs(cells: list[Span]) -> list[Span]:
+    """Join each run of equal cells into one span."""
+    return [(text * len(list(run)), ink) for (text, ink), run in groupby(cells)]
 
 
 def history_label(view: View, time: TimeView) -> Span:
     clock = clock_text(view.now, time.live_now, utc=view.utc)
     if time.speed is None:
         return f" PAST {clock} ", "held-fill"
-    return f" {'▸' if time.is_playing else '‖'} REPLAY {clock} {time.speed:g}x ", "held-fill"
+    glyph = "▸" if time.is_playing else "‖"
+    return f" {glyph} REPLAY {clock} {time.speed:g}x ", "held-fill"
 
 
 def frame_title(view: View) -> str:

@@ -7,7 +7,8 @@ from swarmtui.console.panes.badge import health_badge
 from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.view import View
 
-WIDTH_MIN, HEIGHT_MIN = 60, 16
+WIDTH_MIN = 60
+HEIGHT_MIN = 16
 
 
 class TooSmall(LineWidget):
@@ -23,7 +24,12 @@ class TooSmall(LineWidget):
         lines = [first.line()]
         while text and len(lines) < height:
             last_space = text.rfind(" ", 0, width + 1)
-            cut = len(text) if len(text) <= width else last_space if last_space >= 0 else width
+            if len(text) <= width:
+                cut = len(text)
+            elif last_space >= 0:
+                cut = last_space
+            else:
+                cut = width
             lines.append(((fit_to_width(text[:cut], width), "quiet"),))
             text = text[cut:].lstrip()
         return lines

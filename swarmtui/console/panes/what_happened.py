@@ -50,24 +50,29 @@ class WhatHappenedPane(FramedPane):
         hint = _wrap_hint(self.hint, width - FRAME_CELLS)
         room = height - FRAME_CELLS
         if hint and len(self.rows(view, width - FRAME_CELLS, room)) + len(hint) > room:
-            hint = []  # the key bar has its key too
+            hint = []  # the key bar shows the same key
         room -= len(hint)
         earlier = [banner for banner in reversed(view.snapshot.earlier) if self._is_shown(banner, view)]
         earlier = [banner for banner in earlier if not _has_fault_row(banner, view.snapshot)]
         fitting = earlier[: max(0, room - len(self.rows(view, width - FRAME_CELLS, room)))]
-        rows = self.rows(view, width - FRAME_CELLS, room, faults_below=[id for banner in fitting for id in banner.faults])
-        rows += [()] * (bool(rows and earlier) and len(rows) + 1 < room)
+        faults_below = [fault_id for banner in fitting for fault_id in banner.faults]
+        rows = self.rows(view, width - FRAME_CELLS, room, faults_below=faults_below)
+        if rows and earlier and len(rows) + 1 < room:
+            rows.append(())
         for position, banner in enumerate(earlier[: max(0, room - len(rows))], 1):
-            own = max(1, room - len(rows) - len(earlier) + position)
-            rows += _banner_rows(banner, view, width - FRAME_CELLS, own, is_over=True)
+            banners_after = len(earlier) - position  # each of them needs a row
+            banner_height = max(1, room - len(rows) - banners_after)
+            rows += _banner_rows(banner, view, width - FRAME_CELLS, banner_height, is_over=True)
         if hint:
-            rows += [()] * (len(rows) < room and (bool(rows) or room > 1)) + hint
+            if len(rows) < room and (rows or room > 1):
+                rows.append(())
+            rows += hint
         return self.draw_framed(rows or [((" nothing yet", "quiet"),)], (width, height), "What happened")
 
     def rows(
         self, view: View, width: int, room: int, *, is_notice: bool = False, faults_below: Sequence[int] = ()
     ) -> list[Line]:
-        """Draw the present state. `told` has the IDs of the faults that have a row below it."""
+        """Draw the present state. `faults_below` has the IDs of the faults that have a row below it."""
         snapshot = view.snapshot
         # If faults have stopped every node, the host still reports them.
         is_explained_by_host = snapshot.host_answers and snapshot.can_heal and snapshot.quorum.health.stops_writes
@@ -82,7 +87,8 @@ class WhatHappenedPane(FramedPane):
             banner = None
         are_faults_first = banner is None or any(fault.since > banner.since for fault in faults)
         reserved = 0 if are_faults_first else 1  # rows reserved for the banner
-        trouble_rows = self._trouble_rows(snapshot, banner, width, room - reserved - bool(faults))
+        reserved_for_faults = 1 if faults else 0
+        trouble_rows = self._trouble_rows(snapshot, banner, width, room - reserved - reserved_for_faults)
         fault_rows = _fault_rows(faults, view, width, room - reserved - len(trouble_rows))
         remaining = room - len(trouble_rows) - len(fault_rows)
         banner_rows = _banner_rows(banner, view, width, remaining) if banner is not None and remaining > 0 else []
@@ -102,33 +108,33 @@ class WhatHappenedPane(FramedPane):
         return banner.since > self._dismissed_since or (view.time is not None and view.time.is_past)
 
     def _trouble_rows(self, snapshot: ClusterSnapshot, banner: Banner | None, width: int, room: int) -> list[Line]:
-        if room > 0 and (exits := _describe_unrecorded_exits(snapshot)):
+        """Draw the most important problem of a service that is not shown elsewhere, if there is one."""
+        if room <= 0:
+            return []
+        if exits := _describe_unrecorded_exits(snapshot):
             return _draw_paragraph("✗", [exits], "error", width, min(room, NOTICE_ROWS_MAX))
         troubled = [service for service in snapshot.services if service.is_failing and self.shows_trouble]
         troubled = [service for service in troubled if not _is_told_by_banner(service, banner)]
         troubled.sort(key=lambda service: service.name != self.service)
         service = next((service for service in troubled if not self._is_told_by_strip(service, snapshot)), None)
-        if room <= 0:
-            return []
         if service is None:
             waiting = next((task for task in snapshot.tasks if task.waits_for_volume), None)
-            return (
-                _draw_paragraph("◐", [one_line(f"{waiting.service} {waiting.error}")], "warn", width, room)
-                if waiting
-                else []
-            )
+            if waiting is None:
+                return []
+            return _draw_paragraph("◐", [one_line(f"{waiting.service} {waiting.error}")], "warn", width, room)
         text = one_line(f"{service.name}: {service.text}")
         return _draw_paragraph("✗", [text], "error", width, min(room, NOTICE_ROWS_MAX))
 
     def _is_told_by_strip(self, service: ServiceRow, snapshot: ClusterSnapshot) -> bool:
-        """Whether the service's trouble is a waiting task, whose reason stands beside the nodes."""
+        """Whether the service's trouble is a waiting task, whose reason the node strip already shows."""
         if service.trouble is None or service.trouble.kind is not TroubleKind.STUCK:
             return False
         return any(task.is_waiting and task.id in self.drawn_tasks for task in snapshot.tasks_by_service[service.name])
 
     def dismiss(self) -> None:
         """Hide the current banner and all earlier ones."""
-        if self.view is not None and (banner := self.view.snapshot.banner) is not None:
+        banner = self.view.snapshot.banner if self.view is not None else None
+        if banner is not None:
             self._dismissed_since = max(self._dismissed_since, banner.since)
             self.redraw()
 
@@ -150,11 +156,8 @@ def _connection_notice(view: View) -> tuple[str, str, list[str]]:
     if snapshot.swarm is not None:
         if not snapshot.swarm.failure:
             return "?", "quiet", ["reading the swarm"]
-        return (
-            "?",
-            "bad",
-            [snapshot.swarm.failure, *["showing the last known state"] * snapshot.has_records, "retrying"],
-        )
+        last_known = ["showing the last known state"] if snapshot.has_records else []
+        return "?", "bad", [snapshot.swarm.failure, *last_known, "retrying"]
     match snapshot.connection:
         case ConnectionState.STALE:
             next_steps = [snapshot.gone] if snapshot.gone else ["retrying", "`swarmtui up` starts the nodes"]
@@ -188,9 +191,9 @@ def _is_told_by_banner(service: ServiceRow, banner: Banner | None) -> bool:
 
 
 def _is_overtaken(banner: Banner, snapshot: ClusterSnapshot) -> bool:
-    """Whether a task has crashed since this finished row, or its own task has changed.
+    """Whether a settled row is out of date: a task has crashed since then, or the row's own task has changed.
 
-    Right below the header, the row would then read as the cause or as the present state.
+    Shown right below the header, such a row would be mistaken for the cause of the crash, or for the present state.
     """
     if not banner.settled or banner.faults:
         return False
@@ -207,28 +210,27 @@ def _is_overtaken(banner: Banner, snapshot: ClusterSnapshot) -> bool:
 
 def _active_faults(snapshot: ClusterSnapshot, banner: Banner | None, faults_below: Sequence[int]) -> list[ActiveFault]:
     """Return the active faults that the cards and the banner do not fully describe."""
-    told = () if banner is None else (*banner.faults, *faults_below)
-    return [
-        fault
-        for fault in snapshot.faults
-        if fault.kind != "pace"
-        and (
-            banner is None
-            or fault.until
-            or fault.warnings
-            or not fault.nodes
-            or (fault.kind in ("cut", "link") and (fault.held or fault.id not in told))
-        )
-    ]
+    faults = [fault for fault in snapshot.faults if fault.kind != "pace"]
+    if banner is None:
+        return faults
+    reported_ids = (*banner.faults, *faults_below)
+
+    def needs_row(fault: ActiveFault) -> bool:
+        if fault.until or fault.warnings or not fault.nodes:
+            return True
+        return fault.kind in ("cut", "link") and (bool(fault.held) or fault.id not in reported_ids)
+
+    return [fault for fault in faults if needs_row(fault)]
 
 
 def _has_fault_row(banner: Banner, snapshot: ClusterSnapshot) -> bool:
     """Whether the banner only names a fault of services or tasks that is still active, and so has a row of its own."""
-    return any(
-        (fault.id in banner.faults and not fault.nodes)
-        or (fault.task and banner.cause == fault.text and banner.since >= fault.since)
-        for fault in snapshot.faults
-    )
+    for fault in snapshot.faults:
+        if fault.id in banner.faults and not fault.nodes:
+            return True
+        if fault.task and banner.cause == fault.text and banner.since >= fault.since:
+            return True
+    return False
 
 
 def _fault_rows(faults: Sequence[ActiveFault], view: View, width: int, room: int) -> list[Line]:
@@ -239,41 +241,47 @@ def _fault_rows(faults: Sequence[ActiveFault], view: View, width: int, room: int
         while wrapped and sum(map(len, wrapped)) > spare:
             wrapped.pop()
         lines.append(_fault_row(fault, view, width, len(fault.warnings) - len(wrapped)))
-        lines += [((f" {' ' if at else '!'} {row}", "warn"),) for rows in wrapped for at, row in enumerate(rows)]
+        for rows in wrapped:
+            for number, row in enumerate(rows):
+                glyph = "!" if number == 0 else " "
+                lines.append(((f" {glyph} {row}", "warn"),))
     return lines
 
 
 def _fault_row(fault: ActiveFault, view: View, width: int, unshown_warnings: int) -> Line:
-    notes = [(f"; {fault.held} connection{'s' * (fault.held > 1)} held", "quiet")] if fault.held else []
+    notes = []
+    if fault.held:
+        noun = "connections" if fault.held > 1 else "connection"
+        notes.append((f"; {fault.held} {noun} held", "quiet"))
     if fault.until:
         notes.append((f"; ends in {format_age(fault.until - view.now)}", "quiet"))
     if unshown_warnings:
-        notes.append((f"; +{unshown_warnings} warning{'s' * (unshown_warnings > 1)} (enter)", "warn"))
+        noun = "warnings" if unshown_warnings > 1 else "warning"
+        notes.append((f"; +{unshown_warnings} {noun} (enter)", "warn"))
     pen = Pen(width).write(f" {view.format_time(fault.since)}  ", "quiet").write(f"{fault_glyph(fault)} ", "warn")
-    return (
-        pen.write(shorten(one_line(fault.text), max(16, pen.room - line_width(notes))), "strong")
-        .write_spans(notes)
-        .line()
-    )
+    text = shorten(one_line(fault.text), max(16, pen.room - line_width(notes)))
+    return pen.write(text, "strong").write_spans(notes).line()
 
 
 def _banner_rows(banner: Banner, view: View, width: int, room: int, *, is_over: bool = False) -> list[Line]:
     """Draw a banner's cause and first step, followed by as many of the other steps as fit."""
-    ink, text_width = "quiet" if is_over else BANNER_INKS[banner.ink], width - TIME_WIDTH - 1
+    ink = "quiet" if is_over else BANNER_INKS[banner.ink]
+    text_width = width - TIME_WIDTH - 1
     cause = one_line(banner.cause)
-    steps = [(one_line(step), ink if is_over or not at else "") for at, step in enumerate(banner.steps)]
-    steps += [(one_line(reason), "quiet") for reason in banner.why if not is_over]
+    steps = [(one_line(step), ink if is_over or number == 0 else "") for number, step in enumerate(banner.steps)]
+    if not is_over:
+        steps += [(one_line(reason), "quiet") for reason in banner.why]
     head = Pen(width).write(f" {view.format_time(banner.since)}  ", "quiet")
     head.write(cause, "" if is_over else "strong")
     if banner.steps and (room == 1 or len(f" → {steps[0][0]}") < head.room):
         head.write(" → ", "quiet").write(*steps.pop(0))
-    lines, wrapped_steps = [head.line()], _fit_steps(steps, text_width - 2, room - 1)
+    lines = [head.line()]
+    wrapped_steps = _fit_steps(steps, text_width - 2, room - 1)
     for number, (rows, step_ink) in enumerate(wrapped_steps, 1):
-        signs = "╰ " if number == len(wrapped_steps) else "├│"
+        branch, continuation = ("╰", " ") if number == len(wrapped_steps) else ("├", "│")
         for position, text in enumerate(rows):
-            lines.append(
-                Pen(width).move_to(TIME_WIDTH).write(f"{signs[position > 0]} ", "frame").write(text, step_ink).line()
-            )
+            sign = branch if position == 0 else continuation
+            lines.append(Pen(width).move_to(TIME_WIDTH).write(f"{sign} ", "frame").write(text, step_ink).line())
     return lines[:room]
 
 
@@ -298,4 +306,8 @@ def _draw_paragraph(glyph: str, parts: Sequence[str], ink: str, width: int, max_
     rows = list(parts)
     if len(rows) > max_rows or any(len(row) > width - 4 for row in rows):
         rows = textwrap.wrap("; ".join(parts), max(width - 4, 9), max_lines=max(1, max_rows), placeholder=" …")
-    return [Pen(width).write(f" {' ' if at else glyph} {row}", ink).line() for at, row in enumerate(rows[:max_rows])]
+    lines = []
+    for number, row in enumerate(rows[:max_rows]):
+        sign = glyph if number == 0 else " "
+        lines.append(Pen(width).write(f" {sign} {row}", ink).line())
+    return lines

@@ -81,9 +81,8 @@ def graph_seconds(snapshot: ClusterSnapshot) -> list[Second]:
     axis = snapshot.last_minute
     seconds = []
     for second in axis:
-        name, term = next(
-            ((name, term) for name, term, since in reversed(snapshot.leaders) if since < second + 1), ("", 0)
-        )
+        leaders = ((name, term) for name, term, since in reversed(snapshot.leaders) if since < second + 1)
+        name, term = next(leaders, ("", 0))
         is_outage = any(
             min(int(began), axis[-1]) <= second <= (ended or snapshot.now) for began, ended in snapshot.outages
         )
