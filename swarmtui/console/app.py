@@ -213,9 +213,9 @@ class ConsoleApp(ShareableApp):
 
     def choose_default_output(self) -> None:
         """Show the output of the row selected among the services. Elsewhere, keep what is shown, or show all."""
-        shown = self.state.output_follower.targets
-        selected = self.main_screen.selected_output or (None if shown else EVERYTHING)
-        if selected is not None and (selected,) != shown and self.main_screen.output_view.display:
+        shown_targets = self.state.output_follower.targets
+        selected = self.main_screen.selected_output or (None if shown_targets else EVERYTHING)
+        if selected is not None and (selected,) != shown_targets and self.main_screen.output_view.display:
             self.open_output(selected)
 
     def filter_update(self, update: RenderableType) -> RenderableType:

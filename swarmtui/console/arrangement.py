@@ -99,33 +99,37 @@ def _rows_below_log(needs: PaneNeeds) -> int:
 def _arrange_narrow_raft(needs: PaneNeeds, area: Region) -> Regions:
     """Place the nodes, a list and "What happened". If space is short, omit the graph, then tasks, then cards."""
     is_figure = needs.active == RAFT and not needs.lists_entries
-    pane = needs.managers + TABLE_EDGES if is_figure else LIST_ROWS_MIN
-    nodes = min(needs.nodes[-1], area.height - pane - WHAT_HAPPENED_ROWS_MIN)
-    if nodes < needs.nodes[0]:
-        nodes = needs.nodes[0] if (is_figure or needs.is_at_nodes) and area.height - needs.nodes[0] >= pane else 1
-    spare = area.height - nodes - pane
+    pane_rows = needs.managers + TABLE_EDGES if is_figure else LIST_ROWS_MIN
+    node_rows = min(needs.nodes[-1], area.height - pane_rows - WHAT_HAPPENED_ROWS_MIN)
+    if node_rows < needs.nodes[0]:
+        node_rows = (
+            needs.nodes[0] if (is_figure or needs.is_at_nodes) and area.height - needs.nodes[0] >= pane_rows else 1
+        )
+    spare = area.height - node_rows - pane_rows
     if not is_figure:
-        what_happened = max(
+        banner_rows = max(
             0, min(spare, WHAT_HAPPENED_ROWS if spare > 2 * WHAT_HAPPENED_ROWS else WHAT_HAPPENED_ROWS_MIN)
         )
-        spare -= what_happened
+        spare -= banner_rows
         for_list = min(LIST_EXTRA_ROWS, max(0, spare - 1))  # the first spare row is for the note on the tasks
-        nodes += rows_for_tasks(needs, nodes, spare - for_list)
-        return stack_panes(area, [(NODES, nodes), (WHAT_HAPPENED, what_happened), (needs.active, area.height)])[0]
-    what_happened = WHAT_HAPPENED_ROWS + 2 if needs.height + 2 >= TALL else WHAT_HAPPENED_ROWS - 1
-    nodes += rows_for_tasks(needs, nodes, spare - max(what_happened, needs.notice) - _rows_kept_for_chart(needs))
-    spare = area.height - nodes - pane
+        node_rows += rows_for_tasks(needs, node_rows, spare - for_list)
+        return stack_panes(area, [(NODES, node_rows), (WHAT_HAPPENED, banner_rows), (needs.active, area.height)])[0]
+    banner_rows = WHAT_HAPPENED_ROWS + 2 if needs.height + 2 >= TALL else WHAT_HAPPENED_ROWS - 1
+    node_rows += rows_for_tasks(needs, node_rows, spare - max(banner_rows, needs.notice) - _rows_kept_for_chart(needs))
+    spare = area.height - node_rows - pane_rows
     shows_services = (
         needs.services and spare >= WHAT_HAPPENED_ROWS and area.width >= WHAT_HAPPENED_WIDTH_MIN + BRIEF_SERVICES_WIDTH
     )
     if shows_services:
-        what_happened = WHAT_HAPPENED_ROWS + 2
-    writes = CHART_ROWS if spare >= 2 * WHAT_HAPPENED_ROWS + 1 else int(spare > max(what_happened, needs.notice))
+        banner_rows = WHAT_HAPPENED_ROWS + 2
+    chart_rows = CHART_ROWS if spare >= 2 * WHAT_HAPPENED_ROWS + 1 else int(spare > max(banner_rows, needs.notice))
     if spare - _rows_kept_for_chart(needs) >= WHAT_HAPPENED_ROWS_MIN:
-        writes = max(writes, _rows_kept_for_chart(needs))
-    if spare - writes >= 2 * WHAT_HAPPENED_ROWS + needs.managers:
-        pane += needs.managers - 1
-    regions = stack_panes(area, [(NODES, nodes), (RAFT, pane), (WRITES, writes), (WHAT_HAPPENED, area.height)])[0]
+        chart_rows = max(chart_rows, _rows_kept_for_chart(needs))
+    if spare - chart_rows >= 2 * WHAT_HAPPENED_ROWS + needs.managers:
+        pane_rows += needs.managers - 1
+    regions = stack_panes(
+        area, [(NODES, node_rows), (RAFT, pane_rows), (WRITES, chart_rows), (WHAT_HAPPENED, area.height)]
+    )[0]
     if shows_services:
         regions[WHAT_HAPPENED], regions[SERVICES] = regions[WHAT_HAPPENED].split_vertical(
             area.width - BRIEF_SERVICES_WIDTH
@@ -138,38 +142,40 @@ def _arrange_wide_raft(needs: PaneNeeds, area: Region) -> Regions:
 
     The graph is dropped if the user has selected Tasks, Output or Events, and the log if Tasks needs its room.
     """
-    log = needs.managers + TABLE_EDGES
-    what_happened = WHAT_HAPPENED_ROWS + 2
+    log_rows = needs.managers + TABLE_EDGES
+    banner_rows = WHAT_HAPPENED_ROWS + 2
     lower_rows = {TASKS: TASK_LIST_ROWS, OUTPUT: LIST_ROWS_MIN + 1, EVENTS: LIST_ROWS_MIN + 1}.get(
         needs.active, WHAT_HAPPENED_ROWS
     )
-    if needs.active == TASKS and _rows_below_log(needs) - needs.task_rows < what_happened + lower_rows:
-        log = 0
+    if needs.active == TASKS and _rows_below_log(needs) - needs.task_rows < banner_rows + lower_rows:
+        log_rows = 0
     is_list_selected = needs.active in (TASKS, OUTPUT, EVENTS)
-    kept = 0 if is_list_selected else _rows_kept_for_chart(needs)
-    nodes = needs.nodes[-1]
-    if not (needs.lists_entries and log):
-        nodes += rows_for_tasks(needs, nodes, area.height - nodes - log - what_happened - lower_rows - kept)
-    what_happened = max(what_happened, min((needs.services or 0) + TABLE_EDGES, _rows_below_log(needs) // 2))
+    reserved_for_chart = 0 if is_list_selected else _rows_kept_for_chart(needs)
+    node_rows = needs.nodes[-1]
+    if not (needs.lists_entries and log_rows):
+        node_rows += rows_for_tasks(
+            needs, node_rows, area.height - node_rows - log_rows - banner_rows - lower_rows - reserved_for_chart
+        )
+    banner_rows = max(banner_rows, min((needs.services or 0) + TABLE_EDGES, _rows_below_log(needs) // 2))
     blank_rows = needs.managers - 1
     is_spacious = (
         area.height >= SPACIOUS
-        and area.height - nodes - log - blank_rows >= what_happened + lower_rows + WHAT_HAPPENED_ROWS
+        and area.height - node_rows - log_rows - blank_rows >= banner_rows + lower_rows + WHAT_HAPPENED_ROWS
     )
-    if log and is_spacious:
-        log += blank_rows
-    if log and needs.lists_entries:
-        log = max(log, area.height - nodes - 2 * WHAT_HAPPENED_ROWS - 2)
-    regions, area = stack_panes(area, [(NODES, nodes), (RAFT, log)])
-    most = max(area.height // 2, min(what_happened, area.height - lower_rows))
-    what_happened = min(
-        most, max(what_happened + WHAT_HAPPENED_ROWS * is_spacious, (needs.services or 0) + TABLE_EDGES)
+    if log_rows and is_spacious:
+        log_rows += blank_rows
+    if log_rows and needs.lists_entries:
+        log_rows = max(log_rows, area.height - node_rows - 2 * WHAT_HAPPENED_ROWS - 2)
+    regions, area = stack_panes(area, [(NODES, node_rows), (RAFT, log_rows)])
+    rows_max = max(area.height // 2, min(banner_rows, area.height - lower_rows))
+    banner_rows = min(
+        rows_max, max(banner_rows + WHAT_HAPPENED_ROWS * is_spacious, (needs.services or 0) + TABLE_EDGES)
     )
-    writes = 0 if is_list_selected else CHART_ROWS
-    if area.height - what_happened - writes < WHAT_HAPPENED_ROWS:
-        writes = kept or int(bool(writes) and area.height - what_happened > WHAT_HAPPENED_ROWS)
+    chart_rows = 0 if is_list_selected else CHART_ROWS
+    if area.height - banner_rows - chart_rows < WHAT_HAPPENED_ROWS:
+        chart_rows = reserved_for_chart or int(bool(chart_rows) and area.height - banner_rows > WHAT_HAPPENED_ROWS)
     lower = TASKS if needs.active == TASKS else needs.lower
-    regions |= stack_panes(area, [(WRITES, writes), (WHAT_HAPPENED, what_happened), (lower, area.height)])[0]
+    regions |= stack_panes(area, [(WRITES, chart_rows), (WHAT_HAPPENED, banner_rows), (lower, area.height)])[0]
     if needs.services is not None or needs.active == SERVICES:
         regions[WHAT_HAPPENED], regions[SERVICES] = regions[WHAT_HAPPENED].split_vertical(area.width // 2)
     return regions
@@ -177,12 +183,13 @@ def _arrange_wide_raft(needs: PaneNeeds, area: Region) -> Regions:
 
 def _arrange_retelling(needs: PaneNeeds, area: Region) -> Regions:
     """Place the steps of an election right below the cards that they are about, and the log if there is room."""
-    nodes = max(1, min(needs.nodes[-1], area.height - WHAT_HAPPENED_ROWS_MIN))
-    log = needs.managers + TABLE_EDGES
-    what_happened = area.height - nodes - log
-    what_happened = min(what_happened, RETELLING_ROWS_MAX) if what_happened >= RETELLING_ROWS_MIN else area.height
+    node_rows = max(1, min(needs.nodes[-1], area.height - WHAT_HAPPENED_ROWS_MIN))
+    log_rows = needs.managers + TABLE_EDGES
+    banner_rows = area.height - node_rows - log_rows
+    banner_rows = min(banner_rows, RETELLING_ROWS_MAX) if banner_rows >= RETELLING_ROWS_MIN else area.height
     return stack_panes(
-        area, [(NODES, nodes if nodes >= needs.nodes[0] else 1), (WHAT_HAPPENED, what_happened), (RAFT, area.height)]
+        area,
+        [(NODES, node_rows if node_rows >= needs.nodes[0] else 1), (WHAT_HAPPENED, banner_rows), (RAFT, area.height)],
     )[0]
 
 
@@ -198,10 +205,12 @@ def _arrange_services(needs: PaneNeeds, area: Region) -> Regions:
 
 
 def _arrange_swarm(needs: PaneNeeds, area: Region) -> Regions:
-    services = min(area.height // 5, max(1, needs.services or 0)) + TABLE_EDGES
-    nodes = needs.nodes[-1] if area.height - needs.nodes[-1] - services - needs.notice > TABLE_EDGES + 1 else 1
-    nodes += rows_for_tasks(needs, nodes, area.height - nodes - services - WHAT_HAPPENED_ROWS_MIN - LIST_ROWS_MIN)
-    regions, area = stack_panes(area, [(NODES, nodes), (WHAT_HAPPENED, needs.notice), (SERVICES, services)])
+    service_rows = min(area.height // 5, max(1, needs.services or 0)) + TABLE_EDGES
+    node_rows = needs.nodes[-1] if area.height - needs.nodes[-1] - service_rows - needs.notice > TABLE_EDGES + 1 else 1
+    node_rows += rows_for_tasks(
+        needs, node_rows, area.height - node_rows - service_rows - WHAT_HAPPENED_ROWS_MIN - LIST_ROWS_MIN
+    )
+    regions, area = stack_panes(area, [(NODES, node_rows), (WHAT_HAPPENED, needs.notice), (SERVICES, service_rows)])
     has_room_for_both = not needs.task_rows or area.height + needs.notice >= 2 * LIST_ROWS_MIN  # cards name the tasks
     if needs.height + 2 >= TALL and has_room_for_both:
         return regions | stack_panes(area, [(TASKS, area.height // 2), (needs.lower, area.height)])[0]

@@ -240,12 +240,12 @@ class ClusterScreen(Screen[None]):
             (at, self.panes[at].TITLE) for at in offered if at != RAFT or self.pane_layout is ScreenLayout.RAFT
         )
         framed = [number for number, region in regions.items() if region.height > NOTICE_ROWS_MAX + 1]
-        corner = max(framed, key=lambda number: (regions[number].bottom, regions[number].width), default=None)
+        bottom_pane = max(framed, key=lambda number: (regions[number].bottom, regions[number].width), default=None)
         for number, pane in self._placed.items():
             region = regions.get(number, Region())
             pane.display = number in regions
             pane.styles.offset, pane.styles.width, pane.styles.height = region.offset, region.width, region.height
-            pane.hidden_tabs, pane.shows_echo = tabs if number == corner else (), number == corner
+            pane.hidden_tabs, pane.shows_echo = tabs if number == bottom_pane else (), number == bottom_pane
 
     def _layout_needs(self, view: View) -> PaneNeeds:
         snapshot, screen = view.snapshot, self.app.size

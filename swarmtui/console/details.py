@@ -52,18 +52,18 @@ def _node_lines(node: NodeRow, snapshot: ClusterSnapshot) -> list[str]:
         ("availability", node.availability.value),
     ]
     if not snapshot.can.is_local and (record := node.record) is not None:
-        about = record.description
+        description = record.description
         fields += [
             ("status", f"{record.status.state}: {record.status.message}".removesuffix(": ")),
-            ("engine", f"{about.engine_version} on {about.os}/{about.architecture}"),
+            ("engine", f"{description.engine_version} on {description.os}/{description.architecture}"),
             ("labels", " ".join(f"{key}={value}" for key, value in record.spec.labels.items())),
         ]
     elif node.is_manager:
         log_range = f"{node.first} to {node.last}, committed {node.commit}, applied {node.applied}"
         fields += [("term", str(node.term)), ("log", log_range)]
-        if (standing := snapshot.facts.standings.get(node.name)) is not None:
-            fields.append(("voted for", standing.vote or "nobody in this term"))
-            fields.append(("follows", "" if standing.follows == node.name else standing.follows or "nobody"))
+        if (raft_state := snapshot.facts.standings.get(node.name)) is not None:
+            fields.append(("voted for", raft_state.vote or "nobody in this term"))
+            fields.append(("follows", "" if raft_state.follows == node.name else raft_state.follows or "nobody"))
         if node.condition in (NodeCondition.LEADER, NodeCondition.DOUBTED):  # a follower only contacts its leader
             fields.append(("reaches", f"{len(node.reached)}/{snapshot.quorum.voters} managers, including itself"))
     lines = [*_format_fields(fields), "", "tasks"]

@@ -35,20 +35,20 @@ class Buffer:
         for position, (_, observation) in enumerate(self._waiting):
             if isinstance(observation, MarkSeen):
                 newest[observation.node] = position
-        kept = [
+        current = [
             item
             for position, item in enumerate(self._waiting)
             if not isinstance(item[1], MarkSeen) or newest[item[1].node] == position
         ]
-        self._waiting = deque(kept[-BUFFERED_MAX // 2 :] if len(kept) > BUFFERED_MAX // 2 else kept)
+        self._waiting = deque(current[-BUFFERED_MAX // 2 :] if len(current) > BUFFERED_MAX // 2 else current)
         self.dropped += before - len(self._waiting)
 
-    def drain(self, model: Model, *others: Callable[[Observation, float], None]) -> int:
+    def drain(self, model: Model, *listeners: Callable[[Observation, float], None]) -> int:
         """Apply up to FOLDED_MAX observations to the model and the `others` callbacks. Return their number."""
         count = min(len(self._waiting), FOLDED_MAX)
         for _ in range(count):
             now, observation = self._waiting.popleft()
             model.apply_observation(observation, now)
-            for take in others:
-                take(observation, now)
+            for listener in listeners:
+                listener(observation, now)
         return count

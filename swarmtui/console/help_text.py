@@ -86,10 +86,10 @@ def help_lines(
     shows_raft: bool = True,
     custom_keys: Sequence[CustomKey] = (),
 ) -> list[str]:
-    swarm = not capabilities.is_local
+    is_swarm = not capabilities.is_local
     lines: list[str] = []
     reworded = {"app.leave": "quit and delete the lesson's cluster" if lesson else "quit"} if lesson or replay else {}
-    reworded |= SWARM_HELP if swarm else {}
+    reworded |= SWARM_HELP if is_swarm else {}
     moves = [move for move in MOVES if not (lesson and "pgdn" in move[0])]
 
     def add_section(title: str, rows: list[tuple[str, str]]) -> None:
@@ -113,7 +113,7 @@ def help_lines(
     if replay:
         steps = key_help_rows(key for key in TIME_KEYS if key.id != "time.record")
         add_section("PLAYBACK", [("space", "play or pause"), ("+  -", "faster or slower"), *steps])
-    elif read_only and swarm:
+    elif read_only and is_swarm:
         lines += ["READ-ONLY", "  To change the swarm, open the console with --write.", ""]
     elif read_only:
         lines += [
@@ -129,11 +129,11 @@ def help_lines(
         add_section("HEAL", key_help_rows(HEAL_KEYS))
         add_section("SLOW MOTION", key_help_rows(PACE_KEYS))
     add_section("SERVICES AND THEIR OUTPUT", key_help_rows((*SERVICE_KEYS, *OUTPUT_KEYS)))
-    if swarm:
+    if is_swarm:
         moves.insert(0, ("0  2–5", "go to Nodes, Services, Tasks, Output, Events"))
     add_section("VIEW", key_help_rows((*VIEW_KEYS, *OTHER_KEYS)) + moves)
     add_section("SEARCH AND COPY", key_help_rows(TEXT_KEYS))
     if not replay:
-        returns = key_hints(custom_keys)("view.hold", " ({} returns to the live view)")
-        add_section(f"HISTORY{returns}", key_help_rows(TIME_KEYS))
-    return [*lines, *(SWARM_SYMBOLS if swarm else LEGEND if shows_raft else ()), *SERVICE_LEGEND][:-1]
+        return_hint = key_hints(custom_keys)("view.hold", " ({} returns to the live view)")
+        add_section(f"HISTORY{return_hint}", key_help_rows(TIME_KEYS))
+    return [*lines, *(SWARM_SYMBOLS if is_swarm else LEGEND if shows_raft else ()), *SERVICE_LEGEND][:-1]

@@ -33,34 +33,34 @@ def arrange_lesson(needs: PaneNeeds, *, shows_what_happened: bool) -> Regions:
     """
     if needs.is_full or needs.layout is not ScreenLayout.RAFT:
         return arrange(needs)
-    log = needs.managers + TABLE_EDGES
+    log_rows = needs.managers + TABLE_EDGES
     is_figure = needs.active == RAFT and not needs.lists_entries
-    pane = log if is_figure else LIST_ROWS_MIN
-    nodes = min(needs.nodes[-1], needs.height - pane)
-    nodes = nodes if nodes >= needs.nodes[0] else 1
-    chart = 0
-    if needs.has_connections and needs.height - nodes - pane >= BRIEF_CHART_ROWS:
-        chart = BRIEF_CHART_ROWS
-    spare = needs.height - nodes - pane - chart
-    what_happened = (
+    pane_rows = log_rows if is_figure else LIST_ROWS_MIN
+    node_rows = min(needs.nodes[-1], needs.height - pane_rows)
+    node_rows = node_rows if node_rows >= needs.nodes[0] else 1
+    chart_rows = 0
+    if needs.has_connections and needs.height - node_rows - pane_rows >= BRIEF_CHART_ROWS:
+        chart_rows = BRIEF_CHART_ROWS
+    spare = needs.height - node_rows - pane_rows - chart_rows
+    banner_rows = (
         min(spare, WHAT_HAPPENED_ROWS)
         if shows_what_happened and spare >= (WHAT_HAPPENED_ROWS_MIN if is_figure else WHAT_HAPPENED_ROWS)
         else 0
     )
     if needs.services:
-        nodes += rows_for_tasks(needs, nodes, spare - what_happened)
-        spare = needs.height - nodes - pane - chart
-    spaced_log = log + needs.managers - 1
-    if is_figure and what_happened:
+        node_rows += rows_for_tasks(needs, node_rows, spare - banner_rows)
+        spare = needs.height - node_rows - pane_rows - chart_rows
+    spaced_log_rows = log_rows + needs.managers - 1
+    if is_figure and banner_rows:
         heights = [
-            (RAFT, spaced_log if spaced_log - log <= spare - what_happened else log),
-            (WRITES, chart),
+            (RAFT, spaced_log_rows if spaced_log_rows - log_rows <= spare - banner_rows else log_rows),
+            (WRITES, chart_rows),
             (WHAT_HAPPENED, needs.height),
         ]
     else:
-        above = [(RAFT, spaced_log)] if needs.active != RAFT and spaced_log <= spare - what_happened else []
-        heights = [*above, (WRITES, chart), (WHAT_HAPPENED, what_happened), (needs.active, needs.height)]
-    return stack_panes(Region(0, 0, needs.width, needs.height), [(NODES, nodes), *heights])[0]
+        above = [(RAFT, spaced_log_rows)] if needs.active != RAFT and spaced_log_rows <= spare - banner_rows else []
+        heights = [*above, (WRITES, chart_rows), (WHAT_HAPPENED, banner_rows), (needs.active, needs.height)]
+    return stack_panes(Region(0, 0, needs.width, needs.height), [(NODES, node_rows), *heights])[0]
 
 
 def show_timers_to_scale(snapshot: ClusterSnapshot) -> ClusterSnapshot:

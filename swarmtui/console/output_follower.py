@@ -34,7 +34,7 @@ class OutputFollower:
 
     def follow(self, target: KeyTarget, snapshot: ClusterSnapshot, *more: KeyTarget) -> None:
         self.target, self._more = target, more
-        self._output.reset(" ".join(one.name for one in (target, *more)))
+        self._output.reset(" ".join(followed.name for followed in (target, *more)))
         self._follow_tasks(snapshot, restart=True)
 
     def update(self, snapshot: ClusterSnapshot) -> None:
@@ -44,27 +44,27 @@ class OutputFollower:
 
     def _follow_tasks(self, snapshot: ClusterSnapshot, *, restart: bool) -> None:
         self._tasks = snapshot.tasks
-        tasks = meant = output_tasks(self.targets, snapshot)
+        tasks = all_tasks = output_tasks(self.targets, snapshot)
         if not snapshot.can.is_local:
             services = list(dict.fromkeys(task.service for task in tasks))[:SWARM_SERVICES_MAX]
             tasks = [task for task in tasks if task.service in services]
         tasks = tasks[:FOLLOWED_TASKS_MAX]
-        self._output.left_out = sum(not task.past for task in meant) - sum(not task.past for task in tasks)
-        wanted = [(task.node, task.id) for task in tasks]
-        is_changed, self._wanted = wanted != self._wanted or restart, wanted
+        self._output.left_out = sum(not task.past for task in all_tasks) - sum(not task.past for task in tasks)
+        sources = [(task.node, task.id) for task in tasks]
+        is_changed, self._wanted = sources != self._wanted or restart, sources
         for task in tasks if is_changed else ():
             self._output.set_label(task.id, _label(task, snapshot), task.ink)
         for mark in marks_of(tasks):  # before any line of a new task can arrive
             self._output.add_mark(mark)
         if is_changed:
-            self._backend.follow_output(wanted, restart=restart)
+            self._backend.follow_output(sources, restart=restart)
 
 
 def _label(task: TaskRow, snapshot: ClusterSnapshot) -> str:
     """Return the label for a task's output lines, omitting the slot or the node if there is only one."""
     if len(snapshot.nodes) > 1:
         return task.name if task.name.endswith(f".{task.node}") else f"{task.name}@{task.node}"
-    return task.name if len({one.name for one in snapshot.tasks_by_service[task.service]}) > 1 else task.service
+    return task.name if len({sibling.name for sibling in snapshot.tasks_by_service[task.service]}) > 1 else task.service
 
 
 def output_tasks(targets: Sequence[KeyTarget], snapshot: ClusterSnapshot) -> list[TaskRow]:
@@ -79,7 +79,9 @@ def output_tasks(targets: Sequence[KeyTarget], snapshot: ClusterSnapshot) -> lis
         return target == EVERYTHING or target.name == (task.service if target.kind == "service" else task.node)
 
     started = (task for task in snapshot.tasks if task.node and task.state >= TaskState.STARTING)
-    return sorted((task for task in started if any(matches(one, task) for one in targets)), key=lambda task: task.past)
+    return sorted(
+        (task for task in started if any(matches(target, task) for target in targets)), key=lambda task: task.past
+    )
 
 
 def last_exited_task(target: KeyTarget, snapshot: ClusterSnapshot) -> TaskRow | None:

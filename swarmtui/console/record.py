@@ -54,8 +54,8 @@ async def _record(
             nursery.cancel_scope.deadline = trio.current_time() + (math.inf if request.for_s is None else request.for_s)
             nursery.start_soon(link.observe, observe)
             while not model.gone:
-                for question in log_tail_requests(model, clock.now()):
-                    link.fetch_log(*question)
+                for log_range in log_tail_requests(model, clock.now()):
+                    link.fetch_log(*log_range)
                 recorder.flush()
                 with trio.move_on_after(FLUSH_S):
                     await anext(signals)

@@ -82,11 +82,11 @@ class ConsoleState:
             if held.is_past:
                 output = output_until(output, snapshot.now)
             behind, held_at = self.model.events.count - self.travel.count, held.snapshot.now
-            answers = held.is_past or bool(self.model.assessment(now).responding_nodes)
+            any_node_responds = held.is_past or bool(self.model.assessment(now).responding_nodes)
         else:
             model = self.model
             snapshot, log, events, output = model.snapshot(now), model.log, model.events.events, model.output
-            behind, held_at, answers = 0, None, True
+            behind, held_at, any_node_responds = 0, None, True
         return View(
             snapshot=snapshot,
             log=log,
@@ -98,7 +98,7 @@ class ConsoleState:
             is_recording=self.recorder.path is not None,
             behind=behind,
             dropped=self.buffer.dropped,
-            answers=answers,
+            answers=any_node_responds,
             watch=self.read_only,
             ascii=self.ascii_only,
             utc=self.utc,

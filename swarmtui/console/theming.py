@@ -75,16 +75,16 @@ class Themes:
 
 def parse_theme(name: str, text: str) -> Theme:
     """Parse a theme file. Raises BrokenTheme, with the line number if it is known."""
-    if foreign := invalid_utf8_message(text):
-        raise BrokenTheme(f"theme {name}: {foreign}")
+    if encoding_problem := invalid_utf8_message(text):
+        raise BrokenTheme(f"theme {name}: {encoding_problem}")
     try:
         data = read_toml(text)
     except InvalidClusterFile as error:
         raise BrokenTheme(f"theme {name}: {error}") from None
 
-    def error_at(key: str, what: str) -> BrokenTheme:
+    def error_at(key: str, problem: str) -> BrokenTheme:
         line = line_of(key_lines(text), key)
-        return BrokenTheme(f"theme {name}{f', line {line}' if line else ''}: {what}")
+        return BrokenTheme(f"theme {name}{f', line {line}' if line else ''}: {problem}")
 
     variables = data.pop("variables", {})
     dark = data.pop("dark", True)
@@ -160,7 +160,7 @@ def has_256_colours(app: App[Any]) -> bool:
 
 def in_256_colours(theme: Theme) -> Theme:
     """Return the theme with its background colours mapped to the 256-colour palette."""
-    grounds: dict[str, Any] = {
+    backgrounds: dict[str, Any] = {
         name: nearest_of_256(Color.parse(getattr(theme, name))).hex for name in ("background", "surface", "panel")
     }
-    return dataclasses.replace(theme, **grounds)
+    return dataclasses.replace(theme, **backgrounds)

@@ -36,10 +36,12 @@ def command_summaries(commands: Iterable[str], *, is_read_only: bool) -> dict[st
 class Completer(Suggester):
     """Suggests completions for the `:` line. `own` gives the possible arguments of each console-only command."""
 
-    def __init__(self, backend: Backend, snapshot: ClusterSnapshot, own: Mapping[str, Sequence[str]]) -> None:
+    def __init__(
+        self, backend: Backend, snapshot: ClusterSnapshot, console_commands: Mapping[str, Sequence[str]]
+    ) -> None:
         super().__init__(use_cache=False, case_sensitive=True)
         self._backend = backend
-        self._own = own
+        self._own = console_commands
         nodes, services = [node.name for node in snapshot.nodes], [service.name for service in snapshot.services]
         tasks = [task.name for task in snapshot.tasks if not task.past]
         self._names = {"node": [*nodes, *ROLES], "service": services, "target": [*nodes, *services, *tasks, *ROLES]}
@@ -57,18 +59,18 @@ class Completer(Suggester):
     async def _next_words(self, earlier_words: list[str], prefix: str) -> Sequence[str]:
         if not earlier_words:
             return [*(words.split()[0] for words in self._backend.command_names()), *SHORT_FORMS, *self._own]
-        if own := self._own.get(earlier_words[0]):
-            return own
-        known = dict(self._names)
-        asked: dict[str, str] = {}
+        if arguments := self._own.get(earlier_words[0]):
+            return arguments
+        names_by_kind = dict(self._names)
+        prefixes_to_fetch: dict[str, str] = {}
 
         def known_names(cluster: str, kind: str, beginning: str) -> list[Completion]:
-            if kind not in known:
-                asked[kind] = beginning
-            return [Completion(name) for name in known.get(kind, ())]
+            if kind not in names_by_kind:
+                prefixes_to_fetch[kind] = beginning
+            return [Completion(name) for name in names_by_kind.get(kind, ())]
 
         words = [*expand_short_form(earlier_words), prefix]
         completions(words, known_names)  # a first pass finds which kinds of names must be fetched
-        for kind, beginning in asked.items():
-            known[kind] = list(await self._backend.complete_names(kind, beginning))
+        for kind, beginning in prefixes_to_fetch.items():
+            names_by_kind[kind] = list(await self._backend.complete_names(kind, beginning))
         return [answer.word for answer in completions(words, known_names)]

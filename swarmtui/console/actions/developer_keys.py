@@ -26,15 +26,15 @@ def target_variables(target: KeyTarget | None, snapshot: ClusterSnapshot) -> dic
     """Return the variables, such as $NAME and $PID, that keys in `keys.toml` can use for this target."""
     if target is None:
         return {}
-    found: dict[str, object] = {}
+    variables: dict[str, object] = {}
     if target.kind == "node" and (node := snapshot.node(target.name)):
-        found = {"NAME": node.name, "NODE": node.name, "PID": node.condition.is_responding and node.pid}
+        variables = {"NAME": node.name, "NODE": node.name, "PID": node.condition.is_responding and node.pid}
     elif target.kind == "task" and (task := snapshot.task(target.id)):
-        found = {"NAME": task.name, "SERVICE": task.service, "NODE": task.node}
-        found |= {"PID": task.pid, "ADDRESS": task.address} if task.is_running else {}
+        variables = {"NAME": task.name, "SERVICE": task.service, "NODE": task.node}
+        variables |= {"PID": task.pid, "ADDRESS": task.address} if task.is_running else {}
     elif target.kind == "service" and (service := snapshot.service(target.name)):
-        found = {"NAME": service.name, "SERVICE": service.name, "ADDRESS": service.address}
-    return {name: str(value) for name, value in found.items() if value}
+        variables = {"NAME": service.name, "SERVICE": service.name, "ADDRESS": service.address}
+    return {name: str(value) for name, value in variables.items() if value}
 
 
 class DeveloperKeys:
@@ -103,14 +103,14 @@ class DeveloperKeys:
         target, snapshot = self._screen.target, self._state.live_snapshot()
         if not self._selected_service() or target is None:
             return
-        word = target_argument(target, snapshot)
+        argument = target_argument(target, snapshot)
         tasks = (task for task in snapshot.tasks if task.id == target.id or task.service == target.name)
         alive = [task for task in tasks if task.is_alive]
         if not snapshot.can.is_local:
             hints = (f"on {task.node}, run: docker exec -it $(docker ps -qf name={task.id}) sh" for task in alive)
             self._app.notify(next(hints, f"{target.name} is not running"), timeout=HINT_SECONDS)
-        elif word and alive:
-            self._dispatcher.submit(Invocation(("exec", word, "--", *SHELL), shown=f"exec {word} -- $SHELL"))
+        elif argument and alive:
+            self._dispatcher.submit(Invocation(("exec", argument, "--", *SHELL), shown=f"exec {argument} -- $SHELL"))
         else:
             service = self._target_variables()["SERVICE"]
             self._app.notify(f"{target.name} is not running; :run {service} sh opens a shell with its environment")
@@ -121,8 +121,8 @@ class DeveloperKeys:
             return
         if not any(task.is_alive for task in snapshot.tasks_by_service[service.name]):
             self._app.notify(f"{service.name} is not running" + self._context.hint("target.restart", "; {} starts it"))
-        elif word := target_argument(target, snapshot):
-            self._dispatcher.submit(Invocation(("attach", word)))
+        elif argument := target_argument(target, snapshot):
+            self._dispatcher.submit(Invocation(("attach", argument)))
 
     def scale_shell_or_follow(self) -> None:
         current_pane = self._screen.current_pane

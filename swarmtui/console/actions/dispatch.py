@@ -24,7 +24,7 @@ WAITING_SECONDS = 3600.0  # a "waiting" notification must stay until the result 
 ERROR_SECONDS = 10.0
 NOTIFICATION_PADDING = 3  # cells of border and padding around a notification
 LAST_LINES = 3  # output lines shown for a command that failed without an error message
-_DONE = {
+_RESULT_TEMPLATES = {
     "kill": "{} killed",
     "stop": "{} stopped",
     "start": "{} started",
@@ -70,19 +70,19 @@ class CommandDispatcher:
         from swarmtui.interpreter.captured_run import refuse_other_cluster  # keeps start-up fast
 
         try:
-            if refused := refuse_other_cluster(invocation.words, self._state.directory):
-                self._show_result(invocation, refused, typed, self._state.now())
+            if refusal := refuse_other_cluster(invocation.words, self._state.directory):
+                self._show_result(invocation, refusal, typed, self._state.now())
                 return False
             if not await self._confirm(invocation, typed):
                 return False
             self._app.clear_notifications()
             self._context.echo(invocation.line, "echo")
             began = self._state.now()
-            waits = self._would_wait_for_leader(invocation)
-            if waits:
+            will_wait = self._would_wait_for_leader(invocation)
+            if will_wait:
                 self._app.notify("waiting for a leader…", title=invocation.line, timeout=WAITING_SECONDS)
             answer = await self._run(invocation, typed)
-            if waits:
+            if will_wait:
                 self._app.clear_notifications()
         except Exception as error:  # a bug must be reported without crashing the console
             answer = Answer(1, error=f"internal error: {type(error).__name__}: {error}; try it in a shell")
@@ -164,9 +164,9 @@ class CommandDispatcher:
         )
 
     def _show_result(self, invocation: Invocation, answer: Answer, typed: bool, began: float) -> None:
-        failed = answer.exit_code != 0
-        self._context.echo(invocation.line, "bad" if failed else "good")
-        if failed:
+        has_failed = answer.exit_code != 0
+        self._context.echo(invocation.line, "bad" if has_failed else "good")
+        if has_failed:
             text = answer.error or "\n".join(answer.lines[-LAST_LINES:]) or f"exit code {answer.exit_code}"
             self._notify(invocation, text, "error")
             return
@@ -195,12 +195,12 @@ def merge_one_word_lines(command: Sequence[str], lines: Sequence[str]) -> list[s
     """Return a command's output lines, with the one-word lines (names, numbers) merged into one sentence."""
     if tuple(command[:2]) == ("kv", "get") and len(command) == 3 and len(lines) == 1:
         return [f"{command[2]} is {lines[0] or 'empty'}"]
-    form = next((_DONE[word] for word in command[:2] if word in _DONE), "")
-    bare = [line for line in lines if len(line.split()) == 1]
+    template = next((_RESULT_TEMPLATES[word] for word in command[:2] if word in _RESULT_TEMPLATES), "")
+    one_word_lines = [line for line in lines if len(line.split()) == 1]
     if (
-        not form
-        or not bare
+        not template
+        or not one_word_lines
         or any(word.startswith(("--format", "--help")) or word in ("-h", "help") for word in command)
     ):
         return list(lines)
-    return [form.format(", ".join(bare)), *(line for line in lines if line not in bare)]
+    return [template.format(", ".join(one_word_lines)), *(line for line in lines if line not in one_word_lines)]

@@ -61,8 +61,8 @@ class HistoryKeys:
             self._app.notify("the events up to this time include no election with a winner")
 
     def prompt_for_time(self) -> None:
-        again = f"; enter: {self._last_typed}" if self._last_typed else ""
-        self._prompt(GO_TO, f"14:02:11, -30s, +2m, or text to find in events{again}")
+        repeat_hint = f"; enter: {self._last_typed}" if self._last_typed else ""
+        self._prompt(GO_TO, f"14:02:11, -30s, +2m, or text to find in events{repeat_hint}")
 
     def prompt_for_marker(self) -> None:
         # Place the marker at the time of this key press, not when its title is entered.
@@ -84,11 +84,11 @@ class HistoryKeys:
                 self._state.recorder.stop()
                 self._app.notify(f"recording saved; play it with: swarmtui replay {path}")
             else:
-                (free,) = unused_paths(self._state.model.manifest.name, self._state.now(), (RECORDING_SUFFIX,))
-                self._state.recorder.start(Path(os.path.expanduser(name)) if name else free, self._state.now())
-                marks = self._context.hint("time.marker", "{} sets a marker, ")
-                stops = self._context.hint("time.record", "{} stops recording") or ":record stops recording"
-                self._app.notify(f"recording to {self._state.recorder.path}; {marks}{stops}")
+                (default_path,) = unused_paths(self._state.model.manifest.name, self._state.now(), (RECORDING_SUFFIX,))
+                self._state.recorder.start(Path(os.path.expanduser(name)) if name else default_path, self._state.now())
+                marker_hint = self._context.hint("time.marker", "{} sets a marker, ")
+                stop_hint = self._context.hint("time.record", "{} stops recording") or ":record stops recording"
+                self._app.notify(f"recording to {self._state.recorder.path}; {marker_hint}{stop_hint}")
         except RecordingError as error:
             self._app.notify(str(error), severity="error")
         self._context.paint()

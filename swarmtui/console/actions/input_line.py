@@ -25,11 +25,13 @@ class InputLine:
 
     def open_for_command(self, text: str) -> None:
         self._typed_from = self._screen.current_pane
-        local = ("up", *ON_TERMINAL) if self._state.model.can.is_local else ()
-        own = dict.fromkeys((*local, "save", "record", "help", "quit"), ())
-        completer = Completer(self._state.backend, self._state.live_snapshot(), {**own, "theme": self._themes.names})
+        local_commands = ("up", *ON_TERMINAL) if self._state.model.can.is_local else ()
+        console_commands = dict.fromkeys((*local_commands, "save", "record", "help", "quit"), ())
+        completer = Completer(
+            self._state.backend, self._state.live_snapshot(), {**console_commands, "theme": self._themes.names}
+        )
         self._screen.menu.commands = command_summaries(
-            [*self._state.backend.command_names(), *own], is_read_only=self._state.read_only
+            [*self._state.backend.command_names(), *console_commands], is_read_only=self._state.read_only
         )
         self._screen.menu.narrow_to(text)
         self._screen.command_line.open(":", text, "type a command", completer)

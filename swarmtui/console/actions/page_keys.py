@@ -55,5 +55,7 @@ class PageKeys:
         if not elections:
             self._app.notify("the events up to this time include no election")
             return
-        selected = (term for one in list_subjects(self._screen, view) for term in elections if one in elections[term])
+        selected = (
+            term for subject in list_subjects(self._screen, view) for term in elections if subject in elections[term]
+        )
         self._app.push_screen(ElectionPage(elections, next(selected, max(elections)), view))

@@ -45,7 +45,7 @@ async def run_on_terminal(
     If `waits_for_enter` is set or the program fails, wait for enter afterwards so that its output can be read.
     """
     # Ctrl-C must stop only the program. Use a no-op handler, because the program would inherit SIG_IGN.
-    before = {number: signal.signal(number, lambda *_: None) for number in (signal.SIGINT, signal.SIGQUIT)}
+    previous_handlers = {number: signal.signal(number, lambda *_: None) for number in (signal.SIGINT, signal.SIGQUIT)}
     try:
         with context.app.batch_update(), context.app.suspend():
             print(title, flush=True)
@@ -57,7 +57,7 @@ async def run_on_terminal(
             return Answer(0)
     finally:
         context.screen_diff.invalidate()
-        for number, handler in before.items():
+        for number, handler in previous_handlers.items():
             signal.signal(number, handler)
 
 
@@ -84,7 +84,7 @@ async def run_in_background(argv: Sequence[str]) -> Answer:
                 texts.append(file.read().decode(errors="replace").splitlines())
     except (OSError, ValueError) as error:
         return Answer(1, error=f"cannot start the program: {error}")
-    failures = [one.replace("\n  ", "\n") for one in _ERROR.findall("\n".join(texts[1]))]
+    failures = [message.replace("\n  ", "\n") for message in _ERROR.findall("\n".join(texts[1]))]
     notes = [line for line in texts[1] if not _PROGRESS.match(line)]
     return Answer(code, tuple(texts[0]), "\n".join(failures or notes))
 

@@ -73,8 +73,8 @@ def predict(invocation: Invocation, model: Model, snapshot: ClusterSnapshot) -> 
 def resolve_log_targets(words: Sequence[str], model: Model, snapshot: ClusterSnapshot) -> list[KeyTarget]:
     """Resolve the arguments of `logs` to targets, expanding each stack to its services. Raises CommandFailed."""
     view = view_for_prediction(model, snapshot)
-    found = (resolve(word, view) for word in with_stacks_expanded(words, view))
-    return [KeyTarget(str(one.kind), one.name, one.id) for one in found]
+    targets = (resolve(word, view) for word in with_stacks_expanded(words, view))
+    return [KeyTarget(str(target.kind), target.name, target.id) for target in targets]
 
 
 def view_for_prediction(model: Model, snapshot: ClusterSnapshot) -> TargetView:
@@ -114,5 +114,7 @@ def view_for_prediction(model: Model, snapshot: ClusterSnapshot) -> TargetView:
         faults=(),
         cuts=sorted_pairs(snapshot.connectivity.cuts),
     )
-    stored = model.records.records_of
-    return TargetView(status, stored(Node), stored(Service), stored(Task), stale=not quorum.held, now=snapshot.now)
+    records_of = model.records.records_of
+    return TargetView(
+        status, records_of(Node), records_of(Service), records_of(Task), stale=not quorum.held, now=snapshot.now
+    )

@@ -16,7 +16,7 @@ def with_up_arguments(words: tuple[str, ...], up_arguments: Sequence[str]) -> tu
         return words  # running the command reports the usage error
     if parsed.help is not None:
         return words
-    given = {option.flags[-1]: bool(parsed.arguments.if_declared(option)) for option in FILE_OPTIONS}
-    has_own_services = words[0] != "up" or given["--file"] or bool(parsed.arguments.if_declared("names"))
-    kept = (word for word in up_arguments if not given.get(word.partition("=")[0], has_own_services))
-    return (words[0], *kept, *words[1:])
+    is_given = {option.flags[-1]: bool(parsed.arguments.if_declared(option)) for option in FILE_OPTIONS}
+    has_own_services = words[0] != "up" or is_given["--file"] or bool(parsed.arguments.if_declared("names"))
+    inherited = (word for word in up_arguments if not is_given.get(word.partition("=")[0], has_own_services))
+    return (words[0], *inherited, *words[1:])

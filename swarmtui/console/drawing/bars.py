@@ -19,9 +19,9 @@ KeyHint = tuple[str, str]
 def header_row(left: Sequence[Span], clauses: Sequence[Clause], right: Sequence[Span], width: int) -> Line:
     """Draw the header: the `left` spans, as many `clauses` as fit, and the `right` spans at the edge."""
     pen = Pen(width).write_spans(left)
-    for position, forms in enumerate(clauses):
+    for position, wordings in enumerate(clauses):
         gap = (" · " if position else "  "), "quiet"
-        clause = next((form for form in forms if line_width([gap, *form, *right]) <= pen.room), None)
+        clause = next((form for form in wordings if line_width([gap, *form, *right]) <= pen.room), None)
         if clause is None:
             break
         pen.write(*gap).write_spans(clause)
@@ -42,14 +42,14 @@ def key_row(
     while hints and not fits(1):
         hints.pop()
     pen, gap = Pen(width), 2 if width >= ROOMY_WIDTH and fits(2) else 1
-    for shown, word in hints:
-        if (shown, word) == suggested:
-            pen.write(f" {shown} ", "key-fill").write(f"{word} ", "good-fill").skip(gap)
+    for key_text, label in hints:
+        if (key_text, label) == suggested:
+            pen.write(f" {key_text} ", "key-fill").write(f"{label} ", "good-fill").skip(gap)
         else:
-            pen.write(f" {shown} ", "key").write(word).skip(gap)
+            pen.write(f" {key_text} ", "key").write(label).skip(gap)
     pen.move_to(width - _hints_width(right_hints) - gap * len(right_hints))
-    for shown, word in right_hints:
-        pen.write(f" {shown} ", "key").write(word, "quiet").skip(gap)
+    for key_text, label in right_hints:
+        pen.write(f" {key_text} ", "key").write(label, "quiet").skip(gap)
     return pen.line()
 
 
@@ -59,4 +59,4 @@ def clicked_key(spans_up_to_click: Line) -> str:
 
 
 def _hints_width(hints: Sequence[KeyHint]) -> int:
-    return sum(len(shown) + len(word) + 2 for shown, word in hints)
+    return sum(len(key_text) + len(label) + 2 for key_text, label in hints)

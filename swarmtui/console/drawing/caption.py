@@ -15,10 +15,10 @@ LABEL_WIDTH = 6
 
 def wrap_paragraph(text: str, width: int, ink: str = PLAIN, prefix: Span = ("", PLAIN)) -> list[Line]:
     """Wrap text for a caption of this width. `prefix` is a prefix with its own style."""
-    lines, left, room = [], len(prefix[0]), max(1, min(width - FRAME_CELLS - 2, TEXT_WIDTH_MAX))
+    lines, prefix_length, room = [], len(prefix[0]), max(1, min(width - FRAME_CELLS - 2, TEXT_WIDTH_MAX))
     for row in textwrap.wrap(one_line(" ".join(f"{prefix[0]} {text}".split())), room, break_on_hyphens=False):
-        lines.append(Pen(width).skip().write(row[:left], prefix[1]).write(row[left:], ink).line())
-        left = max(0, left - len(row) - 1)
+        lines.append(Pen(width).skip().write(row[:prefix_length], prefix[1]).write(row[prefix_length:], ink).line())
+        prefix_length = max(0, prefix_length - len(row) - 1)
     return lines
 
 

@@ -21,16 +21,16 @@ def place_cards(sides: Sequence[int], width: int) -> tuple[int, list[int]]:
     A width below `CARD_WIDTH_MIN` means that the cards do not fit.
     """
     count, walls = max(1, sum(sides)), len(sides) - 1
-    for gap, wall, least in ((2, 6, ROOMY_CARD_WIDTH), (1, 3, CARD_WIDTH_MIN + 1), (0, 1, 0)):
+    for gap, wall, card_width_min in ((2, 6, ROOMY_CARD_WIDTH), (1, 3, CARD_WIDTH_MIN + 1), (0, 1, 0)):
         between = gap * (count - 1 - walls) + wall * walls
-        card = min(CARD_WIDTH_MAX, (width - between) // count)
-        if card >= least:
+        card_width = min(CARD_WIDTH_MAX, (width - between) // count)
+        if card_width >= card_width_min:
             break
-    column, columns = max(0, width - between - card * count) // 2, []
+    column, columns = max(0, width - between - card_width * count) // 2, []
     for size in sides:
-        columns += [column + position * (card + gap) for position in range(size)]
-        column += size * (card + gap) - gap + wall
-    return card, columns
+        columns += [column + position * (card_width + gap) for position in range(size)]
+        column += size * (card_width + gap) - gap + wall
+    return card_width, columns
 
 
 def cluster_rows(sides: Sides, width: int, task_rows: int = 0, captions: Sequence[str] = ()) -> list[Line]:
@@ -39,20 +39,22 @@ def cluster_rows(sides: Sides, width: int, task_rows: int = 0, captions: Sequenc
     pens = [Pen(width) for _ in range(CARD_ROWS + task_rows + 1)]
     first = 0
     for side, caption in zip(sides, chain(captions, repeat("")), strict=False):
-        own = columns[first : first + len(side)]
+        side_columns = columns[first : first + len(side)]
         if first:
-            space = own[0] - columns[first - 1] - card_width
+            space = side_columns[0] - columns[first - 1] - card_width
             wall = WALL * (2 - space % 2)
             for pen in pens:
-                pen.move_to(own[0] - (space + len(wall)) // 2).write(wall, "bad")
-        for card, column in zip(side, own, strict=True):
+                pen.move_to(side_columns[0] - (space + len(wall)) // 2).write(wall, "bad")
+        for card, column in zip(side, side_columns, strict=True):
             for pen, line in zip(pens, node_card(card, card_width, task_rows), strict=False):
                 pen.move_to(column).write_measured(line, card_width)
         if any(card.follows for card in side):
-            pens[-1].move_to(own[0]).write_spans(_draw_links(side, [column - own[0] for column in own], card_width))
+            pens[-1].move_to(side_columns[0]).write_spans(
+                _draw_links(side, [column - side_columns[0] for column in side_columns], card_width)
+            )
         elif side:
-            room = own[-1] + card_width - own[0]
-            pens[-1].move_to(own[0]).write(fit_to_width(caption.center(room), room), "bad")
+            room = side_columns[-1] + card_width - side_columns[0]
+            pens[-1].move_to(side_columns[0]).write(fit_to_width(caption.center(room), room), "bad")
         first += len(side)
     return [pen.line() for pen in pens]
 
@@ -65,10 +67,10 @@ def _draw_links(cards: Sequence[Card], columns: Sequence[int], card_width: int) 
         linked = [card for card in cards if card.follows == source.name and card is not source]
         if not linked:
             continue
-        leads, origin = source.standing is CardStyle.LEADER, middles[source.name]
-        ink = "link" if leads else "warn"
+        is_leader, origin = source.standing is CardStyle.LEADER, middles[source.name]
+        ink = "link" if is_leader else "warn"
         ends = sorted(chain([origin], (middles[card.name] for card in linked)))
-        cells[ends[0] : ends[-1]] = [("─" if leads else "╌", ink)] * (ends[-1] - ends[0])
+        cells[ends[0] : ends[-1]] = [("─" if is_leader else "╌", ink)] * (ends[-1] - ends[0])
         for end in ends:
             corners = "┖┸┚" if end == origin else "╰┴╯"
             cells[end] = corners[0 if end == ends[0] else 2 if end == ends[-1] else 1], ink

@@ -27,7 +27,7 @@ def _cell(services: ByService | None, scale: int) -> Span:
     connections = total(services.values())
     bar = BARS[max(1, round(min(connections.accepted, scale) * BAR_MAX / scale))]
     if connections.was_closed:
-        are_others_served = any(counted.accepted and not counted.was_closed for counted in services.values())
+        are_others_served = any(totals.accepted and not totals.was_closed for totals in services.values())
         return bar if are_others_served else CLOSED, "bad"
     if connections.failed or connections.broken:
         return FAILED, "bad"

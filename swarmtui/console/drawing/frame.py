@@ -46,14 +46,14 @@ def padded(line: Line, width: int) -> Line:
 
 def _draw_titled_edge(title: Sequence[Span], detail: Sequence[Span], width: int, stroke: str, ink: str) -> Line:
     pen = Pen(width).write(stroke if line_width(title) < width else "", ink).write_spans(title)
-    kept = list(detail)
-    while len(kept) > 1 and line_width(kept) + 2 > pen.room:
-        kept.pop()
-    if kept and line_width(kept) + 2 > pen.room:
-        kept = [(fit_to_width(kept[0][0], pen.room - 2), kept[0][1])]
+    fitting = list(detail)
+    while len(fitting) > 1 and line_width(fitting) + 2 > pen.room:
+        fitting.pop()
+    if fitting and line_width(fitting) + 2 > pen.room:
+        fitting = [(fit_to_width(fitting[0][0], pen.room - 2), fitting[0][1])]
     return (
-        pen.write(stroke * (pen.room - line_width(kept) - 1), ink)
-        .write_spans(kept)
+        pen.write(stroke * (pen.room - line_width(fitting) - 1), ink)
+        .write_spans(fitting)
         .write(stroke * pen.room, ink)
         .line()
     )

@@ -84,17 +84,17 @@ def log_boxes(indexes: Sequence[int], rows: Sequence[BoxRow], width: int, *, spa
 
     `indexes` must be ascending. `…` is drawn where indexes are skipped.
     """
-    cell = box_width(max((box.term for row in rows for box in row.boxes), default=0))
-    labels = max([len("index"), *(line_width(row.label) for row in rows)])
+    cell_width = box_width(max((box.term for row in rows for box in row.boxes), default=0))
+    label_width = max([len("index"), *(line_width(row.label) for row in rows)])
     skips = [position > 0 and index > indexes[position - 1] + 1 for position, index in enumerate(indexes)]
-    lines = [_index_row(Pen(width).write_padded("index", labels, "quiet"), indexes, skips, cell)]
+    lines = [_index_row(Pen(width).write_padded("index", label_width, "quiet"), indexes, skips, cell_width)]
     for row in rows:
-        pen = Pen(width).write_spans(row.label).move_to(labels)
+        pen = Pen(width).write_spans(row.label).move_to(label_width)
         for box, skip in zip(row.boxes, skips, strict=True):
             if skip:
                 pen.write(ELISION[::-1], "quiet")
             pen.write(*((CHANGE_MARK, CHANGED) if box.is_changed else (" ", "")))
-            pen.write(*box_span(box, cell - 1, is_faded=row.is_faded, is_solid=spaced and not box.is_pale))
+            pen.write(*box_span(box, cell_width - 1, is_faded=row.is_faded, is_solid=spaced and not box.is_pale))
         if spaced and len(lines) > 1:
             lines.append((("╳" * pen.column, "error"),) if row.is_behind_wall else ())
         lines.append(pen.skip(2).write_spans(row.note).line())
@@ -107,14 +107,14 @@ def _index_row(pen: Pen, indexes: Sequence[int], gap_before: Sequence[bool], cel
     These are counted from the end of each run of boxes, so that the labels keep their places as the log grows.
     """
     digits = min(INDEX_DIGITS_MAX, len(str(max(indexes, default=0))))
-    every = digits // cell_width + 1
+    label_interval = digits // cell_width + 1
     shown = set(indexes)
     run_ends = [index for index in indexes if index + 1 not in shown]
     column = pen.column
     for index, skip in zip(indexes, gap_before, strict=True):
         column += len(ELISION) * skip
         run_end = next(end for end in run_ends if end >= index)
-        if (run_end - index) % every == 0 and pen.column <= column:
+        if (run_end - index) % label_interval == 0 and pen.column <= column:
             pen.move_to(column + 1).write(
                 last_digits(index, max(digits, cell_width - 1)).center(cell_width - 1), "quiet"
             )

@@ -130,13 +130,13 @@ def wrap_words(words: Sequence[Span], width: int, rows: int) -> list[Line]:
     for position, word in enumerate(words):
         if lines[-1] and used_width() + line_width([word]) > width:
             if len(lines) == rows:
-                left = len(words) - position
-                while len(lines[-1]) > 1 and used_width() + len(f"+{left}") > width:
+                omitted = len(words) - position
+                while len(lines[-1]) > 1 and used_width() + len(f"+{omitted}") > width:
                     lines[-1].pop()
-                    left += 1
+                    omitted += 1
                 text, ink = lines[-1][0]
-                lines[-1][0] = shorten(text, max(1, width - len(f" +{left}"))), ink
-                lines[-1].append((f"+{left}", "quiet"))
+                lines[-1][0] = shorten(text, max(1, width - len(f" +{omitted}"))), ink
+                lines[-1].append((f"+{omitted}", "quiet"))
                 break
             lines.append([])
         lines[-1].append(word)

@@ -108,6 +108,7 @@ def nearest_of_256(colour: Color) -> Color:
     cube = [min((0, 95, 135, 175, 215, 255), key=lambda level: abs(level - part)) for part in colour.rgb]
     grey = min(range(8, 239, 10), key=lambda level: abs(level - sum(colour.rgb) / 3))
     red, green, blue = min(
-        (cube, [grey] * 3), key=lambda rgb: sum((one - other) ** 2 for one, other in zip(rgb, colour.rgb, strict=True))
+        (cube, [grey] * 3),
+        key=lambda rgb: sum((level - other) ** 2 for level, other in zip(rgb, colour.rgb, strict=True)),
     )
     return Color(red, green, blue)

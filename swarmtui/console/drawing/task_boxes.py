@@ -90,14 +90,14 @@ def boxes_on_card(boxes: tuple[TaskBox, ...], width: int, height: int) -> tuple[
     if height == 1:
         return (boxes_on_line(boxes, width),)
     by_rank = sorted(boxes, key=lambda box: box.rank)
-    named = height - 1
-    if len(boxes) - named > height:  # so many are left that a few more names would say little
-        named = min(named, sum(box.rank < Rank.STEADY for box in boxes))
-    if named == height - 1:
-        rest = [boxes_on_line(tuple(by_rank[named:]), width)]
+    named_count = height - 1
+    if len(boxes) - named_count > height:  # so many are left that a few more names would say little
+        named_count = min(named_count, sum(box.rank < Rank.STEADY for box in boxes))
+    if named_count == height - 1:
+        rest = [boxes_on_line(tuple(by_rank[named_count:]), width)]
     else:
-        rest = _unnamed_rows(by_rank[named:], width, height - named)
-    return *_named_rows(sorted(by_rank[:named], key=boxes.index), width, height - len(rest)), *rest
+        rest = _unnamed_rows(by_rank[named_count:], width, height - named_count)
+    return *_named_rows(sorted(by_rank[:named_count], key=boxes.index), width, height - len(rest)), *rest
 
 
 @lru_cache(LAYOUTS_CACHED)
@@ -110,11 +110,11 @@ def boxes_on_line(boxes: tuple[TaskBox, ...], width: int) -> Row:
     named: list[Piece] = []
     while rest and (rest[0].rank < Rank.STEADY or len(boxes) * NAME_WIDTH_MIN <= width):
         piece = _inline(rest[0], rest[0].brief)
-        needed = min(len(rest) - 1, len(f"+{len(rest)}"))
-        if row_width([*named, piece]) + bool(needed) + needed > width:
+        rest_width = min(len(rest) - 1, len(f"+{len(rest)}"))
+        if row_width([*named, piece]) + bool(rest_width) + rest_width > width:
             if rest[0].rank is not Rank.SELECTED:
                 break
-            piece = piece._replace(text=fit_to_width(piece.text, max(1, width - needed - 1)))
+            piece = piece._replace(text=fit_to_width(piece.text, max(1, width - rest_width - 1)))
         del rest[0]
         named += [piece, SPACE]
     if not rest:
@@ -191,8 +191,8 @@ def _counts(boxes: Sequence[TaskBox]) -> Iterator[list[Piece]]:
     by_state = Counter(box.cell for box in boxes)
     pieces = [Piece(f"{cell}{count}", "strong") for cell, count in by_state.items()]
     yield pieces
-    for kept in range(len(pieces) - 1, 0, -1):
-        yield [*pieces[:kept], Piece(f"+{sum(list(by_state.values())[kept:])}", "quiet")]
+    for shown_count in range(len(pieces) - 1, 0, -1):
+        yield [*pieces[:shown_count], Piece(f"+{sum(list(by_state.values())[shown_count:])}", "quiet")]
 
 
 def _wrap(pieces: Iterable[Piece], width: int) -> list[Row]:

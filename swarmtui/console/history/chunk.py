@@ -53,8 +53,8 @@ class Chunk:
         return self._items if self._sealed is None else self._sealed[0].unpack()
 
     def event_moments(self, words: str) -> list[float]:
-        places = [place for place, moment in enumerate(self._moments) if moment >= self.start]
+        positions = [position for position, moment in enumerate(self._moments) if moment >= self.start]
         if words:
             texts = self._texts if self._sealed is None else self._sealed[1].unpack()
-            places = row_filter(words).select(places, lambda place: [texts[place]])
-        return [self._moments[place] for place in places]
+            positions = row_filter(words).select(positions, lambda position: [texts[position]])
+        return [self._moments[place] for place in positions]

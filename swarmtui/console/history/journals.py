@@ -46,13 +46,17 @@ def prepend_journals(
             yield
     if latest:
         # Items older than KEPT_S may have been deleted, so begin only where each such journal has its first item.
-        firsts = (next(iter(journal), (now, None))[0] for journal in journals.values())
-        earlier.begins = max(earlier.begins, now - 2 * KEPT_S, *(first for first in firsts if first < now - KEPT_S))
+        first_moments = (next(iter(journal), (now, None))[0] for journal in journals.values())
+        earlier.begins = max(
+            earlier.begins, now - 2 * KEPT_S, *(first for first in first_moments if first < now - KEPT_S)
+        )
         timeline.prepend(earlier)
 
 
 def _observations(node: str, journal: Journal) -> Iterator[TimedObservation]:
-    not_kept_at = 0.0 if node else max((moment for moment, item in journal if item == RECORDS_NOT_KEPT), default=0.0)
+    records_valid_after = (
+        0.0 if node else max((moment for moment, item in journal if item == RECORDS_NOT_KEPT), default=0.0)
+    )
     has_records = False  # changes are skipped until the first full set of records
     for moment, item in journal:
         match item:
@@ -71,6 +75,6 @@ def _observations(node: str, journal: Journal) -> Iterator[TimedObservation]:
                 yield moment, ConnectionsSeen(item)
             case Manifest():
                 yield moment, NodesSeen(item.nodes)
-            case RecordsChanged() if moment > not_kept_at and (has_records or item.reset):
+            case RecordsChanged() if moment > records_valid_after and (has_records or item.reset):
                 has_records = True
                 yield moment, RecordsSeen(node, item)

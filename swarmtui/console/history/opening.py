@@ -26,21 +26,21 @@ Latest = Mapping[tuple[type, str], TimedObservation]
 
 def opening_observations(model: Model, latest: Latest, now: float) -> Iterator[TimedObservation]:
     long_ago = now - SILENT_AFTER_S - 1
-    for moment, seen in sorted(_node_and_host_observations(model, latest), key=itemgetter(0)):
-        yield min(max(moment, long_ago), now), seen
+    for moment, observation in sorted(_node_and_host_observations(model, latest), key=itemgetter(0)):
+        yield min(max(moment, long_ago), now), observation
     if model.swarm is not None:
         yield now, model.swarm
     for event in list(model.events.events)[-OPENING_ROWS:]:
         yield now, observations.EventSeen(event)
     for node, log in model.log.nodes.items():
-        told = sorted(log.lines)[-OPENING_ROWS:]
+        indexes = sorted(log.lines)[-OPENING_ROWS:]
         lines = tuple(
             LogLine(index, *log.lines[index], 0, index not in log.uncommitted, *log.commits.get(index, NO_COMMIT))
-            for index in told
+            for index in indexes
         )
         yield now, observations.LogSeen(node, LogLines(lines, log.first, log.last, log.commit))
-    stored = model.records.records_of
-    records: tuple[AnyRecord, ...] = (*stored(Cluster), *stored(Node), *stored(Service), *stored(Task))
+    records_of = model.records.records_of
+    records: tuple[AnyRecord, ...] = (*records_of(Cluster), *records_of(Node), *records_of(Service), *records_of(Task))
     if records:
         yield now, observations.RecordsSeen("", RecordsChanged(model.records.index, True, records))
         yield now, observations.UsageSeen(tuple(model.usage.values()))
@@ -49,13 +49,13 @@ def opening_observations(model: Model, latest: Latest, now: float) -> Iterator[T
 
 
 def _node_and_host_observations(model: Model, latest: Latest) -> Iterator[TimedObservation]:
-    for moment, seen in latest.values():
-        if not isinstance(seen, observations.NodeLinked):
-            yield 0.0 if isinstance(seen, observations.NodesSeen) else moment, seen
-        elif (node := model.nodes.get(seen.node)) is not None and node.mark is not None:
+    for moment, observation in latest.values():
+        if not isinstance(observation, observations.NodeLinked):
+            yield 0.0 if isinstance(observation, observations.NodesSeen) else moment, observation
+        elif (node := model.nodes.get(observation.node)) is not None and node.mark is not None:
             # The report dates from when the console connected, so update it from the node's latest status.
-            news = {field: getattr(node.mark, field) for field in MARK_FIELDS}
-            report = attrs.evolve(seen.report, leader_since=node.leader_since, **news)
+            latest_fields = {field: getattr(node.mark, field) for field in MARK_FIELDS}
+            report = attrs.evolve(observation.report, leader_since=node.leader_since, **latest_fields)
             yield node.mark_at, observations.NodeLinked(node.name, report)
     for node in model.nodes.values():
         if node.link in (LinkState.LOST, LinkState.REFUSED):

@@ -78,5 +78,5 @@ class _Unpickler(pickle.Unpickler):
     shared: list[object]
 
     def find_class(self, module: str, name: str) -> Any:
-        found = super().find_class(module, name)
-        return self.shared.__getitem__ if found is _Shared else found
+        cls = super().find_class(module, name)
+        return self.shared.__getitem__ if cls is _Shared else cls

@@ -52,8 +52,8 @@ class ReorderBuffer:
             case OpeningSeen():
                 self._opened_at = now
         # If an observation was in flight when recording began, order it after the initial state so that it is not lost.
-        was_on_its_way = happened <= self._opened_at <= now
-        if was_on_its_way or not 0 <= now - happened <= LATE_MAX_S:
+        was_in_flight = happened <= self._opened_at <= now
+        if was_in_flight or not 0 <= now - happened <= LATE_MAX_S:
             happened = now
         # Never move an observation before an older one of its stream, which would then undo it.
         stream = _stream_of(observation)
@@ -71,11 +71,11 @@ class ReorderBuffer:
         for fault_id in before.keys() ^ self._faults.keys():
             event = self._fault_events.get(fault_id)
             if fault_id in self._faults:
-                is_told = event is not None and event.data["action"] == "begin"
-                times.append(event.time if event and is_told else self._faults[fault_id])
+                has_begin_event = event is not None and event.data["action"] == "begin"
+                times.append(event.time if event and has_begin_event else self._faults[fault_id])
             else:
                 times.append(event.time if event and event.data["action"] == "end" else now)
-        self._fault_events = {id: one for id, one in self._fault_events.items() if now - one.time <= LATE_MAX_S}
+        self._fault_events = {id: event for id, event in self._fault_events.items() if now - event.time <= LATE_MAX_S}
         return max(times, default=now)
 
     def pop_ready(self, now: float) -> Iterator[TimedObservation]:

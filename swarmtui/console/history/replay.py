@@ -43,7 +43,7 @@ class Replay(Travel):
             self._read_batch()
         self.show(self.timeline.begins if self.timeline.is_complete else self.ends)
         if at:
-            self._read_until_found(at, may_forget=True)
+            self._read_until_found(at, may_drop_chunks=True)
             self.go_to(at)
 
     @property
@@ -52,30 +52,30 @@ class Replay(Travel):
 
     def _read_batch(self) -> None:
         try:
-            some = list(islice(self._observations, READ_AT_ONCE))
+            batch = list(islice(self._observations, READ_AT_ONCE))
         except RecordingError as error:
-            some, self.reader.damage = [], str(error)
-        for now, observation in some:
+            batch, self.reader.damage = [], str(error)
+        for now, observation in batch:
             self.timeline.add(observation, now)
-        if len(some) < READ_AT_ONCE:
+        if len(batch) < READ_AT_ONCE:
             self.timeline.flush()
             self.is_read = True
 
-    def _read_until_found(self, time_or_words: str, *, may_forget: bool) -> None:
+    def _read_until_found(self, time_or_words: str, *, may_drop_chunks: bool) -> None:
         """Read up to that moment. Without `may_forget`, stop when the timeline is full."""
         with contextlib.suppress(ValueError):  # `go_to` reports the invalid time later
-            looked = start = self.hold().moment
+            searched_until = start = self.hold().moment
             seconds = parse_time_offset(time_or_words, start, utc=self._utc)
-            while not self.is_read and (may_forget or not self.timeline.is_full):
+            while not self.is_read and (may_drop_chunks or not self.timeline.is_full):
                 if (
-                    self.timeline.next_event(looked, 1, time_or_words)
+                    self.timeline.next_event(searched_until, 1, time_or_words)
                     if seconds is None
                     else self.ends > start + seconds
                 ):
                     return
-                looked = self.ends
+                searched_until = self.ends
                 self._read_batch()
-                if may_forget:
+                if may_drop_chunks:
                     self.timeline.drop_old_chunks()
 
     def continue_reading(self, seconds: float) -> None:
@@ -107,7 +107,7 @@ class Replay(Travel):
 
     def go_to(self, text: str) -> None:
         self._played_at = None
-        self._read_until_found(text, may_forget=False)
+        self._read_until_found(text, may_drop_chunks=False)
         try:
             super().go_to(text)
         except NoSuchMoment as error:

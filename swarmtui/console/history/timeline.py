@@ -114,9 +114,9 @@ class Timeline:
     def _index_event(self, chunk: Chunk, moment: float, event: Event) -> None:
         is_landmark = event.kind in (("fault",) if self._model.can.injects_faults else ("node", "gap"))
         if event.kind == "election" and "role" in event.data:
-            leads = event.data["role"] == "leader"
-            is_landmark = leads or event.node in self._leading
-            (self._leading.add if leads else self._leading.discard)(event.node)
+            is_leader = event.data["role"] == "leader"
+            is_landmark = is_leader or event.node in self._leading
+            (self._leading.add if is_leader else self._leading.discard)(event.node)
         if event.kind == MARKER:  # a marker can be set in the past
             self.add_landmark(event.time + self._shift, event)
         elif event.time + self._shift >= self._first:  # skip older events that a node sent on connecting
@@ -125,7 +125,7 @@ class Timeline:
                 self.add_landmark(moment, event)
 
     def add_landmark(self, moment: float, event: Event) -> None:
-        if all(mark.event != event for mark in self.landmarks if event.kind == MARKER):
+        if all(landmark.event != event for landmark in self.landmarks if event.kind == MARKER):
             insort(self.landmarks, Landmark(moment, event), key=_MOMENT)
             del self.landmarks[:-LANDMARKS_MAX]
 
@@ -138,11 +138,13 @@ class Timeline:
         for chunk in self._chunks:
             chunk.start = max(chunk.start, self.begins)
         self._chunks[:0] = earlier._chunks
-        own = self.landmarks
-        self.landmarks = earlier.landmarks + [mark for mark in own if mark.moment >= self.begins]
-        for mark in own:
-            if mark.event.kind == MARKER:  # journals have no markers
-                self.add_landmark(mark.moment, mark.event)
+        later_landmarks = self.landmarks
+        self.landmarks = earlier.landmarks + [
+            landmark for landmark in later_landmarks if landmark.moment >= self.begins
+        ]
+        for landmark in later_landmarks:
+            if landmark.event.kind == MARKER:  # journals have no markers
+                self.add_landmark(landmark.moment, landmark.event)
         self.begins = earlier.begins
         self.is_complete = True
         self.has_forgotten = False
@@ -177,26 +179,29 @@ class Timeline:
             cursor.event = next(reversed(cursor.model.events.events), None)
         cursor.moment = moment
         while cursor.folded < len(cursor.items) and cursor.items[cursor.folded][0] <= moment:
-            then, observation = cursor.items[cursor.folded]
-            cursor.model.apply_observation(observation, then - chunk.shift)
+            observed_at, observation = cursor.items[cursor.folded]
+            cursor.model.apply_observation(observation, observed_at - chunk.shift)
             cursor.folded += 1
             if isinstance(observation, EventSeen):
-                cursor.event = observation.event if then == moment else cursor.model.events.events[-1]
-        here = [mark.event for mark in self.landmarks if mark.moment == moment]
-        return cursor.model, here[-1] if here else cursor.event
+                cursor.event = observation.event if observed_at == moment else cursor.model.events.events[-1]
+        landmark_events = [landmark.event for landmark in self.landmarks if landmark.moment == moment]
+        return cursor.model, landmark_events[-1] if landmark_events else cursor.event
 
     def next_event(self, moment: float, direction: int, words: str = "") -> float | None:
         """Return the moment of the next (1) or previous (-1) event that matches the filter `words`."""
-        markers = (mark for mark in self.landmarks if mark.event.kind == MARKER)
-        found = [mark.moment for mark in row_filter(words).select(markers, lambda mark: (MARKER, mark.event.text))]
+        markers = (landmark for landmark in self.landmarks if landmark.event.kind == MARKER)
+        moments = [
+            landmark.moment
+            for landmark in row_filter(words).select(markers, lambda landmark: (MARKER, landmark.event.text))
+        ]
         for chunk in self._chunks[self._chunk_index(moment) :: direction]:
             if (nearest := self._nearest_moment(chunk.event_moments(words), moment, direction)) is not None:
-                found.append(nearest)
+                moments.append(nearest)
                 break
-        return self._nearest_moment(found, moment, direction)
+        return self._nearest_moment(moments, moment, direction)
 
     def next_landmark(self, moment: float, direction: int) -> float | None:
-        return self._nearest_moment([mark.moment for mark in self.landmarks], moment, direction)
+        return self._nearest_moment([landmark.moment for landmark in self.landmarks], moment, direction)
 
     def _nearest_moment(self, moments: list[float], moment: float, direction: int) -> float | None:
         beyond = (other for other in moments if (other - moment) * direction > 0 and other >= self.begins)

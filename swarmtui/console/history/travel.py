@@ -71,12 +71,12 @@ class Travel:
 
     def step_to_event(self, direction: int, words: str = "") -> None:
         """Move to the next (1) or previous (-1) event that matches the filter `words`."""
-        found = self.timeline.next_event(self.hold().moment, direction, words)
-        self._show_search_result(found, direction, f"event matching {words!r}" if words else "event")
+        moment = self.timeline.next_event(self.hold().moment, direction, words)
+        self._show_search_result(moment, direction, f"event matching {words!r}" if words else "event")
 
     def jump_to_landmark(self, direction: int) -> None:
-        found = self.timeline.next_landmark(self.hold().moment, direction)
-        self._show_search_result(found, direction, "election, fault or marker")
+        moment = self.timeline.next_landmark(self.hold().moment, direction)
+        self._show_search_result(moment, direction, "election, fault or marker")
 
     def _show_search_result(self, moment: float | None, direction: int, searched_for: str) -> None:
         if moment is None:
@@ -101,8 +101,8 @@ class Travel:
     def _search(self, words: str, moment: float, direction: int = -1) -> None:
         """Move to the nearest matching event in this direction, wrapping around at the end."""
         for start in (moment, -direction * math.inf):
-            if (found := self.timeline.next_event(start, direction, words)) is not None:
-                self.show(found)
+            if (event_moment := self.timeline.next_event(start, direction, words)) is not None:
+                self.show(event_moment)
                 return
         raise NoSuchMoment(f"no event matching {words!r} {self._time_range_text()}")
 

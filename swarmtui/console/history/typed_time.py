@@ -17,10 +17,10 @@ def parse_time_offset(text: str, shown_time: float, *, utc: bool = False) -> flo
     """
     if re.match(r"[-+]\d", text):
         return parse_duration_s(text[1:]) * (-1 if text[0] == "-" else 1)
-    found = _TIME_OF_DAY.fullmatch(text)
-    if found is None:
+    match = _TIME_OF_DAY.fullmatch(text)
+    if match is None:
         return None
-    hour, minute, second, fraction = found.groups("")
+    hour, minute, second, fraction = match.groups("")
     # Event times are displayed truncated to milliseconds. Round up, so that a copied time includes its event.
     microsecond = int(fraction.ljust(6, "9" if len(fraction) == 3 else "0"))
     try:

@@ -84,28 +84,28 @@ def invocation_for(
         return NotApplicable(_describe_remaining_faults(snapshot) or "no faults to heal")
     if target is None:
         return NotApplicable("")
-    word = target_argument(target, snapshot)
-    if word is None:
+    argument = target_argument(target, snapshot)
+    if argument is None:
         return NotApplicable(f"{target.name} no longer exists: select something else")
     if not snapshot.can.injects_faults:
         if action == "restart" and target.kind != "service":
             return NotApplicable("on a Docker swarm, only a service can be restarted")
-        word = target.name  # a Docker command takes only one kind of target, so no prefix is needed
+        argument = target.name  # a Docker command takes only one kind of target, so no prefix is needed
     if target.kind == "node" and (node := snapshot.node(target.name)) is not None:
-        return _node_invocation(action, node, word, hint)
+        return _node_invocation(action, node, argument, hint)
     if action == "drain":
         return NotApplicable("only a node can be drained")
     if action == "role":
         return NotApplicable("only a node can be promoted or demoted")
     if action == "pause" and is_paused_alone(target, snapshot):
-        return Invocation(("resume", word))
+        return Invocation(("resume", argument))
     service = snapshot.service(target.name) if target.kind == "service" else None
     if action == "restart" and service is not None and service.state is ServiceState.STOPPED:
-        return Invocation(("start", word))
+        return Invocation(("start", argument))
     task = snapshot.task(target.id) if target.kind == "task" else None
     if task is not None and task.state.is_terminal:
         return _exited_task_invocation(action, task, snapshot, hint)
-    return Invocation((action, word))
+    return Invocation((action, argument))
 
 
 def _describe_remaining_faults(snapshot: ClusterSnapshot) -> str:
@@ -148,12 +148,12 @@ def target_argument(target: KeyTarget, snapshot: ClusterSnapshot) -> str | None:
     """
     node, service = snapshot.node(target.name), snapshot.service(target.name)
     task = snapshot.task(target.id) if target.kind == "task" else None
-    found = {"node": node, "service": service, "task": task}[target.kind]
-    if found is None or (target.id and found.id != target.id):
+    row = {"node": node, "service": service, "task": task}[target.kind]
+    if row is None or (target.id and row.id != target.id):
         return None
     if task is not None and task.past:
         return task.id
-    is_shared = sum(thing is not None for thing in (node, service, task)) > 1
+    is_shared = sum(candidate is not None for candidate in (node, service, task)) > 1
     return f"{target.kind}/{target.name}" if is_shared else target.name
 
 
@@ -223,9 +223,9 @@ def confirmation_for(
         named = (node for node in snapshot.nodes if node.name in arguments)
         lines.extend(f"{node.name} is now {LOOKS[node.condition].word}." for node in named)
     if effect.loses_quorum and (voters := effect.voters) is not None:
-        lead = snapshot.leadership.name
-        if lead and lead in arguments:
-            lines.append(f"{lead} leads term {snapshot.leadership.term}.")
+        leader = snapshot.leadership.name
+        if leader and leader in arguments:
+            lines.append(f"{leader} leads term {snapshot.leadership.term}.")
         change = f"{voters.before} of {voters.voters} becomes {voters.after} of {voters.voters}"
         cuts_links = verb in ("partition", "cut")
         state = "connected" if cuts_links or snapshot.connectivity.has_cuts else "up"
@@ -292,11 +292,11 @@ UNDO = {
 
 def describe_partition_side(side: Sequence[str], snapshot: ClusterSnapshot) -> str:
     """Describe one side of a partition: `n1 n2: 2 of 5 managers, 3 needed: no writes`."""
-    alone = snapshot.connectivity.within(side)
-    verdict = {
+    connectivity = snapshot.connectivity.within(side)
+    descriptions = {
         WriteAvailability.CONTINUE: "writes continue",
         WriteAvailability.MAY_STOP: "writes may stop",
         WriteAvailability.STOP: "no writes",
     }
-    count = f"{alone.reach} of {snapshot.quorum.voters} managers, {alone.needed} needed"
-    return f"{' '.join(side)}: {count}: {verdict[alone.writes]}"
+    count = f"{connectivity.reach} of {snapshot.quorum.voters} managers, {connectivity.needed} needed"
+    return f"{' '.join(side)}: {count}: {descriptions[connectivity.writes]}"

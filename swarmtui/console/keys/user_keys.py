@@ -93,7 +93,7 @@ def _parse_binding(name: str, value: object) -> CustomKey:
         case "":
             return CustomKey(key, name)
         case str():
-            actions = {known.id: known for known in KEYS}
+            actions = {built_in.id: built_in for built_in in KEYS}
             if value not in actions:
                 raise ValueError(f"unknown action {value!r}; {typo_hint(value, actions)}")
             return CustomKey(key, name, actions[value])

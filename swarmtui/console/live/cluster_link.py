@@ -133,7 +133,7 @@ class ClusterLink:
     async def complete_names(self, kind: str, prefix: str) -> Sequence[str]:
         async def fetch(cluster: Cluster) -> list[str]:
             with trio.move_on_after(TIMEOUT_S):
-                return [found.word for found in await fetch_names(cluster, kind, prefix)]
+                return [completion.word for completion in await fetch_names(cluster, kind, prefix)]
             return []
 
         try:
@@ -183,11 +183,11 @@ class ClusterLink:
 
     async def _follow_nodes(self, cluster: Cluster, nursery: trio.Nursery) -> None:
         """Keep one observer task running for each node in the manifest. The host has an event for each change of it."""
-        seen: tuple[NodeEntry, ...] = ()
+        reported_nodes: tuple[NodeEntry, ...] = ()
         scopes: dict[str, trio.CancelScope] = {}
         while True:
             nodes = cluster.manifest.nodes
-            if nodes != seen:
+            if nodes != reported_nodes:
                 self._emit(NodesSeen(nodes))
                 for node_id in scopes.keys() - {node.id for node in nodes}:
                     scopes.pop(node_id).cancel()
@@ -195,7 +195,7 @@ class ClusterLink:
                     if node.id not in scopes:
                         scope = scopes[node.id] = trio.CancelScope()
                         nursery.start_soon(self._observe_until_removed, scope, cluster, node.name)
-                seen = nodes
+                reported_nodes = nodes
             self._host_polled = trio.Event()
             await self._host_polled.wait()
 
@@ -213,13 +213,13 @@ class ClusterLink:
 
     async def _observe_node(self, cluster: Cluster, node: str) -> None:
         """Stream one node's status updates and events, reconnecting with backoff."""
-        seq, started, pause = -1, 0.0, RETRY_S
+        seq, started_at, pause = -1, 0.0, RETRY_S
         while True:
             try:
                 report = await self._fetch_report(cluster, node)
                 if report is not None:
-                    if report.started_at != started:  # a restarted node numbers its events from 1 again
-                        seq, started = -1, report.started_at
+                    if report.started_at != started_at:  # a restarted node numbers its events from 1 again
+                        seq, started_at = -1, report.started_at
                     pause = RETRY_S
                 async for item in cluster.stream(node, Observe(seq, marks=True)):
                     if isinstance(item, Mark):
@@ -232,7 +232,7 @@ class ClusterLink:
                             await self._fetch_report(cluster, node)  # refetch, as only reports list the voters
                 self._emit(NodeLost(node, "connection closed"))
             except Failure as error:
-                if self._starting is not None and not started:
+                if self._starting is not None and not started_at:
                     await trio.sleep(STARTING_RETRY_S)
                     continue
                 self._marks.pop(node, None)
@@ -280,7 +280,7 @@ class ClusterLink:
 
     def _recent_node_statuses(self) -> dict[str, Mark]:
         now = time.monotonic()
-        return {node: mark for node, (mark, heard) in self._marks.items() if now - heard < SOURCE_SILENT_S}
+        return {node: mark for node, (mark, heard_at) in self._marks.items() if now - heard_at < SOURCE_SILENT_S}
 
     # --------------------------------------------------------------------------------------------------------- host
 
@@ -335,10 +335,10 @@ class ClusterLink:
     def _why_cluster_is_gone(cluster: Cluster) -> str:
         """Return why this cluster is permanently gone, or "" if it may come back."""
         try:
-            now_here = read_manifest(cluster.directory)
+            manifest = read_manifest(cluster.directory)
         except NoCluster:
             return "its directory no longer exists: type :q to quit"
-        if now_here.id != cluster.manifest.id:
+        if manifest.id != cluster.manifest.id:
             return "another cluster now uses its directory: type :q and reopen the console"
         return ""
 
@@ -360,5 +360,5 @@ def should_switch_source(current: Mark | None, best: Mark | None) -> bool:
     """
     if current is None or best is None:
         return current is None
-    is_on_the_wrong_side = best.holds_quorum and best.term > current.term
-    return best.applied > current.applied or is_on_the_wrong_side
+    is_in_minority = best.holds_quorum and best.term > current.term
+    return best.applied > current.applied or is_in_minority

@@ -51,19 +51,19 @@ class OutputStreams:
                 self._changed = trio.Event()
 
     async def _follow(self, node: str, task_id: str, scope: trio.CancelScope) -> None:
-        place, sharing = ReadPosition(0.0), max(1, len(self._wanted))
+        position, stream_count = ReadPosition(0.0), max(1, len(self._wanted))
         with scope:
             while True:
-                tail = OUTPUT_TAIL_MAX if place.count else max(OUTPUT_TAIL, OUTPUT_TAIL_MAX // sharing)
-                call = TaskOutput(task_id, follow=True, tail=tail, since=place.time)
+                tail = OUTPUT_TAIL_MAX if position.count else max(OUTPUT_TAIL, OUTPUT_TAIL_MAX // stream_count)
+                call = TaskOutput(task_id, follow=True, tail=tail, since=position.time)
                 try:
                     async for lines in self._cluster.stream(node, call):
                         if isinstance(lines, OutputLines):
-                            fresh = tuple(place.advance(lines.lines))
-                            if fresh or lines.missing:
-                                self._sink(OutputSeen(node, attrs.evolve(lines, lines=fresh)))
+                            new_lines = tuple(position.advance(lines.lines))
+                            if new_lines or lines.missing:
+                                self._sink(OutputSeen(node, attrs.evolve(lines, lines=new_lines)))
                     return  # the task has exited and all of its output was read
                 except (ClientError, CallFailed) as error:
                     self._sink(OutputSeen(node, OutputLines(task_id, (), missing=str(error))))
-                place.expect_repeated_lines()
+                position.expect_repeated_lines()
                 await trio.sleep(RETRY_S)

@@ -44,18 +44,18 @@ class SwarmOutput:
         for task in snapshot.tasks:
             if task.id in task_ids and (why := why_unreadable(task.spec)):
                 self._sink(OutputSeen("", OutputLines(task.id, (), missing=why)))
-        wanted = {task.service_id for task in snapshot.tasks if task.id in task_ids}
+        service_ids = {task.service_id for task in snapshot.tasks if task.id in task_ids}
         if restart:
             while self._streams:
                 self._streams.popitem()[1].cancel()
-        elif wanted:  # if nothing is wanted, keep the streams: reopening them would repeat lines
-            for id in self._streams.keys() - wanted:
+        elif service_ids:  # if nothing is wanted, keep the streams: reopening them would repeat lines
+            for id in self._streams.keys() - service_ids:
                 self._streams.pop(id).cancel()
-        sizes = Counter(task.service_id for task in snapshot.tasks)
+        task_counts = Counter(task.service_id for task in snapshot.tasks)
         for service in snapshot.services:
-            if service.id in wanted and service.id not in self._streams:
+            if service.id in service_ids and service.id not in self._streams:
                 scope = self._streams[service.id] = trio.CancelScope()
-                tail = min(OUTPUT_TAIL, max(TAIL_MIN, OUTPUT_LINES_MAX // sizes[service.id]))
+                tail = min(OUTPUT_TAIL, max(TAIL_MIN, OUTPUT_LINES_MAX // task_counts[service.id]))
                 self._nursery.start_soon(self._stream, service, tail, scope)
 
     async def _stream(self, service: Service, tail: int, scope: trio.CancelScope) -> None:

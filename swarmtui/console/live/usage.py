@@ -29,7 +29,7 @@ IDLE_PAUSES = 2  # further pauses while no task uses the CPU and no record chang
 
 async def report_usage(machine: Machine, cluster: Cluster, records: RecordCache, sink: Sink, is_admin: bool) -> None:
     """Report task usage until cancelled. Containers are measured only if `is_admin`."""
-    before: Mapping[str, Usage] = {}
+    previous: Mapping[str, Usage] = {}
     while True:
         began = trio.current_time()
         index = records.index
@@ -37,27 +37,29 @@ async def report_usage(machine: Machine, cluster: Cluster, records: RecordCache,
             task for task in records.records_of(Task) if task.status.state in (TaskState.STARTING, TaskState.RUNNING)
         )
         tasks = [task for task in started if is_admin or not task.spec.is_container]
-        now = await usage_of_tasks(machine, cluster, tasks, {node.id: node.name for node in records.records_of(Node)})
-        if now or before:
-            sink(_usage_seen(tasks, before, now))
+        current = await usage_of_tasks(
+            machine, cluster, tasks, {node.id: node.name for node in records.records_of(Node)}
+        )
+        if current or previous:
+            sink(_usage_seen(tasks, previous, current))
         busy_s = trio.current_time() - began
-        pause_s = max(PAUSE_S if before else FIRST_PAUSE_S, busy_s * PAUSE_FACTOR)
+        pause_s = max(PAUSE_S if previous else FIRST_PAUSE_S, busy_s * PAUSE_FACTOR)
         await trio.sleep(min(PAUSE_MAX_S, pause_s))
-        if now and _cpu_times(now) == _cpu_times(before):
+        if current and _cpu_times(current) == _cpu_times(previous):
             for _ in range(IDLE_PAUSES):
                 if records.index == index:
                     await trio.sleep(PAUSE_S)
-        before = now
+        previous = current
 
 
 def _cpu_times(usage: Mapping[str, Usage]) -> dict[str, float]:
     return {task_id: sample.cpu_s for task_id, sample in usage.items()}
 
 
-def _usage_seen(tasks: Sequence[Task], before: Mapping[str, Usage], now: Mapping[str, Usage]) -> UsageSeen:
+def _usage_seen(tasks: Sequence[Task], previous: Mapping[str, Usage], current: Mapping[str, Usage]) -> UsageSeen:
     closed = closed_slot_ports(tasks)
     rows = []
-    for task_id, sample in now.items():
-        cpu_percent = sample.cpu_percent(before.get(task_id, sample))
+    for task_id, sample in current.items():
+        cpu_percent = sample.cpu_percent(previous.get(task_id, sample))
         rows.append(TaskUsage(task_id, cpu_percent, sample.memory_bytes, task_id in closed))
     return UsageSeen(tuple(rows))

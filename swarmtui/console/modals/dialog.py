@@ -44,6 +44,6 @@ def _shaded_line(line: tuple[Segment, ...], shade: Color, filters: tuple[LineFil
 @lru_cache(maxsize=1024)
 def _shaded_style(style: Style | None, shade: Color, filters: tuple[LineFilter, ...]) -> Style | None:
     segments = list(BackgroundScreen.process_segments([Segment("", style)], shade))
-    for one in filters:  # for example the NO_COLOR filter
-        segments = one.apply(segments, shade)
+    for line_filter in filters:  # for example the NO_COLOR filter
+        segments = line_filter.apply(segments, shade)
     return segments[0].style

@@ -84,16 +84,18 @@ class ElectionPage(TextPage):
 def election_lines(events: Sequence[Event], width: int) -> list[Line]:
     """Draw the diagram with a column of times. A reason that does not fit continues on the next lines."""
     names = participants(events)
-    timed = fold_pre_votes(election_rows(events))
+    timed_rows = fold_pre_votes(election_rows(events))
     room = max(TEXT_WIDTH_MIN, text_width(names, width - TIME_WIDTH))
     times, rows = ["seconds"], []
-    for time, row in timed[-ROWS_MAX:]:
+    for time, row in timed_rows[-ROWS_MAX:]:
         first, *rest = textwrap.wrap(f"{row.text} {row.detail}", room) or [""]
         rows.append(attrs.evolve(row, text=first[: len(row.text)], detail=first[len(row.text) + 1 :]))
         rows += [DiagramRow("", "", "", more) for more in rest]
         times += [f"{time - events[0].time:.3f}", *[""] * len(rest)]
     diagram = sequence_diagram(names, rows, width - TIME_WIDTH)
-    note = NOTE + (f" Only the last {ROWS_MAX} of {len(timed)} rows are shown." if len(timed) > ROWS_MAX else "")
+    note = NOTE + (
+        f" Only the last {ROWS_MAX} of {len(timed_rows)} rows are shown." if len(timed_rows) > ROWS_MAX else ""
+    )
     return [
         *(((f"{time} ".rjust(TIME_WIDTH), "quiet"), *line) for time, line in zip(times, diagram, strict=True)),
         *(((line, "quiet"),) for line in ["", *textwrap.wrap(note, width)]),

@@ -76,10 +76,10 @@ class Partition(Dialog[Split | None]):
     @property
     def invocation(self) -> Invocation | None:
         """The `partition` command, or None while one side is empty."""
-        one = [name for name in self.names if name in self.left]
-        if not one or len(one) == len(self.names):
+        left_side = [name for name in self.names if name in self.left]
+        if not left_side or len(left_side) == len(self.names):
             return None
-        return Invocation(("partition", *(argument_for(self.ends[name]) for name in one)))
+        return Invocation(("partition", *(argument_for(self.ends[name]) for name in left_side)))
 
     @property
     def _cut_off_leader(self) -> str:
@@ -96,11 +96,11 @@ class Partition(Dialog[Split | None]):
         def side_markup(names: list[str]) -> str:
             return "  ".join(map(self._name_markup, names)) or f" no {self.kind} "
 
-        one = [name for name in self.names if name in self.left]
-        two = [name for name in self.names if name not in self.left]
-        self.query_one("#sides", Label).update(f"{side_markup(one)}  [b]╳[/b]  {side_markup(two)}")
+        left_side = [name for name in self.names if name in self.left]
+        right_side = [name for name in self.names if name not in self.left]
+        self.query_one("#sides", Label).update(f"{side_markup(left_side)}  [b]╳[/b]  {side_markup(right_side)}")
         sentences = (
-            [describe_partition_side(side, self.snapshot) if side else "" for side in (one, two)]
+            [describe_partition_side(side, self.snapshot) if side else "" for side in (left_side, right_side)]
             if self.kind == "node"
             else FOR_TASKS
         )

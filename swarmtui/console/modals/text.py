@@ -55,8 +55,8 @@ class TextPage(Dialog[None]):
 
     def _printable_text(self, lines: Sequence[str]) -> str:
         left_out = len(lines) - TEXT_LINES_MAX
-        kept = [*lines[:TEXT_LINES_MAX], *([f"… {left_out} more lines"] if left_out > 0 else [])]
-        safe = map(one_line, kept)  # strip escape sequences, which a kv value may contain
+        shown_lines = [*lines[:TEXT_LINES_MAX], *([f"… {left_out} more lines"] if left_out > 0 else [])]
+        safe = map(one_line, shown_lines)  # strip escape sequences, which a kv value may contain
         return "\n".join(map(to_ascii, safe) if self.ascii_only else safe)
 
     def compose(self) -> ComposeResult:

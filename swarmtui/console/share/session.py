@@ -67,4 +67,6 @@ def _network_address(family: socket.AddressFamily) -> str:
         if name in running and entry.family == family
     )
     loopback = "::1" if family == socket.AF_INET6 else "127.0.0.1"
-    return next((str(one) for one in addresses if not one.is_loopback and not one.is_link_local), loopback)
+    return next(
+        (str(address) for address in addresses if not address.is_loopback and not address.is_link_local), loopback
+    )

@@ -19,12 +19,14 @@ from swarmtui.platforms import IS_MACOS
 PROGRAM_LIMIT_S = 2.0
 
 
-async def copy_text(app: App[Any], text: str, what: str, prefix: str = "") -> None:
+async def copy_text(app: App[Any], text: str, description: str, prefix: str = "") -> None:
     """Copy the text and notify the user, referring to the text as `what`."""
     data = text.encode(errors="replace")
     app.copy_to_clipboard(data.decode())
     is_confirmed = not app.is_headless and await asyncio.to_thread(copy_with_programs, data)
-    app.notify(f"{prefix}copied {what}" if is_confirmed else f"{prefix}sent {what} to the terminal's clipboard")
+    app.notify(
+        f"{prefix}copied {description}" if is_confirmed else f"{prefix}sent {description} to the terminal's clipboard"
+    )
 
 
 def copy_with_programs(data: bytes) -> bool:

@@ -30,10 +30,10 @@ def leave_on_signals(leave: Callable[[int], object]) -> Callable[[], None]:
         signal.alarm(LEAVE_SECONDS)  # SIGALRM has no handler, so it kills the process
         leave(number)
 
-    before = {number: signal.signal(number, on_signal) for number in (signal.SIGTERM, signal.SIGHUP)}
+    previous_handlers = {number: signal.signal(number, on_signal) for number in (signal.SIGTERM, signal.SIGHUP)}
 
     def restore_handlers() -> None:
-        for number, handler in before.items():
+        for number, handler in previous_handlers.items():
             signal.signal(number, handler)
 
     return restore_handlers
@@ -41,13 +41,13 @@ def leave_on_signals(leave: Callable[[int], object]) -> Callable[[], None]:
 
 def send_sighup_on_terminal_loss() -> None:
     """Send SIGHUP to this process if a failed write kills Textual's writer thread."""
-    others = threading.excepthook
+    previous_hook = threading.excepthook
 
     def on_thread_exception(problem: threading.ExceptHookArgs) -> None:
         if isinstance(problem.exc_value, OSError) and problem.thread is not None and problem.thread.name == WRITER:
             os.kill(os.getpid(), signal.SIGHUP)
         else:
-            others(problem)
+            previous_hook(problem)
 
     threading.excepthook = on_thread_exception
 

@@ -60,10 +60,10 @@ class ScreenDiff:
         cells: list[Cell] = []
         for style, letters in zip(parts[::2], parts[1::2], strict=True):
             cells.extend(zip(repeat(style), letters))
-        known, end = self._rows[row], start + len(cells)
-        known.extend([None] * (end - len(known)))
-        changed = [at for at, old in enumerate(known[start:end]) if old != cells[at]]
-        known[start:end] = cells
+        on_screen, end = self._rows[row], start + len(cells)
+        on_screen.extend([None] * (end - len(on_screen)))
+        changed = [position for position, old in enumerate(on_screen[start:end]) if old != cells[position]]
+        on_screen[start:end] = cells
         sent = []
         for first, last in _group_nearby(changed):
             sent.append(f"\x1b[{row};{start + first + 1}H")

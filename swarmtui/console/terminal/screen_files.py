@@ -41,5 +41,5 @@ def unused_paths(cluster: str, moment: float, suffixes: tuple[str, ...] = SUFFIX
     """Return unused paths such as `demo-20261218-140211.svg`, one per suffix, adding a number if necessary."""
     stem = f"{cluster}-{time.strftime('%Y%m%d-%H%M%S', time.localtime(moment))}"
     stems = itertools.chain([stem], (f"{stem}-{number}" for number in itertools.count(2)))
-    pairs = ([Path(f"{name}{suffix}") for suffix in suffixes] for name in stems)
-    return next(paths for paths in pairs if not any(map(os.path.lexists, paths)))
+    candidates = ([Path(f"{name}{suffix}") for suffix in suffixes] for name in stems)
+    return next(paths for paths in candidates if not any(map(os.path.lexists, paths)))
