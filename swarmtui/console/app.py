@@ -56,7 +56,8 @@ from swarmtui.objects.manifest import Manifest
 
 PAINT_INTERVAL_S = 0.1
 FIRST_FRAME_S = 0.5  # the first frame is assumed to be on screen this long after mounting
-TOAST_TITLE_LETTERS_MAX, TOAST_LETTERS_MAX = 70, 400
+TOAST_TITLE_LETTERS_MAX = 70
+TOAST_LETTERS_MAX = 400
 # As in k9s, the name of a kind of object opens its pane.
 PANE_NAMES = {
     **dict.fromkeys(("nodes", "no"), NODES),
@@ -111,7 +112,8 @@ class ConsoleApp(ShareableApp):
         **options: Any,
     ) -> None:
         super().__init__()
-        state = self.state = self.STATE_CLASS(manifest, backend, **options)
+        state = self.STATE_CLASS(manifest, backend, **options)
+        self.state = state
         layout = initial_layout(manifest, state.directory) if state.model.can.shows_raft else ScreenLayout.SWARM
         self.main_screen = ClusterScreen(layout, opened_at=0.0 if self.IS_REPLAY else state.now())
         self.main_screen.shows_hint = not (self.IS_LESSON or self.IS_REPLAY)
@@ -214,7 +216,9 @@ class ConsoleApp(ShareableApp):
     def choose_default_output(self) -> None:
         """Show the output of the row selected among the services. Elsewhere, keep what is shown, or show all."""
         shown_targets = self.state.output_follower.targets
-        selected = self.main_screen.selected_output or (None if shown_targets else EVERYTHING)
+        selected = self.main_screen.selected_output
+        if selected is None and not shown_targets:
+            selected = EVERYTHING
         if selected is not None and (selected,) != shown_targets and self.main_screen.output_view.display:
             self.open_output(selected)
 
@@ -230,7 +234,8 @@ class ConsoleApp(ShareableApp):
         title = shorten(options.get("title", ""), TOAST_TITLE_LETTERS_MAX)
         text = "\n".join(map(one_line, shorten(message, TOAST_LETTERS_MAX).splitlines()))
         if self.state.ascii_only:
-            title, text = to_ascii(title), to_ascii(text)
+            title = to_ascii(title)
+            text = to_ascii(text)
         self.clear_notifications()
         super().notify(text, **{**options, "title": title, "markup": False})
 
@@ -316,7 +321,8 @@ class ConsoleApp(ShareableApp):
         from swarmtui.console.actions.risk import resolve_log_targets
 
         try:
-            self.show_output(*resolve_log_targets(words, self.state.model, self.state.live_snapshot()) or [EVERYTHING])
+            targets = resolve_log_targets(words, self.state.model, self.state.live_snapshot()) or [EVERYTHING]
+            self.show_output(*targets)
         except CommandFailed as error:
             self.notify(str(error), severity="error")
 
@@ -381,7 +387,10 @@ class ConsoleApp(ShareableApp):
         return self.key_hint("app.leave", "press {} to quit") or "type :q to quit"
 
     def action_show_quit_hint(self) -> None:
-        self.notify(self.how_to_quit + "; the cluster keeps running" * self._may_be_running)
+        if self._may_be_running:
+            self.notify(f"{self.how_to_quit}; the cluster keeps running")
+        else:
+            self.notify(self.how_to_quit)
 
     def action_escape(self) -> None:
         view_keys.handle_escape(self._key_context)

@@ -9,10 +9,15 @@ from textual.geometry import Region
 
 from swarmtui.console.layouts import EVENTS, OUTPUT, RAFT, SERVICES, TALL, TASKS, ScreenLayout
 
-NODES, WRITES, WHAT_HAPPENED = 0, 6, 7  # pane numbers; the list panes are 1 to 5
+# Pane numbers. The list panes are 1 to 5.
+NODES = 0
+WRITES = 6
+WHAT_HAPPENED = 7
 
 WIDE = 116  # minimum width for panes side by side
-WHAT_HAPPENED_WIDTH_MIN, BRIEF_SERVICES_WIDTH = 64, 34  # for these two side by side on a narrower screen
+# The widths of "What happened" and of the services when they are side by side on a narrower screen.
+WHAT_HAPPENED_WIDTH_MIN = 64
+BRIEF_SERVICES_WIDTH = 34
 TASK_LIST_ROWS = 12
 LIST_EXTRA_ROWS = 2  # what a selected list gets before the cards grow
 SPACIOUS = 42  # minimum height for blank lines between the log's rows
@@ -20,11 +25,13 @@ TABLE_EDGES = 3  # rows for the frame and the header
 LIST_ROWS_MIN = 8
 CHART_ROWS = 5  # with its frame
 BRIEF_CHART_ROWS = 2  # one for writes and one for connections
-CONNECTIONS_HEIGHT_MIN = 25  # from here on, the users' side is shown before all tasks are
-WHAT_HAPPENED_ROWS_MIN, WHAT_HAPPENED_ROWS = 2, 5
+CONNECTIONS_HEIGHT_MIN = 25  # from this height, the chart of connections has priority over the tasks on the cards
+WHAT_HAPPENED_ROWS_MIN = 2
+WHAT_HAPPENED_ROWS = 5
 WIDE_LOWER_ROWS_MIN = 2 * WHAT_HAPPENED_ROWS + 1  # what the wide layout needs below the log
 
-RETELLING_ROWS_MIN, RETELLING_ROWS_MAX = 9, 16
+RETELLING_ROWS_MIN = 9
+RETELLING_ROWS_MAX = 16
 
 Regions = dict[int, Region]
 
@@ -53,11 +60,12 @@ class PaneNeeds:
     program_list_width: int
     notice: int
     is_retold: bool = False  # whether an election is being played again
-    task_rows: int = 0  # how many rows the cards can use for tasks, beyond the most of `nodes`
+    task_rows: int = 0  # how many rows the cards can use for tasks, beyond the greatest height in `nodes`
     has_connections: bool = False  # whether the chart has a row for connections to published ports
 
 
 def arrange(needs: PaneNeeds) -> Regions:
+    """Return the region of each pane that is shown, by its number."""
     area = Region(0, 0, needs.width, needs.height)
     if needs.is_full:
         return {NODES if needs.is_at_nodes else needs.active: area}
@@ -102,14 +110,12 @@ def _arrange_narrow_raft(needs: PaneNeeds, area: Region) -> Regions:
     pane_rows = needs.managers + TABLE_EDGES if is_figure else LIST_ROWS_MIN
     node_rows = min(needs.nodes[-1], area.height - pane_rows - WHAT_HAPPENED_ROWS_MIN)
     if node_rows < needs.nodes[0]:
-        node_rows = (
-            needs.nodes[0] if (is_figure or needs.is_at_nodes) and area.height - needs.nodes[0] >= pane_rows else 1
-        )
+        has_priority = is_figure or needs.is_at_nodes
+        node_rows = needs.nodes[0] if has_priority and area.height - needs.nodes[0] >= pane_rows else 1
     spare = area.height - node_rows - pane_rows
     if not is_figure:
-        banner_rows = max(
-            0, min(spare, WHAT_HAPPENED_ROWS if spare > 2 * WHAT_HAPPENED_ROWS else WHAT_HAPPENED_ROWS_MIN)
-        )
+        wanted_rows = WHAT_HAPPENED_ROWS if spare > 2 * WHAT_HAPPENED_ROWS else WHAT_HAPPENED_ROWS_MIN
+        banner_rows = max(0, min(spare, wanted_rows))
         spare -= banner_rows
         for_list = min(LIST_EXTRA_ROWS, max(0, spare - 1))  # the first spare row is for the note on the tasks
         node_rows += rows_for_tasks(needs, node_rows, spare - for_list)
@@ -122,11 +128,16 @@ def _arrange_narrow_raft(needs: PaneNeeds, area: Region) -> Regions:
     )
     if shows_services:
         banner_rows = WHAT_HAPPENED_ROWS + 2
-    chart_rows = CHART_ROWS if spare >= 2 * WHAT_HAPPENED_ROWS + 1 else int(spare > max(banner_rows, needs.notice))
+    if spare >= 2 * WHAT_HAPPENED_ROWS + 1:
+        chart_rows = CHART_ROWS
+    elif spare > max(banner_rows, needs.notice):
+        chart_rows = 1
+    else:
+        chart_rows = 0
     if spare - _rows_kept_for_chart(needs) >= WHAT_HAPPENED_ROWS_MIN:
         chart_rows = max(chart_rows, _rows_kept_for_chart(needs))
     if spare - chart_rows >= 2 * WHAT_HAPPENED_ROWS + needs.managers:
-        pane_rows += needs.managers - 1
+        pane_rows += needs.managers - 1  # blank rows between the logs
     regions = stack_panes(
         area, [(NODES, node_rows), (RAFT, pane_rows), (WRITES, chart_rows), (WHAT_HAPPENED, area.height)]
     )[0]
@@ -144,9 +155,8 @@ def _arrange_wide_raft(needs: PaneNeeds, area: Region) -> Regions:
     """
     log_rows = needs.managers + TABLE_EDGES
     banner_rows = WHAT_HAPPENED_ROWS + 2
-    lower_rows = {TASKS: TASK_LIST_ROWS, OUTPUT: LIST_ROWS_MIN + 1, EVENTS: LIST_ROWS_MIN + 1}.get(
-        needs.active, WHAT_HAPPENED_ROWS
-    )
+    rows_by_pane = {TASKS: TASK_LIST_ROWS, OUTPUT: LIST_ROWS_MIN + 1, EVENTS: LIST_ROWS_MIN + 1}
+    lower_rows = rows_by_pane.get(needs.active, WHAT_HAPPENED_ROWS)
     if needs.active == TASKS and _rows_below_log(needs) - needs.task_rows < banner_rows + lower_rows:
         log_rows = 0
     is_list_selected = needs.active in (TASKS, OUTPUT, EVENTS)
@@ -168,12 +178,13 @@ def _arrange_wide_raft(needs: PaneNeeds, area: Region) -> Regions:
         log_rows = max(log_rows, area.height - node_rows - 2 * WHAT_HAPPENED_ROWS - 2)
     regions, area = stack_panes(area, [(NODES, node_rows), (RAFT, log_rows)])
     rows_max = max(area.height // 2, min(banner_rows, area.height - lower_rows))
-    banner_rows = min(
-        rows_max, max(banner_rows + WHAT_HAPPENED_ROWS * is_spacious, (needs.services or 0) + TABLE_EDGES)
-    )
+    if is_spacious:
+        banner_rows += WHAT_HAPPENED_ROWS
+    banner_rows = min(rows_max, max(banner_rows, (needs.services or 0) + TABLE_EDGES))
     chart_rows = 0 if is_list_selected else CHART_ROWS
     if area.height - banner_rows - chart_rows < WHAT_HAPPENED_ROWS:
-        chart_rows = reserved_for_chart or int(bool(chart_rows) and area.height - banner_rows > WHAT_HAPPENED_ROWS)
+        has_spare_row = not is_list_selected and area.height - banner_rows > WHAT_HAPPENED_ROWS
+        chart_rows = reserved_for_chart or (1 if has_spare_row else 0)
     lower = TASKS if needs.active == TASKS else needs.lower
     regions |= stack_panes(area, [(WRITES, chart_rows), (WHAT_HAPPENED, banner_rows), (lower, area.height)])[0]
     if needs.services is not None or needs.active == SERVICES:
@@ -187,17 +198,16 @@ def _arrange_retelling(needs: PaneNeeds, area: Region) -> Regions:
     log_rows = needs.managers + TABLE_EDGES
     banner_rows = area.height - node_rows - log_rows
     banner_rows = min(banner_rows, RETELLING_ROWS_MAX) if banner_rows >= RETELLING_ROWS_MIN else area.height
-    return stack_panes(
-        area,
-        [(NODES, node_rows if node_rows >= needs.nodes[0] else 1), (WHAT_HAPPENED, banner_rows), (RAFT, area.height)],
-    )[0]
+    if node_rows < needs.nodes[0]:
+        node_rows = 1
+    regions, _ = stack_panes(area, [(NODES, node_rows), (WHAT_HAPPENED, banner_rows), (RAFT, area.height)])
+    return regions
 
 
 def _arrange_services(needs: PaneNeeds, area: Region) -> Regions:
     """Place the services on the left, and their output or the selected pane on the right."""
-    regions, area = stack_panes(
-        area, [(NODES, int(needs.shows_nodes or needs.is_at_nodes)), (WHAT_HAPPENED, needs.notice)]
-    )
+    node_rows = 1 if needs.shows_nodes or needs.is_at_nodes else 0
+    regions, area = stack_panes(area, [(NODES, node_rows), (WHAT_HAPPENED, needs.notice)])
     if needs.active in (RAFT, TASKS) and area.width < WIDE:
         return regions | {needs.active: area}
     left, right = area.split_vertical(needs.program_list_width)
@@ -211,7 +221,8 @@ def _arrange_swarm(needs: PaneNeeds, area: Region) -> Regions:
         needs, node_rows, area.height - node_rows - service_rows - WHAT_HAPPENED_ROWS_MIN - LIST_ROWS_MIN
     )
     regions, area = stack_panes(area, [(NODES, node_rows), (WHAT_HAPPENED, needs.notice), (SERVICES, service_rows)])
-    has_room_for_both = not needs.task_rows or area.height + needs.notice >= 2 * LIST_ROWS_MIN  # cards name the tasks
+    # If the cards name the tasks, their pane is shown beside the lower one only if both get enough rows.
+    has_room_for_both = not needs.task_rows or area.height + needs.notice >= 2 * LIST_ROWS_MIN
     if needs.height + 2 >= TALL and has_room_for_both:
         return regions | stack_panes(area, [(TASKS, area.height // 2), (needs.lower, area.height)])[0]
     return regions | {TASKS if needs.active == TASKS else needs.lower: area}

@@ -78,13 +78,19 @@ class LazyBackend:
             self._backend.follow_output(tasks, restart=restart)
 
     async def run(self, words: Sequence[str]) -> Answer:
-        return await self._backend.run(words) if self._backend is not None else Answer(4, error=NOT_CONNECTED)
+        if self._backend is None:
+            return Answer(4, error=NOT_CONNECTED)
+        return await self._backend.run(words)
 
     async def fetch_journals(self) -> Mapping[str, Journal]:
-        return await self._backend.fetch_journals() if self._backend is not None else {}
+        if self._backend is None:
+            return {}
+        return await self._backend.fetch_journals()
 
     async def complete_names(self, kind: str, prefix: str) -> Sequence[str]:
-        return await self._backend.complete_names(kind, prefix) if self._backend is not None else ()
+        if self._backend is None:
+            return ()
+        return await self._backend.complete_names(kind, prefix)
 
     def command_names(self) -> Sequence[str]:
         return self._backend.command_names() if self._backend is not None else ()

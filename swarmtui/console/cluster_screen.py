@@ -128,7 +128,8 @@ class ClusterScreen(Screen[None]):
 
     def show(self, view: View) -> None:
         """Pass the view to every widget. Each one repaints only its changed lines."""
-        self._view, snapshot = view, view.snapshot
+        self._view = view
+        snapshot = view.snapshot
         self.set_class(snapshot.connection is ConnectionState.STALE, "-stale")
         current_pane = self.current_pane
         for pane in (self.nodes, *self.panes.values()):
@@ -142,7 +143,8 @@ class ClusterScreen(Screen[None]):
             is_reading = not self.output_view.following or isinstance(self.focused, Input)
             self.service_list.select_new_crash(view, may_move=self._is_list_beside_output and not is_reading)
         self.output_view.key_hints = self._output_key_hints() if self._is_list_beside_output else []
-        service, task = self.service_list.chosen(), self.task_list.chosen()
+        service = self.service_list.chosen()
+        task = self.task_list.chosen()
         if task is None or task.past:
             self._scrolled_to_service = ""
         self.what_happened.service = service.name if service is not None else ""
@@ -175,11 +177,16 @@ class ClusterScreen(Screen[None]):
 
     def _output_key_hints(self) -> list[Span]:
         keys = (("pgup", "scroll"), (self.key_hint.shown["output.clear"], "clear"))
-        return [span for key, word in keys if key for span in ((f" {key}", "key"), (f" {word} ", "quiet"))]
+        spans = []
+        for key, label in keys:
+            if key:
+                spans += [(f" {key}", "key"), (f" {label} ", "quiet")]
+        return spans
 
     def _clear_stale_notifications(self, view: View) -> None:
         """Clear the notifications when a new banner appears, so that they do not cover it."""
-        if (banner := view.snapshot.banner) is not None and banner.since > self._banner_since:
+        banner = view.snapshot.banner
+        if banner is not None and banner.since > self._banner_since:
             self._banner_since = banner.since
             self.app.clear_notifications()
         remove_empty_toasts(self)
@@ -189,7 +196,8 @@ class ClusterScreen(Screen[None]):
         self.set_class(view.time is not None and view.time.is_past, "-past")
         self.time_bar.show(view)
         if (title := frame_title(view)) != self._frame_title:
-            self._frame_title, self.border_title = title, Content(title)
+            self._frame_title = title
+            self.border_title = Content(title)
 
     def show_again(self) -> None:
         """Show the last view again, after a change to the selection or the layout."""
@@ -214,14 +222,23 @@ class ClusterScreen(Screen[None]):
         self.show_again()
 
     def use_layout(self, layout: ScreenLayout) -> None:
-        self.pane_layout, self.is_full = layout, False
+        self.pane_layout = layout
+        self.is_full = False
         self.service_list.offer_all(layout is ScreenLayout.SERVICES and not self.is_swarm)
-        self.active, self._lower = (RAFT, EVENTS) if layout is ScreenLayout.RAFT else (SERVICES, OUTPUT)
-        self.show_pane(0 if layout is ScreenLayout.RAFT else SERVICES)
+        if layout is ScreenLayout.RAFT:
+            self.active = RAFT
+            self._lower = EVENTS
+            self.show_pane(NODES)
+        else:
+            self.active = SERVICES
+            self._lower = OUTPUT
+            self.show_pane(SERVICES)
 
     def use_arrangement(self, place_panes: Callable[[PaneNeeds], Regions], *, shows_tabs: bool) -> None:
         """Place the panes with `place_panes` instead of `arrange`. With `shows_tabs`, hidden panes get tabs."""
-        self._place_panes, self._offers_panes, self._arranged = place_panes, shows_tabs, None
+        self._place_panes = place_panes
+        self._offers_panes = shows_tabs
+        self._arranged = None
 
     def on_resize(self, event: events.Resize) -> None:
         self.is_too_small = event.size.width < WIDTH_MIN or event.size.height < HEIGHT_MIN
@@ -230,28 +247,42 @@ class ClusterScreen(Screen[None]):
         self._schedule_repaint()
 
     def _arrange(self) -> None:
+        """Place the panes again, if anything that their placement depends on has changed."""
         if self.active in (OUTPUT, EVENTS):
             self._lower = self.active
-        if self._view is None or (needs := self._layout_needs(self._view)) == self._arranged:
+        if self._view is None:
             return
-        self._arranged, regions = needs, self._place_panes(needs)
-        offered = [number for number in self.panes if number not in regions and self._offers_panes and not self.is_full]
-        tabs = tuple(
-            (at, self.panes[at].TITLE) for at in offered if at != RAFT or self.pane_layout is ScreenLayout.RAFT
-        )
+        needs = self._layout_needs(self._view)
+        if needs == self._arranged:
+            return
+        regions = self._place_panes(needs)
+        self._arranged = needs
+        tabs = self._tabs_for_hidden_panes(regions)
         framed = [number for number, region in regions.items() if region.height > NOTICE_ROWS_MAX + 1]
         bottom_pane = max(framed, key=lambda number: (regions[number].bottom, regions[number].width), default=None)
         for number, pane in self._placed.items():
             region = regions.get(number, Region())
             pane.display = number in regions
-            pane.styles.offset, pane.styles.width, pane.styles.height = region.offset, region.width, region.height
-            pane.hidden_tabs, pane.shows_echo = tabs if number == bottom_pane else (), number == bottom_pane
+            pane.styles.offset = region.offset
+            pane.styles.width = region.width
+            pane.styles.height = region.height
+            pane.hidden_tabs = tabs if number == bottom_pane else ()
+            pane.shows_echo = number == bottom_pane
+
+    def _tabs_for_hidden_panes(self, regions: Regions) -> tuple[tuple[int, str], ...]:
+        if not self._offers_panes or self.is_full:
+            return ()
+        hidden = [number for number in self.panes if number not in regions]
+        if self.pane_layout is not ScreenLayout.RAFT and RAFT in hidden:
+            hidden.remove(RAFT)
+        return tuple((number, self.panes[number].TITLE) for number in hidden)
 
     def _layout_needs(self, view: View) -> PaneNeeds:
-        snapshot, screen = view.snapshot, self.app.size
+        snapshot = view.snapshot
+        screen = self.app.size
         width, height = self._body.size if self._body.size else (screen.width, screen.height - 2)
         has_notice = self.pane_layout is not ScreenLayout.RAFT or snapshot.has_warnings
-        is_retold = view.retelling is not None  # then the cards and "What happened" must be in sight
+        is_retold = view.retelling is not None  # then the cards and "What happened" must be visible
         self.nodes.screen_height = screen.height
         self.nodes.is_full = self.is_full and not is_retold
         node_heights, task_rows = self.nodes.heights(snapshot, width)
@@ -329,10 +360,12 @@ class ClusterScreen(Screen[None]):
         current_pane = self.current_pane
         if current_pane is self.nodes:
             return self.nodes.target
-        if current_pane is self.task_list and (task := self.task_list.chosen()) is not None:
-            return KeyTarget("task", task.name, task.id)
-        if current_pane is self.service_list and (service := self.service_list.chosen()) is not None:
-            return KeyTarget("service", service.name, service.id)
+        if current_pane is self.task_list:
+            task = self.task_list.chosen()
+            return None if task is None else KeyTarget("task", task.name, task.id)
+        if current_pane is self.service_list:
+            service = self.service_list.chosen()
+            return None if service is None else KeyTarget("service", service.name, service.id)
         return self.output_target if current_pane is self.output_view else None
 
     @property
@@ -373,7 +406,8 @@ class ClusterScreen(Screen[None]):
         self.current_pane.action_move(rows)
 
     def action_page(self, pages: int) -> None:
-        (self.output_view if self._is_list_beside_output else self.current_pane).action_page(pages)
+        pane = self.output_view if self._is_list_beside_output else self.current_pane
+        pane.action_page(pages)
 
     def action_move_sideways(self, steps: int) -> None:
         if self.current_pane is self.nodes:
@@ -387,7 +421,8 @@ class ClusterScreen(Screen[None]):
 
     def action_end(self) -> None:
         is_scrolled = self._is_list_beside_output and not self.output_view.following
-        (self.output_view if is_scrolled else self.current_pane).action_end()
+        pane = self.output_view if is_scrolled else self.current_pane
+        pane.action_end()
 
     def action_next_pane(self) -> None:
         self.focus_next()

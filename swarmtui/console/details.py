@@ -25,15 +25,19 @@ def detail_lines(
 ) -> list[str]:
     """Return the target's detail page, preceded by any fault warnings. A shared screen hides environment values."""
     warnings = [("warning", f"{fault.text}: {warning}") for fault in snapshot.faults for warning in fault.warnings]
-    return [*_format_fields(warnings), *[""] * bool(warnings), *_target_lines(target, snapshot, utc, is_shared)]
+    lines = [*_format_fields(warnings), ""] if warnings else []
+    return lines + _target_lines(target, snapshot, utc, is_shared)
 
 
 def _target_lines(target: KeyTarget, snapshot: ClusterSnapshot, utc: bool, is_shared: bool) -> list[str]:
-    if target.kind == "node" and (node := snapshot.node(target.name)) is not None:
+    node = snapshot.node(target.name) if target.kind == "node" else None
+    if node is not None:
         return _node_lines(node, snapshot)
-    if target.kind == "service" and (service := snapshot.service(target.name)) is not None:
-        return _service_lines(service, snapshot, is_shared or not snapshot.can.is_local)
-    if target.kind == "task" and (task := snapshot.task(target.id)) is not None:
+    service = snapshot.service(target.name) if target.kind == "service" else None
+    if service is not None:
+        return _service_lines(service, snapshot, hides_values=is_shared or not snapshot.can.is_local)
+    task = snapshot.task(target.id) if target.kind == "task" else None
+    if task is not None:
         return _format_fields(_task_fields(task, snapshot, utc))
     if target == EVERYTHING:
         return _format_fields([(service.name, service.text) for service in snapshot.services])
@@ -51,7 +55,8 @@ def _node_lines(node: NodeRow, snapshot: ClusterSnapshot) -> list[str]:
         ("pid", str(node.pid) if node.pid and node.condition.is_responding else ""),
         ("availability", node.availability.value),
     ]
-    if not snapshot.can.is_local and (record := node.record) is not None:
+    record = node.record
+    if not snapshot.can.is_local and record is not None:
         description = record.description
         fields += [
             ("status", f"{record.status.state}: {record.status.message}".removesuffix(": ")),
@@ -63,7 +68,8 @@ def _node_lines(node: NodeRow, snapshot: ClusterSnapshot) -> list[str]:
         fields += [("term", str(node.term)), ("log", log_range)]
         if (raft_state := snapshot.facts.standings.get(node.name)) is not None:
             fields.append(("voted for", raft_state.vote or "nobody in this term"))
-            fields.append(("follows", "" if raft_state.follows == node.name else raft_state.follows or "nobody"))
+            if raft_state.follows != node.name:
+                fields.append(("follows", raft_state.follows or "nobody"))
         if node.condition in (NodeCondition.LEADER, NodeCondition.DOUBTED):  # a follower only contacts its leader
             fields.append(("reaches", f"{len(node.reached)}/{snapshot.quorum.voters} managers, including itself"))
     lines = [*_format_fields(fields), "", "tasks"]
@@ -71,7 +77,8 @@ def _node_lines(node: NodeRow, snapshot: ClusterSnapshot) -> list[str]:
 
 
 def _service_lines(service: ServiceRow, snapshot: ClusterSnapshot, hides_values: bool) -> list[str]:
-    record, tasks = snapshot.facts.services[service.id], snapshot.tasks_by_service[service.name]
+    record = snapshot.facts.services[service.id]
+    tasks = snapshot.tasks_by_service[service.name]
     update = record.update_status
     lines = _format_fields(
         [
@@ -145,7 +152,8 @@ def _format_fields(fields: Iterable[tuple[str, str]]) -> list[str]:
     lines: list[str] = []
     for name, text in fields:
         for position, part in enumerate(_wrap(text, LINE_WIDTH - 14)):
-            lines.append(f"{'' if position else name:<14}{part}")
+            label = name if position == 0 else ""
+            lines.append(f"{label:<14}{part}")
     return lines
 
 

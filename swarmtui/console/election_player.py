@@ -60,7 +60,8 @@ class ElectionPlayer:
         if showing is None or self.retelling is None:
             self._showing = None
         elif self._now() - showing.since >= STEP_S:
-            travel, showing.since = showing.travel, self._now()
+            travel = showing.travel
+            showing.since = self._now()
             showing.position += 1
             if showing.position < len(showing.steps):
                 self._show_step(showing)

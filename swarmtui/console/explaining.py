@@ -27,7 +27,8 @@ def list_subjects(screen: ClusterScreen, view: View) -> list[Subject]:
     The selected node may be only the default selection. It therefore comes after an event that the user stepped to, and
     after a banner that mentions the node.
     """
-    current_pane, banner = screen.current_pane, view.snapshot.banner
+    current_pane = screen.current_pane
+    banner = view.snapshot.banner
     rows: dict[object, Subject] = {
         screen.log_grid: screen.log_grid.selected_index,
         screen.event_stream: screen.event_stream.selected_event,

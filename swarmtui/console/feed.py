@@ -35,16 +35,16 @@ class Buffer:
         for position, (_, observation) in enumerate(self._waiting):
             if isinstance(observation, MarkSeen):
                 newest[observation.node] = position
-        current = [
-            item
-            for position, item in enumerate(self._waiting)
-            if not isinstance(item[1], MarkSeen) or newest[item[1].node] == position
-        ]
-        self._waiting = deque(current[-BUFFERED_MAX // 2 :] if len(current) > BUFFERED_MAX // 2 else current)
+        current = []
+        for position, (now, observation) in enumerate(self._waiting):
+            is_outdated = isinstance(observation, MarkSeen) and newest[observation.node] != position
+            if not is_outdated:
+                current.append((now, observation))
+        self._waiting = deque(current[-BUFFERED_MAX // 2 :])
         self.dropped += before - len(self._waiting)
 
     def drain(self, model: Model, *listeners: Callable[[Observation, float], None]) -> int:
-        """Apply up to FOLDED_MAX observations to the model and the `others` callbacks. Return their number."""
+        """Pass up to FOLDED_MAX observations to the model and the `listeners`. Return their number."""
         count = min(len(self._waiting), FOLDED_MAX)
         for _ in range(count):
             now, observation = self._waiting.popleft()

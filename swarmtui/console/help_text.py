@@ -88,8 +88,13 @@ def help_lines(
 ) -> list[str]:
     is_swarm = not capabilities.is_local
     lines: list[str] = []
-    reworded = {"app.leave": "quit and delete the lesson's cluster" if lesson else "quit"} if lesson or replay else {}
-    reworded |= SWARM_HELP if is_swarm else {}
+    reworded: dict[str, str] = {}
+    if lesson:
+        reworded["app.leave"] = "quit and delete the lesson's cluster"
+    elif replay:
+        reworded["app.leave"] = "quit"
+    if is_swarm:
+        reworded |= SWARM_HELP
     moves = [move for move in MOVES if not (lesson and "pgdn" in move[0])]
 
     def add_section(title: str, rows: list[tuple[str, str]]) -> None:
@@ -136,4 +141,9 @@ def help_lines(
     if not replay:
         return_hint = key_hints(custom_keys)("view.hold", " ({} returns to the live view)")
         add_section(f"HISTORY{return_hint}", key_help_rows(TIME_KEYS))
-    return [*lines, *(SWARM_SYMBOLS if is_swarm else LEGEND if shows_raft else ()), *SERVICE_LEGEND][:-1]
+    if is_swarm:
+        lines += SWARM_SYMBOLS
+    elif shows_raft:
+        lines += LEGEND
+    lines += SERVICE_LEGEND
+    return lines[:-1]  # without the blank line after the last section

@@ -30,7 +30,7 @@ class Hints:
         return ()
 
     def _suggests_replay(self, snapshot: ClusterSnapshot) -> bool:
-        """Whether to suggest it now. A user who obeyed before the tasks have moved would miss that."""
+        """Whether to suggest the replay now. It waits until the tasks have moved, or the user would miss that."""
         is_over = not snapshot.moves and (snapshot.banner is None or snapshot.banner.settled)
         if not (is_over and has_fresh_election(snapshot)):
             return False

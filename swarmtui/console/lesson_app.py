@@ -91,7 +91,8 @@ class LessonApp(ConsoleApp):
         self._pane = RAFT  # the pane that the lesson selected last
         self._is_filtered = False
         self.main_screen.hides_services = not lesson.cluster.services
-        self._player, self._play = player, play
+        self._player = player
+        self._play = play
         self._hide_distractions()
 
     @classmethod
@@ -108,7 +109,8 @@ class LessonApp(ConsoleApp):
 
     def paint(self) -> None:
         super().paint()
-        if self.screen_stack and self.panel.keys.is_mounted and (view := self.main_screen.status.view) is not None:
+        view = self.main_screen.status.view
+        if self.screen_stack and self.panel.keys.is_mounted and view is not None:
             self.panel.show(view)
 
     def view(self) -> View:
@@ -121,8 +123,9 @@ class LessonApp(ConsoleApp):
     def _hide_distractions(self) -> None:
         """Hide what is irrelevant to the lesson, until its last page invites the student to experiment."""
         is_over = self.course.page.is_last
-        alarms = self.main_screen.status.shows_health = self.course.lesson.alarms or is_over
-        self.main_screen.use_arrangement(partial(arrange_lesson, shows_what_happened=alarms), shows_tabs=is_over)
+        shows_alarms = self.course.lesson.alarms or is_over
+        self.main_screen.status.shows_health = shows_alarms
+        self.main_screen.use_arrangement(partial(arrange_lesson, shows_what_happened=shows_alarms), shows_tabs=is_over)
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
         if action in ("turn_page", "escape") and self.focused is self.panel.answer:
@@ -149,7 +152,8 @@ class LessonApp(ConsoleApp):
         self.exit()
 
     def action_turn_page(self, pages: int) -> None:
-        course, panel = self.course, self.panel
+        course = self.course
+        panel = self.panel
         if self.state.held_view is not None:  # the lesson is hidden while the view is held, so go live first
             self.action_toggle_hold()
         elif pages < 0 or not course.is_at_newest:
@@ -199,7 +203,8 @@ class LessonApp(ConsoleApp):
             self.main_screen.panes[self._pane].set_filter(page.filter)
 
     def _update_answer_field(self) -> None:
-        page, answer = self.course.page, self.panel.answer
+        page = self.course.page
+        answer = self.panel.answer
         answer.display = self._expects_answer and self.course.is_at_newest and not self.panel.is_busy
         answer.placeholder = f"type {page.asks} here"
         if answer.display and self.state.held_view is None and not self.main_screen.command_line.display:

@@ -37,16 +37,16 @@ def arrange_lesson(needs: PaneNeeds, *, shows_what_happened: bool) -> Regions:
     is_figure = needs.active == RAFT and not needs.lists_entries
     pane_rows = log_rows if is_figure else LIST_ROWS_MIN
     node_rows = min(needs.nodes[-1], needs.height - pane_rows)
-    node_rows = node_rows if node_rows >= needs.nodes[0] else 1
+    if node_rows < needs.nodes[0]:
+        node_rows = 1
     chart_rows = 0
     if needs.has_connections and needs.height - node_rows - pane_rows >= BRIEF_CHART_ROWS:
         chart_rows = BRIEF_CHART_ROWS
     spare = needs.height - node_rows - pane_rows - chart_rows
-    banner_rows = (
-        min(spare, WHAT_HAPPENED_ROWS)
-        if shows_what_happened and spare >= (WHAT_HAPPENED_ROWS_MIN if is_figure else WHAT_HAPPENED_ROWS)
-        else 0
-    )
+    banner_rows_min = WHAT_HAPPENED_ROWS_MIN if is_figure else WHAT_HAPPENED_ROWS
+    banner_rows = 0
+    if shows_what_happened and spare >= banner_rows_min:
+        banner_rows = min(spare, WHAT_HAPPENED_ROWS)
     if needs.services:
         node_rows += rows_for_tasks(needs, node_rows, spare - banner_rows)
         spare = needs.height - node_rows - pane_rows - chart_rows
@@ -71,10 +71,12 @@ def show_timers_to_scale(snapshot: ClusterSnapshot) -> ClusterSnapshot:
 
 
 def hide_earlier_votes(snapshot: ClusterSnapshot, opened_at: float) -> ClusterSnapshot:
-    """Return the snapshot without the votes of an election that nobody saw. They would read as votes on an entry."""
-    if all(led_at >= opened_at for _, _, led_at in snapshot.leaders[-1:]):
+    """Return the snapshot without the votes of an election before the lesson, which look like votes on an entry."""
+    if not snapshot.leaders:
         return snapshot
-    term = snapshot.leaders[-1][1]
+    _, term, led_at = snapshot.leaders[-1]
+    if led_at >= opened_at:
+        return snapshot
     nodes = (attrs.evolve(node, votes=frozenset()) if node.term == term else node for node in snapshot.nodes)
     return attrs.evolve(snapshot, nodes=tuple(nodes))
 

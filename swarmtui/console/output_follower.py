@@ -33,7 +33,8 @@ class OutputFollower:
         return () if self.target is None else (self.target, *self._more)
 
     def follow(self, target: KeyTarget, snapshot: ClusterSnapshot, *more: KeyTarget) -> None:
-        self.target, self._more = target, more
+        self.target = target
+        self._more = more
         self._output.reset(" ".join(followed.name for followed in (target, *more)))
         self._follow_tasks(snapshot, restart=True)
 
@@ -44,16 +45,19 @@ class OutputFollower:
 
     def _follow_tasks(self, snapshot: ClusterSnapshot, *, restart: bool) -> None:
         self._tasks = snapshot.tasks
-        tasks = all_tasks = output_tasks(self.targets, snapshot)
+        all_tasks = output_tasks(self.targets, snapshot)
+        tasks = all_tasks
         if not snapshot.can.is_local:
             services = list(dict.fromkeys(task.service for task in tasks))[:SWARM_SERVICES_MAX]
             tasks = [task for task in tasks if task.service in services]
         tasks = tasks[:FOLLOWED_TASKS_MAX]
         self._output.left_out = sum(not task.past for task in all_tasks) - sum(not task.past for task in tasks)
         sources = [(task.node, task.id) for task in tasks]
-        is_changed, self._wanted = sources != self._wanted or restart, sources
-        for task in tasks if is_changed else ():
-            self._output.set_label(task.id, _label(task, snapshot), task.ink)
+        is_changed = sources != self._wanted or restart
+        self._wanted = sources
+        if is_changed:
+            for task in tasks:
+                self._output.set_label(task.id, _label(task, snapshot), task.ink)
         for mark in marks_of(tasks):  # before any line of a new task can arrive
             self._output.add_mark(mark)
         if is_changed:
@@ -64,7 +68,8 @@ def _label(task: TaskRow, snapshot: ClusterSnapshot) -> str:
     """Return the label for a task's output lines, omitting the slot or the node if there is only one."""
     if len(snapshot.nodes) > 1:
         return task.name if task.name.endswith(f".{task.node}") else f"{task.name}@{task.node}"
-    return task.name if len({sibling.name for sibling in snapshot.tasks_by_service[task.service]}) > 1 else task.service
+    slots = {sibling.name for sibling in snapshot.tasks_by_service[task.service]}
+    return task.name if len(slots) > 1 else task.service
 
 
 def output_tasks(targets: Sequence[KeyTarget], snapshot: ClusterSnapshot) -> list[TaskRow]:
@@ -76,12 +81,13 @@ def output_tasks(targets: Sequence[KeyTarget], snapshot: ClusterSnapshot) -> lis
     def matches(target: KeyTarget, task: TaskRow) -> bool:
         if target.kind == "task":
             return task.id == target.id if target.id else task.name == target.name
-        return target == EVERYTHING or target.name == (task.service if target.kind == "service" else task.node)
+        if target.kind == "service":
+            return target.name == task.service
+        return target == EVERYTHING or target.name == task.node
 
     started = (task for task in snapshot.tasks if task.node and task.state >= TaskState.STARTING)
-    return sorted(
-        (task for task in started if any(matches(target, task) for target in targets)), key=lambda task: task.past
-    )
+    matching = (task for task in started if any(matches(target, task) for target in targets))
+    return sorted(matching, key=lambda task: task.past)
 
 
 def last_exited_task(target: KeyTarget, snapshot: ClusterSnapshot) -> TaskRow | None:

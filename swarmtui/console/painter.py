@@ -1,6 +1,6 @@
 """Repaints the main screen on the ticks of a timer: only what may have changed, and less often under a flood.
 
-While the cluster is steady, most ticks bring no news. The screen then changes only with each full second, because ages
+While the cluster is steady, most ticks change nothing. The screen then changes only with each full second, because ages
 are shown in seconds. The exceptions are the election timers and the logs, whose panes are redrawn on their own.
 """
 
@@ -23,14 +23,14 @@ TIMER_VISIBLE_S = 0.15  # an election timer that is reset sooner, as by the defa
 
 
 def is_steady(snapshot: ClusterSnapshot) -> bool:
-    """Whether the snapshot has none of the durations that are counted in fractions of a second."""
+    """Whether nothing on the screen counts fractions of a second, as an outage or an unsettled banner does."""
     if snapshot.connection is ConnectionState.DOWN:
         return True
     return snapshot.quorum.held and (snapshot.banner is None or snapshot.banner.settled)
 
 
 class Painter:
-    """Paints the main screen. If `paints_every_tick`, no tick is skipped for lack of news."""
+    """Paints the main screen. With `paints_every_tick`, it also paints when nothing has changed."""
 
     def __init__(
         self, context: KeyContext, choose_default_output: Callable[[], None], *, paints_every_tick: bool
@@ -116,7 +116,7 @@ class Painter:
         return self._ticks < self._input_tick + ACTIVE_TICKS or self._time_key() != self._steady_at
 
     def _time_key(self) -> object:
-        """Return what time alone changes in a steady cluster: the second, and which nodes count as silent."""
+        """Return everything that the passing of time changes in a steady cluster: the second and the silent nodes."""
         now = self._state.now()
         return int(now), [node.condition(now) for node in self._state.model.nodes.values()]
 
@@ -127,7 +127,10 @@ class Painter:
         if self._screen.nodes.shows_timers and self._are_timers_moving():
             panes.append(self._screen.nodes)
         # The pane cannot show a new entry before it has been fetched, so it waits for the answer.
-        if log_grid.display and (news.of_log_entries or (news.of_log_positions and not log_grid.missing_ranges())):
+        is_log_changed = log_grid.display and (
+            news.of_log_entries or (news.of_log_positions and not log_grid.missing_ranges())
+        )
+        if is_log_changed:
             panes.append(log_grid)
         if panes:
             self._screen.show_only(panes, self._context.view())

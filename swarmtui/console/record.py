@@ -38,7 +38,8 @@ async def record_docker(request: MakeDockerRecording, out: Output) -> None:
 async def _record(
     manifest: Manifest, link: ClusterLink | SwarmLink, request: MakeRecording | MakeDockerRecording, out: Output
 ) -> None:
-    model, clock = Model(manifest), Clock()
+    model = Model(manifest)
+    clock = Clock()
     recorder = Recorder(model)
 
     def observe(observation: Observation) -> None:

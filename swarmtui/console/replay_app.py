@@ -69,7 +69,8 @@ class ReplayApp(ConsoleApp):
 
     def paint(self) -> None:
         super().paint()
-        damage, self.replay.reader.damage = self.replay.reader.damage, ""
+        damage = self.replay.reader.damage
+        self.replay.reader.damage = ""
         if damage:
             self.notify(damage, severity="warning")
 
@@ -96,7 +97,9 @@ def replay(request: OpenReplay, out: Output, share: Share | None = None) -> int:
         run_on_terminal(app)
         return app.return_code or 0
     app.replay.continue_reading(math.inf)
-    damage, reader.damage = reader.damage, ""  # print this warning afterwards, so that it does not cover the frame
+    # Print this warning afterwards, so that it does not cover the frame.
+    damage = reader.damage
+    reader.damage = ""
     try:
         text = asyncio.run(_render_frame(app, request, request.frame))
     except OSError as error:

@@ -20,13 +20,15 @@ def spec_lines(spec: ServiceSpec, *, hides_values: bool) -> list[str]:
 
 
 def change_lines(before: ServiceSpec, after: ServiceSpec, *, hides_values: bool) -> list[str]:
-    old, new = _fields(before), _fields(after)
-    return [
-        f"{field_name(field)}: {_format_value(field, old.get(field), hides_values)}"
-        f" → {_format_value(field, new.get(field), hides_values)}"
-        for field in new | old
-        if old.get(field) != new.get(field)
-    ]
+    old = _fields(before)
+    new = _fields(after)
+    lines = []
+    for field in new | old:
+        if old.get(field) != new.get(field):
+            old_text = _format_value(field, old.get(field), hides_values)
+            new_text = _format_value(field, new.get(field), hides_values)
+            lines.append(f"{field_name(field)}: {old_text} → {new_text}")
+    return lines
 
 
 def _fields(spec: ServiceSpec) -> dict[Field, Any]:

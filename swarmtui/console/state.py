@@ -78,15 +78,24 @@ class ConsoleState:
         if now - since > ECHO_SECONDS:  # after that, a command stays visible only while one is running
             echo = f"{echo} …" if echo and self.pending_commands else ""
         if held is not None:
-            snapshot, log, events, output = held.snapshot, held.log, held.model.events.events, self.travel.output
+            snapshot = held.snapshot
+            log = held.log
+            events = held.model.events.events
+            output = self.travel.output
             if held.is_past:
                 output = output_until(output, snapshot.now)
-            behind, held_at = self.model.events.count - self.travel.count, held.snapshot.now
+            behind = self.model.events.count - self.travel.count
+            held_at = held.snapshot.now
             any_node_responds = held.is_past or bool(self.model.assessment(now).responding_nodes)
         else:
             model = self.model
-            snapshot, log, events, output = model.snapshot(now), model.log, model.events.events, model.output
-            behind, held_at, any_node_responds = 0, None, True
+            snapshot = model.snapshot(now)
+            log = model.log
+            events = model.events.events
+            output = model.output
+            behind = 0
+            held_at = None
+            any_node_responds = True
         return View(
             snapshot=snapshot,
             log=log,

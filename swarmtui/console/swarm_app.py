@@ -32,10 +32,10 @@ class SwarmDispatcher(CommandDispatcher):
         return False
 
     async def _confirm_and_run(self, invocation: Invocation, typed: bool) -> bool:
-        swarm, began = self._link.swarm, self._state.now()
-        shown = Invocation(
-            invocation.words, f"--docker {swarm.context}{' --write' * swarm.write} {invocation.line.partition(' ')[2]}"
-        )
+        swarm = self._link.swarm
+        began = self._state.now()
+        options = f"--docker {swarm.context} --write" if swarm.write else f"--docker {swarm.context}"
+        shown = Invocation(invocation.words, f"{options} {invocation.line.partition(' ')[2]}")
         try:
             self._app.clear_notifications()
             self._context.echo(shown.line, "echo")
@@ -43,9 +43,8 @@ class SwarmDispatcher(CommandDispatcher):
             while answer.question:  # confirm again if the swarm has changed in the meantime
                 held = ["The view is paused; this acts on the current swarm."] if self._state.held_view else []
                 lines = (*held, *answer.question.splitlines())
-                if not await self._app.push_screen_wait(
-                    Confirm(Question(f"Change the swarm at {swarm.context}?", "change it", lines, "", shown))
-                ):
+                question = Question(f"Change the swarm at {swarm.context}?", "change it", lines, "", shown)
+                if not await self._app.push_screen_wait(Confirm(question)):
                     self._context.echo("", "echo")
                     return False
                 self._state.travel.held = None
@@ -60,7 +59,8 @@ class SwarmApp(ConsoleApp):
     """The console on a live swarm. How a swarm is displayed is decided in the model, so that replays match."""
 
     def __init__(self, link: SwarmLink, **options: Any) -> None:
-        self._link, swarm = link, link.swarm
+        self._link = link
+        swarm = link.swarm
         self._selected: KeyTarget | None = None
         self._open_output_at: float | None = None
         super().__init__(swarm_manifest(swarm.context, swarm.cluster_id), link, watch=not swarm.write, **options)
@@ -75,7 +75,8 @@ class SwarmApp(ConsoleApp):
             return
         target = KeyTarget("service", service.name, service.id)
         if target != self._selected:
-            self._selected, self._open_output_at = target, self.state.now() + REST_S
+            self._selected = target
+            self._open_output_at = self.state.now() + REST_S
             self._link.poller.watch_services([service.id])
         if self._open_output_at is not None and self.state.now() >= self._open_output_at and screen.output_view.display:
             self._open_output_at = None

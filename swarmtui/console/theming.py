@@ -84,7 +84,8 @@ def parse_theme(name: str, text: str) -> Theme:
 
     def error_at(key: str, problem: str) -> BrokenTheme:
         line = line_of(key_lines(text), key)
-        return BrokenTheme(f"theme {name}{f', line {line}' if line else ''}: {problem}")
+        place = f"theme {name}, line {line}" if line else f"theme {name}"
+        return BrokenTheme(f"{place}: {problem}")
 
     variables = data.pop("variables", {})
     dark = data.pop("dark", True)
@@ -98,12 +99,13 @@ def parse_theme(name: str, text: str) -> Theme:
     missing = [key for key in REQUIRED_COLOURS if key not in data]
     if missing:
         raise BrokenTheme(f"theme {name}: {', '.join(missing)} missing")
-    known = {*REQUIRED_COLOURS, "secondary", "boost"}, {*VARIABLE_DEFAULTS, *TEXTUAL_VARIABLES, *RETIRED_VARIABLES}
-    for prefix, values, valid in (("", data, known[0]), ("variables.", variables, known[1])):
+    colour_keys = {*REQUIRED_COLOURS, "secondary", "boost"}
+    variable_keys = {*VARIABLE_DEFAULTS, *TEXTUAL_VARIABLES, *RETIRED_VARIABLES}
+    for prefix, values, valid in (("", data, colour_keys), ("variables.", variables, variable_keys)):
         for key, value in values.items():
             if key not in valid:
-                close = did_you_mean(key, valid)
-                raise error_at(prefix + key, f"unknown {key}{f'; {close}' if close else ''}")
+                suggestion = did_you_mean(key, valid)
+                raise error_at(prefix + key, f"unknown {key}; {suggestion}" if suggestion else f"unknown {key}")
             try:
                 Color.parse(value if isinstance(value, str) else "")
             except ColorParseError:
@@ -125,7 +127,8 @@ def theme_files() -> Iterator[tuple[str, str | OSError]]:
     """Yield the name and text (or read error) of each built-in theme file, then of each user theme file."""
     packaged = resources.files("swarmtui.console").joinpath("themes")
     checkout = Path(__file__).resolve().parents[2] / "themes"
-    for folder in (packaged if packaged.is_dir() else checkout, platformdirs.user_config_path("swarmtui") / "themes"):
+    built_in = packaged if packaged.is_dir() else checkout
+    for folder in (built_in, platformdirs.user_config_path("swarmtui") / "themes"):
         if folder.is_dir():
             for file in sorted(folder.iterdir(), key=lambda file: file.name):
                 if file.name.endswith(".toml"):
@@ -140,7 +143,9 @@ def load_themes(files: Iterable[tuple[str, str | OSError]] | None = None) -> The
     """Load all themes, sorted by name with the default first. A user theme replaces a built-in one of the same name."""
     themes: dict[str, Theme] = {}
     problems = []
-    for name, text in theme_files() if files is None else files:
+    if files is None:
+        files = theme_files()
+    for name, text in files:
         if isinstance(text, OSError):
             problems.append(f"cannot read theme {name}: {text.strerror or text}")
             continue

@@ -35,14 +35,16 @@ class Autoplay:
     _since: float = 0.0  # when the page appeared, or the time of the last user input
 
     def stop_for_user(self, now: float) -> None:
-        self.is_playing, self._since = False, now
+        self.is_playing = False
+        self._since = now
 
     def next_action(self, page: Page, now: float) -> Cue:
         """Return what to do while `page` is shown and no step is running."""
         if not self.is_playing:
             return Cue.RESTART if self.loops and now - self._since >= IDLE_S else Cue.WAIT
         if page is not self._page:
-            self._page, self._since = page, now
+            self._page = page
+            self._since = now
         if page.is_last and not self.loops:
             self.stop_for_user(now)
             return Cue.WAIT

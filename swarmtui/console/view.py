@@ -77,7 +77,7 @@ class View:
     retelling: Retelling | None = None
 
     def format_time(self, moment: float, *, milliseconds: bool = False) -> str:
-        """Format a time, with its day unless that is the day shown. The header has the day of a view of the past."""
+        """Format a time, with its day unless that is the day shown, which the header gives for a past view."""
         return clock_text(moment, self.now, milliseconds=milliseconds, utc=self.utc)
 
 
@@ -108,6 +108,7 @@ class HeldView:
 
 
 def output_until(output: OutputBuffer, now: float) -> OutputBuffer:
+    """Return a copy of the output without the lines after `now`."""
     earlier = output.copy()
     while earlier.rows and earlier.rows[-1].time > now:
         earlier.rows.pop()

@@ -27,14 +27,13 @@ def command_summaries(commands: Iterable[str], *, is_read_only: bool) -> dict[st
     """Map each command's name to its summary, the most common commands first."""
     entries = {entry.words: entry for entry in INDEX.values() if entry.risk == "read" or not is_read_only}
     summaries = {words: entry.summary for words, entry in entries.items()} | CONSOLE_COMMANDS
-    ordered = sorted(
-        commands, key=lambda words: COMMON_COMMANDS.index(words) if words in COMMON_COMMANDS else len(COMMON_COMMANDS)
-    )
+    positions = {words: position for position, words in enumerate(COMMON_COMMANDS)}
+    ordered = sorted(commands, key=lambda words: positions.get(words, len(COMMON_COMMANDS)))
     return {words: summaries[words] for words in ordered if words in summaries}
 
 
 class Completer(Suggester):
-    """Suggests completions for the `:` line. `own` gives the possible arguments of each console-only command."""
+    """Suggests completions for the `:` line. `console_commands` has the possible arguments of each such command."""
 
     def __init__(
         self, backend: Backend, snapshot: ClusterSnapshot, console_commands: Mapping[str, Sequence[str]]
@@ -42,7 +41,8 @@ class Completer(Suggester):
         super().__init__(use_cache=False, case_sensitive=True)
         self._backend = backend
         self._own = console_commands
-        nodes, services = [node.name for node in snapshot.nodes], [service.name for service in snapshot.services]
+        nodes = [node.name for node in snapshot.nodes]
+        services = [service.name for service in snapshot.services]
         tasks = [task.name for task in snapshot.tasks if not task.past]
         self._names = {"node": [*nodes, *ROLES], "service": services, "target": [*nodes, *services, *tasks, *ROLES]}
 
@@ -51,9 +51,8 @@ class Completer(Suggester):
         *before, prefix = value.split() or [""]
         if not prefix or value[-1].isspace():
             return None
-        words = [
-            word for word in await self._next_words(before, prefix) if word.startswith(prefix) and word.isprintable()
-        ]
+        candidates = await self._next_words(before, prefix)
+        words = [word for word in candidates if word.startswith(prefix) and word.isprintable()]
         return value + words[0].removeprefix(prefix) if words and prefix not in words else None
 
     async def _next_words(self, earlier_words: list[str], prefix: str) -> Sequence[str]:

@@ -27,13 +27,20 @@ def target_variables(target: KeyTarget | None, snapshot: ClusterSnapshot) -> dic
     if target is None:
         return {}
     variables: dict[str, object] = {}
-    if target.kind == "node" and (node := snapshot.node(target.name)):
-        variables = {"NAME": node.name, "NODE": node.name, "PID": node.condition.is_responding and node.pid}
-    elif target.kind == "task" and (task := snapshot.task(target.id)):
-        variables = {"NAME": task.name, "SERVICE": task.service, "NODE": task.node}
-        variables |= {"PID": task.pid, "ADDRESS": task.address} if task.is_running else {}
-    elif target.kind == "service" and (service := snapshot.service(target.name)):
-        variables = {"NAME": service.name, "SERVICE": service.name, "ADDRESS": service.address}
+    if target.kind == "node":
+        if node := snapshot.node(target.name):
+            variables = {"NAME": node.name, "NODE": node.name}
+            if node.condition.is_responding:
+                variables["PID"] = node.pid
+    elif target.kind == "task":
+        if task := snapshot.task(target.id):
+            variables = {"NAME": task.name, "SERVICE": task.service, "NODE": task.node}
+            if task.is_running:
+                variables |= {"PID": task.pid, "ADDRESS": task.address}
+    elif target.kind == "service":
+        service = snapshot.service(target.name)
+        if service is not None:
+            variables = {"NAME": service.name, "SERVICE": service.name, "ADDRESS": service.address}
     return {name: str(value) for name, value in variables.items() if value}
 
 
@@ -49,7 +56,10 @@ class DeveloperKeys:
         run_typed: Callable[[list[str]], None],
         show_output: Callable[[KeyTarget], None],
     ) -> None:
-        self._context, self._app, self._screen, self._state = context, context.app, context.screen, context.state
+        self._context = context
+        self._app = context.app
+        self._screen = context.screen
+        self._state = context.state
         self._dispatcher = dispatcher
         self._prompt = prompt
         self._run_typed = run_typed
@@ -92,7 +102,10 @@ class DeveloperKeys:
             self._dispatcher.submit(Invocation(("service", "rollback", service.name)))
 
     def prompt_for_replicas(self) -> None:
-        if self._dispatcher.refuse_if_read_only("scale") or not (service := self._selected_service()):
+        if self._dispatcher.refuse_if_read_only("scale"):
+            return
+        service = self._selected_service()
+        if service is None:
             return
         if service.mode.startswith("global"):
             self._app.notify(f"{service.name} is global: it has one task on every node")
@@ -100,7 +113,8 @@ class DeveloperKeys:
             self._prompt(f"scale {service.name}=")
 
     def open_shell(self) -> None:
-        target, snapshot = self._screen.target, self._state.live_snapshot()
+        target = self._screen.target
+        snapshot = self._state.live_snapshot()
         if not self._selected_service() or target is None:
             return
         argument = target_argument(target, snapshot)
@@ -116,8 +130,10 @@ class DeveloperKeys:
             self._app.notify(f"{target.name} is not running; :run {service} sh opens a shell with its environment")
 
     def attach(self) -> None:
-        target, snapshot = self._screen.target, self._state.live_snapshot()
-        if not (service := self._selected_service()) or target is None:
+        target = self._screen.target
+        snapshot = self._state.live_snapshot()
+        service = self._selected_service()
+        if service is None or target is None:
             return
         if not any(task.is_alive for task in snapshot.tasks_by_service[service.name]):
             self._app.notify(f"{service.name} is not running" + self._context.hint("target.restart", "; {} starts it"))
@@ -125,20 +141,24 @@ class DeveloperKeys:
             self._dispatcher.submit(Invocation(("attach", argument)))
 
     def scale_shell_or_follow(self) -> None:
+        """Do what `s` does in k9s, which depends on the pane and the selection."""
         current_pane = self._screen.current_pane
+        is_task_on_card = current_pane is self._screen.nodes and bool(self._screen.nodes.chosen_task)
         if isinstance(current_pane, StreamPane):
             self.toggle_follow()
-        elif current_pane is self._screen.task_list or (
-            current_pane is self._screen.nodes and current_pane.chosen_task
-        ):
+        elif current_pane is self._screen.task_list or is_task_on_card:
             self.open_shell()
         else:
             self.prompt_for_replicas()
 
     def show_restart_hint(self) -> None:
-        restarts = self._context.hint("target.restart", "{} restarts it")
-        reason = ": keys that change something are upper case" * (self._context.hint.shown["target.restart"] == "R")
-        self._app.notify(restarts + reason if restarts else "no key restarts it: type :restart and its name")
+        key = self._context.hint.shown["target.restart"]
+        if not key:
+            self._app.notify("no key restarts it: type :restart and its name")
+        elif key == "R":
+            self._app.notify("R restarts it: keys that change something are upper case")
+        else:
+            self._app.notify(f"{key} restarts it")
 
     async def run_custom_key(self, key: CustomKey) -> None:
         variables = self._target_variables()

@@ -45,8 +45,12 @@ _RESULT_TEMPLATES = {
 
 
 class CommandDispatcher:
+    """Runs the commands of keys and of the `:` line."""
+
     def __init__(self, context: KeyContext) -> None:
-        self._context, self._app, self._state = context, context.app, context.state
+        self._context = context
+        self._app = context.app
+        self._state = context.state
         self.up_arguments: tuple[str, ...] = ()  # the project arguments of the `up` that opened the console
 
     def submit(self, invocation: Invocation, *, typed: bool = False) -> None:
@@ -107,7 +111,9 @@ class CommandDispatcher:
         if self._state.directory is not None and verb == "up":
             return await run_in_background(swarmtui_argv(self._state.directory, ("up", "--detach", *rest)))
         if self._state.directory is not None and verb in ON_TERMINAL:
-            title = f"$ {invocation.line}" + ("" if typed or verb == "attach" else "    (exit returns to the console)")
+            title = f"$ {invocation.line}"
+            if not typed and verb != "attach":
+                title += "    (exit returns to the console)"
             return await run_on_terminal(
                 self._context, title, swarmtui_argv(self._state.directory, invocation.words), {}, waits_for_enter=typed
             )
@@ -133,10 +139,12 @@ class CommandDispatcher:
         if self.refuse_if_read_only(prediction.command.words):
             return False
         answered = None
-        while (question := self._question(invocation, typed)) is not None and question != answered:
-            dialog = Confirm(
-                question, partial(self._question, invocation, typed, is_open=True), is_repeated=answered is not None
-            )
+        while True:
+            question = self._question(invocation, typed)
+            if question is None or question == answered:
+                break
+            current_question = partial(self._question, invocation, typed, is_open=True)
+            dialog = Confirm(question, current_question, is_repeated=answered is not None)
             if not await self._app.push_screen_wait(dialog):
                 return False
             answered = dialog.question
@@ -144,9 +152,11 @@ class CommandDispatcher:
         return True
 
     def _question(self, invocation: Invocation, typed: bool, *, is_open: bool = False) -> Question | None:
+        """Return the confirmation that the command needs in the cluster's present state, or None."""
         from swarmtui.console.actions.risk import predict  # keeps start-up fast
 
-        snapshot, held = self._state.live_snapshot(), self._state.held_view
+        snapshot = self._state.live_snapshot()
+        held = self._state.held_view
         prediction = predict(invocation, self._state.model, snapshot)
         assert prediction is not None
         return confirmation_for(
@@ -197,10 +207,8 @@ def merge_one_word_lines(command: Sequence[str], lines: Sequence[str]) -> list[s
         return [f"{command[2]} is {lines[0] or 'empty'}"]
     template = next((_RESULT_TEMPLATES[word] for word in command[:2] if word in _RESULT_TEMPLATES), "")
     one_word_lines = [line for line in lines if len(line.split()) == 1]
-    if (
-        not template
-        or not one_word_lines
-        or any(word.startswith(("--format", "--help")) or word in ("-h", "help") for word in command)
-    ):
+    if not template or not one_word_lines:
+        return list(lines)
+    if any(word.startswith(("--format", "--help")) or word in ("-h", "help") for word in command):
         return list(lines)
     return [template.format(", ".join(one_word_lines)), *(line for line in lines if line not in one_word_lines)]

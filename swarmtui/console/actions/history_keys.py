@@ -16,7 +16,9 @@ from swarmtui.console.model.election_steps import election_steps, undecided_term
 from swarmtui.console.model.observations import EventSeen
 from swarmtui.console.terminal.screen_files import unused_paths
 
-GO_TO, MARK = "@", "m"  # the prompt characters
+# The prompt characters.
+GO_TO = "@"
+MARK = "m"
 RECORDING_SUFFIX = ".rec"
 
 
@@ -29,7 +31,10 @@ class HistoryKeys:
     """
 
     def __init__(self, context: KeyContext, prompt: Callable[[str, str], None]) -> None:
-        self._context, self._app, self._state, self._prompt = context, context.app, context.state, prompt
+        self._context = context
+        self._app = context.app
+        self._state = context.state
+        self._prompt = prompt
         self._wants_journals = True
         self._reads_journals = False
         self._waiting_move: Callable[[], None] | None = None
@@ -48,13 +53,15 @@ class HistoryKeys:
     def replay_election(self) -> None:
         """Play the last election up to the moment shown or, while one is playing, start it over."""
         self._state.drain_buffer()
-        player, held = self._state.election_player, self._state.held_view
+        player = self._state.election_player
+        held = self._state.held_view
         if player.retelling is not None:
             self._move_view(player.restart)
-        elif held is None and (term := undecided_term(self._context.view().events)):
-            self._app.notify(
-                f"term {term} has no winner yet" + self._context.hint("view.election", "; {} draws its election")
-            )
+            return
+        term = undecided_term(self._context.view().events) if held is None else 0
+        if term:
+            advice = self._context.hint("view.election", "; {} draws its election")
+            self._app.notify(f"term {term} has no winner yet{advice}")
         elif steps := election_steps(self._context.view().events):
             self._move_view(partial(player.play, self._state.travel, steps, None if held is None else held.moment))
         else:
@@ -94,6 +101,7 @@ class HistoryKeys:
         self._context.paint()
 
     def _move_view(self, move: Callable[[], None]) -> None:
+        """Call `move`. If its moment is not in the timeline yet, call it again once the journals have been read."""
         self._state.drain_buffer()
         self._waiting_move = None
         self._wants_journals |= self._state.travel.timeline.has_forgotten
@@ -113,6 +121,7 @@ class HistoryKeys:
         journals = await self._state.backend.fetch_journals()
         for _ in prepend_journals(self._state.travel.timeline, self._state.model.manifest, journals, self._state.now()):
             await asyncio.sleep(0.001)
-        self._reads_journals, self._wants_journals = False, not journals  # retry next time if the host did not respond
+        self._reads_journals = False
+        self._wants_journals = not journals  # retry next time if the host did not respond
         if self._waiting_move is not None and self._state.held_view is not None:
             self._move_view(self._waiting_move)

@@ -16,7 +16,10 @@ from swarmtui.console.theme_switcher import ThemeSwitcher
 
 class InputLine:
     def __init__(self, context: KeyContext, themes: ThemeSwitcher) -> None:
-        self._screen, self._state, self._paint, self._themes = context.screen, context.state, context.paint, themes
+        self._screen = context.screen
+        self._state = context.state
+        self._paint = context.paint
+        self._themes = themes
         self._typed_from: ListPane | NodeStrip = self._screen.nodes
 
     def open_with_prompt(self, prompt_char: str, hint: str) -> None:

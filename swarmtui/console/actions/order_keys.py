@@ -16,7 +16,10 @@ REPORT_DELAY_S = 2.0  # how long the host may still report the old speed after a
 
 class OrderKeys:
     def __init__(self, context: KeyContext, dispatcher: CommandDispatcher) -> None:
-        self._app, self._screen, self._state, self._dispatcher = context.app, context.screen, context.state, dispatcher
+        self._app = context.app
+        self._screen = context.screen
+        self._state = context.state
+        self._dispatcher = dispatcher
         self._hint = context.hint
         self._wanted_pace = 1.0
         self._is_sending = False
@@ -79,7 +82,8 @@ class OrderKeys:
             return
         if not self._is_sending and self._state.now() - self._answered_at > REPORT_DELAY_S:
             self._wanted_pace = slow_motion_factor(self._state.model.host)
-        before, self._wanted_pace = self._wanted_pace, step_pace(self._wanted_pace, steps)
+        before = self._wanted_pace
+        self._wanted_pace = step_pace(self._wanted_pace, steps)
         if self._wanted_pace == before:
             if steps < 0:
                 self._app.notify("already at full speed" + self._hint("pace.slower", "; {} slows down"))
@@ -97,4 +101,5 @@ class OrderKeys:
                 sent = self._wanted_pace
                 await self._dispatcher.run_and_wait(Invocation(("pace", f"{sent:g}")))
         finally:
-            self._is_sending, self._answered_at = False, self._state.now()
+            self._is_sending = False
+            self._answered_at = self._state.now()

@@ -15,12 +15,15 @@ DETAIL_LINES = 10  # output lines on a task's detail page
 
 class PageKeys:
     def __init__(self, context: KeyContext) -> None:
-        self._app, self._screen, self._state, self._view = context.app, context.screen, context.state, context.view
+        self._app = context.app
+        self._screen = context.screen
+        self._state = context.state
+        self._view = context.view
 
     def show_details(self) -> None:
         if self._screen.current_pane in (self._screen.log_grid, self._screen.event_stream):
             self._screen.active_pane.ensure_cursor()
-            self.show_explanation()  # it has all that is known about an entry or an event
+            self.show_explanation()  # the explanation already has every detail of an entry or an event
             return
         target = self._screen.target or self._screen.selected_output
         if target is None:
@@ -55,7 +58,6 @@ class PageKeys:
         if not elections:
             self._app.notify("the events up to this time include no election")
             return
-        selected = (
-            term for subject in list_subjects(self._screen, view) for term in elections if subject in elections[term]
-        )
-        self._app.push_screen(ElectionPage(elections, next(selected, max(elections)), view))
+        subjects = list_subjects(self._screen, view)
+        selected_terms = (term for subject in subjects for term in elections if subject in elections[term])
+        self._app.push_screen(ElectionPage(elections, next(selected_terms, max(elections)), view))

@@ -11,6 +11,7 @@ import sys
 import tempfile
 from collections.abc import Mapping, Sequence
 from pathlib import Path
+from typing import IO
 
 from swarmtui.commands.interactive.lent_terminal import SavedTerminal
 from swarmtui.console.actions.context import KeyContext
@@ -50,7 +51,8 @@ async def run_on_terminal(
         with context.app.batch_update(), context.app.suspend():
             print(title, flush=True)
             try:
-                if await _run_in_foreground(argv, variables) or waits_for_enter:
+                exit_code = await _run_in_foreground(argv, variables)
+                if exit_code or waits_for_enter:
                     await _run_in_foreground(["sh", "-c", _WAIT], {})
             except (OSError, ValueError) as error:
                 return Answer(1, error=f"cannot start the program: {error}")
@@ -78,15 +80,21 @@ async def run_in_background(argv: Sequence[str]) -> Answer:
             process = subprocess.Popen(  # noqa: ASYNC220
                 argv, stdin=subprocess.DEVNULL, stdout=out, stderr=errors, start_new_session=True
             )
-            code, texts = await _wait_for_exit(process), []
-            for file in (out, errors):
-                file.seek(max(0, file.seek(0, os.SEEK_END) - OUTPUT_BYTES_MAX))
-                texts.append(file.read().decode(errors="replace").splitlines())
+            exit_code = await _wait_for_exit(process)
+            output_lines = _last_lines(out)
+            error_lines = _last_lines(errors)
     except (OSError, ValueError) as error:
         return Answer(1, error=f"cannot start the program: {error}")
-    failures = [message.replace("\n  ", "\n") for message in _ERROR.findall("\n".join(texts[1]))]
-    notes = [line for line in texts[1] if not _PROGRESS.match(line)]
-    return Answer(code, tuple(texts[0]), "\n".join(failures or notes))
+    failures = [message.replace("\n  ", "\n") for message in _ERROR.findall("\n".join(error_lines))]
+    notes = [line for line in error_lines if not _PROGRESS.match(line)]
+    return Answer(exit_code, tuple(output_lines), "\n".join(failures or notes))
+
+
+def _last_lines(file: IO[bytes]) -> list[str]:
+    """Return the lines in the file's last OUTPUT_BYTES_MAX bytes."""
+    size = file.seek(0, os.SEEK_END)
+    file.seek(max(0, size - OUTPUT_BYTES_MAX))
+    return file.read().decode(errors="replace").splitlines()
 
 
 async def open_in_browser(url: str) -> bool:

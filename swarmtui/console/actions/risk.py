@@ -61,10 +61,14 @@ def predict(invocation: Invocation, model: Model, snapshot: ClusterSnapshot) -> 
     command = parsed.command
     if command is None or parsed.help is not None:
         return None
-    view, roles = view_for_prediction(model, snapshot), {}
+    view = view_for_prediction(model, snapshot)
+    roles = {}
     for word in invocation.words[1:]:
+        if command.effect is None or word not in NODE_ROLES:
+            continue
         with suppress(CommandFailed):
-            if command.effect is not None and word in NODE_ROLES and (name := resolve(word, view).name) != word:
+            name = resolve(word, view).name
+            if name != word:
                 roles[word] = name
     may_ask = command.effect is not None and not parsed.arguments.get(YES)
     return RiskPrediction(command, predict_effect(command, view, parsed.arguments), roles, may_ask)
@@ -79,7 +83,9 @@ def resolve_log_targets(words: Sequence[str], model: Model, snapshot: ClusterSna
 
 def view_for_prediction(model: Model, snapshot: ClusterSnapshot) -> TargetView:
     """Convert the console's state to the `TargetView` that the commands use to predict their effect."""
-    quorum, leadership, live_voters = snapshot.quorum, snapshot.leadership, snapshot.connectivity.live
+    quorum = snapshot.quorum
+    leadership = snapshot.leadership
+    live_voters = snapshot.connectivity.live
 
     def node_status(node: NodeRow) -> NodeStatus:
         state = _STATES.get(node.condition, "down" if node.condition.is_dead else "unknown")

@@ -22,7 +22,10 @@ class TextKeys:
     """The search and copy keys. `handlers` maps each `text_key('NAME')` action in the key table to its method."""
 
     def __init__(self, context: KeyContext, prompt: Callable[[str, str], None]) -> None:
-        self._app, self._screen, self._view, self._prompt = context.app, context.screen, context.view, prompt
+        self._app = context.app
+        self._screen = context.screen
+        self._view = context.view
+        self._prompt = prompt
         self._hint = context.hint
         self.handlers: dict[str, Callable[[], None]] = {
             "search": self.prompt_for_search,
@@ -62,9 +65,10 @@ class TextKeys:
 
     def copy_pane(self) -> None:
         current_pane = self._screen.current_pane
-        self._copy(
-            current_pane.all_lines() if isinstance(current_pane, ListPane) else list(self._summary_by_node().values())
-        )
+        if isinstance(current_pane, ListPane):
+            self._copy(current_pane.all_lines())
+        else:
+            self._copy(list(self._summary_by_node().values()))
 
     def _focused_pane(self) -> ListPane:
         pane = self._screen.active_pane
@@ -79,13 +83,17 @@ class TextKeys:
         pane.ensure_cursor()
         hits = row_filter(pane.search).select(pane.line_starts(range(pane.count)), pane.searched_fields)
         if hits:
-            start = pane.line_starts(range(pane.cursor, pane.cursor + 1))[0] - direction * include_cursor
-            number = (bisect_right(hits, start) if direction > 0 else bisect_left(hits, start) - 1) % len(hits)
+            start = pane.line_starts(range(pane.cursor, pane.cursor + 1))[0]
+            if include_cursor:
+                start -= direction
+            number = bisect_right(hits, start) if direction > 0 else bisect_left(hits, start) - 1
+            number %= len(hits)  # wrap around at either end
             pane.hit_text = f"{number + 1:,} of {len(hits):,}"
             pane.show_match(hits[number])
             pane.hit_key = pane.row_key(pane.cursor)
         else:
-            pane.hit_text, pane.hit_key = "no match", None
+            pane.hit_text = "no match"
+            pane.hit_key = None
             if isinstance(pane, StreamPane):
                 pane.follow(was_following)
         self._screen.show_again()

@@ -18,5 +18,6 @@ def with_up_arguments(words: tuple[str, ...], up_arguments: Sequence[str]) -> tu
         return words
     is_given = {option.flags[-1]: bool(parsed.arguments.if_declared(option)) for option in FILE_OPTIONS}
     has_own_services = words[0] != "up" or is_given["--file"] or bool(parsed.arguments.if_declared("names"))
+    # A word of `up_arguments` is either `--option=value` or the name of a service.
     inherited = (word for word in up_arguments if not is_given.get(word.partition("=")[0], has_own_services))
     return (words[0], *inherited, *words[1:])

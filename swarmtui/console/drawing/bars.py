@@ -35,13 +35,14 @@ def key_row(
     hints = list(hints)
 
     def fits(gap: int) -> bool:
-        return (
-            _hints_width([*hints, *right_hints]) + gap * (len(hints) + len(right_hints)) + (suggested in hints) <= width
-        )
+        all_hints = [*hints, *right_hints]
+        highlight_width = 1 if suggested in hints else 0
+        return _hints_width(all_hints) + gap * len(all_hints) + highlight_width <= width
 
     while hints and not fits(1):
         hints.pop()
-    pen, gap = Pen(width), 2 if width >= ROOMY_WIDTH and fits(2) else 1
+    pen = Pen(width)
+    gap = 2 if width >= ROOMY_WIDTH and fits(2) else 1
     for key_text, label in hints:
         if (key_text, label) == suggested:
             pen.write(f" {key_text} ", "key-fill").write(f"{label} ", "good-fill").skip(gap)

@@ -14,8 +14,10 @@ LABEL_WIDTH = 6
 
 
 def wrap_paragraph(text: str, width: int, ink: str = PLAIN, prefix: Span = ("", PLAIN)) -> list[Line]:
-    """Wrap text for a caption of this width. `prefix` is a prefix with its own style."""
-    lines, prefix_length, room = [], len(prefix[0]), max(1, min(width - FRAME_CELLS - 2, TEXT_WIDTH_MAX))
+    """Wrap text for a caption of this width. The text is preceded by `prefix`, which has its own style."""
+    lines = []
+    prefix_length = len(prefix[0])
+    room = max(1, min(width - FRAME_CELLS - 2, TEXT_WIDTH_MAX))
     for row in textwrap.wrap(one_line(" ".join(f"{prefix[0]} {text}".split())), room, break_on_hyphens=False):
         lines.append(Pen(width).skip().write(row[:prefix_length], prefix[1]).write(row[prefix_length:], ink).line())
         prefix_length = max(0, prefix_length - len(row) - 1)
@@ -30,7 +32,8 @@ def caption_frame(
     footer: Sequence[Span] = (),
     footer_detail: Sequence[Span] = (),
 ) -> list[Line]:
-    height, heading = max(CAPTION_ROWS_MIN, len(rows)) + FRAME_CELLS, [(f" {one_line(title)} ", "key")]
+    height = max(CAPTION_ROWS_MIN, len(rows)) + FRAME_CELLS
+    heading = [(f" {one_line(title)} ", "key")]
     return framed(rows, width, height, heading, detail, footer=footer, footer_detail=footer_detail, ink="frame-focus")
 
 
@@ -40,7 +43,8 @@ def start_labelled_line(label: str, width: int) -> Pen:
 
 def client_row(requests: Sequence[Line], width: int) -> Line:
     """Return a row with the newest request, preceded by as many earlier ones as fit."""
-    pen, spans = start_labelled_line("client", width), requests[-1]
+    pen = start_labelled_line("client", width)
+    spans = requests[-1]
     for request in reversed(requests[:-1]):
         longer = (*request, (" · ", "quiet"), *spans)
         if line_width(longer) > pen.room:

@@ -20,13 +20,15 @@ def place_cards(sides: Sequence[int], width: int) -> tuple[int, list[int]]:
 
     A width below `CARD_WIDTH_MIN` means that the cards do not fit.
     """
-    count, walls = max(1, sum(sides)), len(sides) - 1
+    count = max(1, sum(sides))
+    walls = len(sides) - 1
     for gap, wall, card_width_min in ((2, 6, ROOMY_CARD_WIDTH), (1, 3, CARD_WIDTH_MIN + 1), (0, 1, 0)):
         between = gap * (count - 1 - walls) + wall * walls
         card_width = min(CARD_WIDTH_MAX, (width - between) // count)
         if card_width >= card_width_min:
             break
-    column, columns = max(0, width - between - card_width * count) // 2, []
+    column = max(0, width - between - card_width * count) // 2
+    columns = []
     for size in sides:
         columns += [column + position * (card_width + gap) for position in range(size)]
         column += size * (card_width + gap) - gap + wall
@@ -67,13 +69,19 @@ def _draw_links(cards: Sequence[Card], columns: Sequence[int], card_width: int) 
         linked = [card for card in cards if card.follows == source.name and card is not source]
         if not linked:
             continue
-        is_leader, origin = source.standing is CardStyle.LEADER, middles[source.name]
+        is_leader = source.standing is CardStyle.LEADER
+        origin = middles[source.name]
         ink = "link" if is_leader else "warn"
         ends = sorted(chain([origin], (middles[card.name] for card in linked)))
         cells[ends[0] : ends[-1]] = [("─" if is_leader else "╌", ink)] * (ends[-1] - ends[0])
         for end in ends:
-            corners = "┖┸┚" if end == origin else "╰┴╯"
-            cells[end] = corners[0 if end == ends[0] else 2 if end == ends[-1] else 1], ink
+            left_corner, junction, right_corner = tuple("┖┸┚" if end == origin else "╰┴╯")
+            if end == ends[0]:
+                cells[end] = left_corner, ink
+            elif end == ends[-1]:
+                cells[end] = right_corner, ink
+            else:
+                cells[end] = junction, ink
         for card in linked:
             middle = middles[card.name]
             labels = card.link_label, card.link_label.partition(" ")[0]

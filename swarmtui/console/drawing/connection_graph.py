@@ -1,4 +1,4 @@
-"""Draws what became of the last minute's connections to published ports, as one row below the writes."""
+"""Draws the outcomes of the last minute's connections to published ports, as one row below the writes."""
 
 from __future__ import annotations
 
@@ -8,7 +8,9 @@ from swarmtui.console.drawing.ink import Line, Span, merge_spans, one_line
 from swarmtui.console.drawing.write_graph import BARS, SCALE_MIN, seconds_shown, stretch_to_width
 from swarmtui.console.model.connection_history import ByService, total
 
-FAILED, CLOSED, WAITING = "✗", "╳", "◐"
+FAILED = "✗"
+CLOSED = "╳"
+WAITING = "◐"
 TROUBLE_WORDS = {CLOSED: "was closed", FAILED: "some failed", WAITING: "some waited"}
 SHADES = "░▒▓"  # from connections to old tasks to connections to new ones
 BAR_MAX = len(BARS) - 2  # a full block would touch the row above

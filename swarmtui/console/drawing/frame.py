@@ -6,8 +6,11 @@ from collections.abc import Sequence
 
 from swarmtui.console.drawing.ink import Line, Pen, Span, fit_to_width, line_width
 
-ROUND, HEAVY, DOUBLE, DASHED = "╭╮╰╯─│", "┏┓┗┛━┃", "╔╗╚╝═║", "╭╮╰╯╌╎"
-"""The four corners, the horizontal stroke and the vertical stroke."""
+# Each style of frame has the four corners, the horizontal stroke and the vertical stroke.
+ROUND = "╭╮╰╯─│"
+HEAVY = "┏┓┗┛━┃"
+DOUBLE = "╔╗╚╝═║"
+DASHED = "╭╮╰╯╌╎"
 
 FRAME_CELLS = 2  # cells that a frame adds to the width and to the height
 
@@ -26,7 +29,8 @@ def framed(
 ) -> list[Line]:
     """Return exactly `height` lines of `width` cells. The details are right-aligned and truncated to fit."""
     top_left, top_right, bottom_left, bottom_right, across, down = tuple(strokes)
-    inner, side = max(0, width - FRAME_CELLS), (down, ink)
+    inner = max(0, width - FRAME_CELLS)
+    side = (down, ink)
     lines = [((top_left, ink), *_draw_titled_edge(title, detail, inner, across, ink), (top_right, ink))]
     for position in range(height - FRAME_CELLS):
         row = rows[position] if position < len(rows) else ()
@@ -38,6 +42,7 @@ def framed(
 
 
 def padded(line: Line, width: int) -> Line:
+    """Pad or truncate the line to exactly `width` cells."""
     spare = width - line_width(line)
     if spare < 0:
         return Pen(width).write_spans(line).line()
@@ -51,9 +56,5 @@ def _draw_titled_edge(title: Sequence[Span], detail: Sequence[Span], width: int,
         fitting.pop()
     if fitting and line_width(fitting) + 2 > pen.room:
         fitting = [(fit_to_width(fitting[0][0], pen.room - 2), fitting[0][1])]
-    return (
-        pen.write(stroke * (pen.room - line_width(fitting) - 1), ink)
-        .write_spans(fitting)
-        .write(stroke * pen.room, ink)
-        .line()
-    )
+    pen.write(stroke * (pen.room - line_width(fitting) - 1), ink).write_spans(fitting)
+    return pen.write(stroke * pen.room, ink).line()

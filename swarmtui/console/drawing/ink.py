@@ -26,7 +26,10 @@ LITERAL_INK = "style:"  # prefix for a literal Rich style, such as a colour in t
 
 def term_ink(term: int, *, fill: bool = False, cell: bool = False) -> str:
     """Return the style name for a Raft term. `fill` gives a solid background, and `cell` a paler one."""
-    return f"term-{term % TERM_INKS}{'-fill' if fill else '-cell' if cell else ''}"
+    name = f"term-{term % TERM_INKS}"
+    if fill:
+        return f"{name}-fill"
+    return f"{name}-cell" if cell else name
 
 
 def service_ink(colour_number: int) -> str:
@@ -74,7 +77,7 @@ def fit_name(name: str, width: int) -> str:
     service, dot, rest = name.rpartition(".")
     if not dot or cell_len(name) <= width:
         return _truncate_middle(name, width)
-    if cell_len(rest) + 2 > width:  # a part of a number would read as another task's
+    if cell_len(rest) + 2 > width:  # a truncated slot number would be mistaken for another task's
         return fit_to_width(f"{service}…", width) if rest[-1:].isdigit() else _truncate_middle(name, width)
     return _truncate_middle(service, width - cell_len(rest) - 1) + dot + rest
 

@@ -59,7 +59,10 @@ def legend(rows: Sequence[BoxRow]) -> list[Span]:
 
 
 def legend_of_signs(indexes: Sequence[int], rows: Sequence[BoxRow]) -> list[Span]:
-    """Explain each other symbol that appears. A missing entry comes and goes with every write, so it always is."""
+    """Explain the other symbols that appear.
+
+    The symbol for a missing entry is always explained, because it comes and goes with every write.
+    """
     boxes = [box for row in rows for box in row.boxes]
     shown = {EntryState.MISSING, *(box.entry for box in boxes)}
     texts = [f"{SIGNS[entry][0]} {meaning}" for entry, meaning in MEANINGS.items() if entry in shown]
@@ -93,7 +96,10 @@ def log_boxes(indexes: Sequence[int], rows: Sequence[BoxRow], width: int, *, spa
         for box, skip in zip(row.boxes, skips, strict=True):
             if skip:
                 pen.write(ELISION[::-1], "quiet")
-            pen.write(*((CHANGE_MARK, CHANGED) if box.is_changed else (" ", "")))
+            if box.is_changed:
+                pen.write(CHANGE_MARK, CHANGED)
+            else:
+                pen.skip()
             pen.write(*box_span(box, cell_width - 1, is_faded=row.is_faded, is_solid=spaced and not box.is_pale))
         if spaced and len(lines) > 1:
             lines.append((("╳" * pen.column, "error"),) if row.is_behind_wall else ())
@@ -104,7 +110,7 @@ def log_boxes(indexes: Sequence[int], rows: Sequence[BoxRow], width: int, *, spa
 def _index_row(pen: Pen, indexes: Sequence[int], gap_before: Sequence[bool], cell_width: int) -> Line:
     """Draw the indexes. If they are wider than a box, label only some boxes.
 
-    These are counted from the end of each run of boxes, so that the labels keep their places as the log grows.
+    The labelled boxes are counted from the end of each run, so that the labels keep their places as the log grows.
     """
     digits = min(INDEX_DIGITS_MAX, len(str(max(indexes, default=0))))
     label_interval = digits // cell_width + 1
@@ -112,12 +118,12 @@ def _index_row(pen: Pen, indexes: Sequence[int], gap_before: Sequence[bool], cel
     run_ends = [index for index in indexes if index + 1 not in shown]
     column = pen.column
     for index, skip in zip(indexes, gap_before, strict=True):
-        column += len(ELISION) * skip
+        if skip:
+            column += len(ELISION)
         run_end = next(end for end in run_ends if end >= index)
         if (run_end - index) % label_interval == 0 and pen.column <= column:
-            pen.move_to(column + 1).write(
-                last_digits(index, max(digits, cell_width - 1)).center(cell_width - 1), "quiet"
-            )
+            label = last_digits(index, max(digits, cell_width - 1)).center(cell_width - 1)
+            pen.move_to(column + 1).write(label, "quiet")
         column += cell_width
     return pen.line()
 
@@ -128,6 +134,11 @@ def box_span(box: Box, width: int, *, is_faded: bool = False, is_solid: bool = T
         sign, ink = SIGNS[box.entry]
         return sign.center(width), ink
     term = last_digits(box.term, width - 2).rjust(width - 2)
-    if box.entry is EntryState.COMMITTED:
-        return f"[{term}]", f"{term_ink(box.term)}-{'faded' if is_faded else 'fill' if is_solid else 'tint'}"
-    return (f"!{term}!", "bad") if box.entry is EntryState.CONFLICTING else (f"({term})", term_ink(box.term))
+    ink = term_ink(box.term)
+    if box.entry is EntryState.CONFLICTING:
+        return f"!{term}!", "bad"
+    if box.entry is EntryState.UNCOMMITTED:
+        return f"({term})", ink
+    if is_faded:
+        return f"[{term}]", f"{ink}-faded"
+    return f"[{term}]", f"{ink}-fill" if is_solid else f"{ink}-tint"

@@ -1,4 +1,4 @@
-"""Draws one line above the cards, from those that tasks have left to those where they arrived."""
+"""Draws the arrow above the cards, from the nodes that tasks have left to the nodes where they arrived."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from swarmtui.console.drawing.ink import Line, Span, merge_spans
 
 
 class Arrow(NamedTuple):
-    """A line that comes down in each of `columns`, of which there are at least two. The cards draw its heads.
+    """A horizontal line that branches down at each of at least two `columns`. The cards draw its heads.
 
     `labels` are alternatives in ASCII, the longest first.
     """

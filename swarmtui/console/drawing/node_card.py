@@ -22,9 +22,10 @@ GAUGE_CELLS_MAX = 10
 CARDS_CACHED = 32
 TITLE_EDGES = 6  # the corners, the spaces around the name, and the mark of the selection
 ZONE_EDGES = 3  # the corners and the stroke before the name
-HEAD_EDGES = 5  # those, and a stroke on each side of the arrow's head
+HEAD_EDGES = 5  # the same, plus a stroke on each side of the arrow's head
 FOOTER_EDGES = 5  # the corners, and the strokes that remain beside the term
-ARROW_HEAD_INSET, ARROW_TAIL_INSET = 3, 5  # cells from the right edge to where a move arrives and leaves
+ARROW_HEAD_INSET = 3  # cells from the card's right edge to where a move arrives
+ARROW_TAIL_INSET = 5  # and to where one leaves
 
 
 class CardStyle(enum.Enum):
@@ -77,7 +78,8 @@ def node_card(card: Card, width: int, task_rows: int = 0) -> Sequence[Line]:
         edge = margin, row[0][1] if len(row) == 1 else ""  # a task's background reaches the border
         rows.append((edge, *row, edge))
     name = shorten(card.name, width - TITLE_EDGES)
-    title = (f" ▸ {name} ", "title-focus") if card.is_selected else (f" {name} ", "strong" if ink == "frame" else ink)
+    name_ink = "strong" if ink == "frame" else ink
+    title = (f" ▸ {name} ", "title-focus") if card.is_selected else (f" {name} ", name_ink)
     height = CARD_ROWS + task_rows
     head = [("▼", card.arrow_ink)] if card.arrow_ink else []
     titles = [title]
@@ -89,14 +91,15 @@ def node_card(card: Card, width: int, task_rows: int = 0) -> Sequence[Line]:
 
 
 def _term_spans(card: Card, width: int) -> list[Span]:
-    """Return the card's term in the longest form that fits whole, because a part of a number reads as another."""
+    """Return the card's term in the longest form that fits, because a truncated number would be misread."""
     ink = "quiet" if card.standing is CardStyle.DEAD else term_ink(card.term)
     texts = (f" term {card.term} ", f" t{card.term} ") if card.term else ()
     return [(text, ink) for text in texts if len(text) + FOOTER_EDGES <= width][:1]
 
 
 def text_width(card_width: int) -> int:
-    return card_width - FRAME_CELLS - 2 * (card_width >= PADDED_WIDTH_MIN)
+    padding = 2 if card_width >= PADDED_WIDTH_MIN else 0
+    return card_width - FRAME_CELLS - padding
 
 
 def _election_row(card: Card, room: int) -> Line:
@@ -104,16 +107,16 @@ def _election_row(card: Card, room: int) -> Line:
     if card.note is not None:
         return pen.write(*card.note).line()
     if card.votes:
-        verb, count, voters = "won" if card.standing is CardStyle.LEADER else "has", sum(card.votes), len(card.votes)
-        texts = (
-            f"{verb} {count} of {voters} votes",
-            f"{verb} {count} vote{'s' * (count != 1)}",
-            f"{count}/{voters} votes",
-        )
+        verb = "won" if card.standing is CardStyle.LEADER else "has"
+        count = sum(card.votes)
+        voters = len(card.votes)
+        noun = "vote" if count == 1 else "votes"
+        texts = (f"{verb} {count} of {voters} votes", f"{verb} {count} {noun}", f"{count}/{voters} votes")
         return pen.write(next((text for text in texts if len(text) <= room), texts[-1])).line()
     if card.timer is None:
         return ()
-    cells = min(GAUGE_CELLS_MAX, pen.write("election timer " if room >= ROOMY_TEXT_WIDTH else "timer ", "quiet").room)
+    pen.write("election timer " if room >= ROOMY_TEXT_WIDTH else "timer ", "quiet")
+    cells = min(GAUGE_CELLS_MAX, pen.room)
     full = max(0, min(cells, round(card.timer * cells)))
     return pen.write("▮" * full, "follower").write("▯" * (cells - full), "frame").line()
 
@@ -140,4 +143,13 @@ def wrap_words(words: Sequence[Span], width: int, rows: int) -> list[Line]:
                 break
             lines.append([])
         lines[-1].append(word)
-    return [Pen(width).write_spans([span for word in line for span in ((" ", ""), word)][1:]).line() for line in lines]
+    return [_join_words(line, width) for line in lines]
+
+
+def _join_words(words: Sequence[Span], width: int) -> Line:
+    pen = Pen(width)
+    for position, word in enumerate(words):
+        if position:
+            pen.skip()
+        pen.write(*word)
+    return pen.line()

@@ -14,7 +14,11 @@ from textual.color import Color
 from swarmtui.console.drawing.ink import CHANGED, LITERAL_INK, TERM_INKS
 from swarmtui.console.model.service_colours import SERVICE_INKS
 
-CELL_STRENGTH, TINT_STRENGTH, DIM_STRENGTH, FADED_STRENGTH = 0.34, 0.16, 0.5, 0.8  # opacity of a Raft term's colour
+# The opacities of a Raft term's colour.
+CELL_STRENGTH = 0.34
+TINT_STRENGTH = 0.16
+DIM_STRENGTH = 0.5
+FADED_STRENGTH = 0.8
 GLOBAL_TASK_STRENGTH = 0.7
 
 
@@ -95,8 +99,9 @@ def resolve_style(name: str, variables: Mapping[str, str], *, has_256_colours: b
         mixed = Color.parse(variables["background"]).blend(Color.parse(variables[variable]), strength)
         return nearest_of_256(mixed) if has_256_colours else mixed
 
+    text_strength = 1.0 if ink.ground else ink.strength
     return Style(
-        color=colour(ink.text, 1.0 if ink.ground else ink.strength).rich_color if ink.text else None,
+        color=colour(ink.text, text_strength).rich_color if ink.text else None,
         bgcolor=colour(ink.ground, ink.strength).rich_color if ink.ground else None,
         bold=ink.bold or None,
         strike=ink.strike or None,
@@ -107,8 +112,9 @@ def nearest_of_256(colour: Color) -> Color:
     """Return the closest colour in xterm's palette. Rich's own mapping turns a bluish dark grey into navy."""
     cube = [min((0, 95, 135, 175, 215, 255), key=lambda level: abs(level - part)) for part in colour.rgb]
     grey = min(range(8, 239, 10), key=lambda level: abs(level - sum(colour.rgb) / 3))
-    red, green, blue = min(
-        (cube, [grey] * 3),
-        key=lambda rgb: sum((level - other) ** 2 for level, other in zip(rgb, colour.rgb, strict=True)),
-    )
+
+    def distance(rgb: list[int]) -> int:
+        return sum((level - wanted) ** 2 for level, wanted in zip(rgb, colour.rgb, strict=True))
+
+    red, green, blue = min(cube, [grey] * 3, key=distance)
     return Color(red, green, blue)

@@ -1,6 +1,6 @@
 """Fits a node's tasks into a card or a line: by name if there is room, else as one cell each, else as counts.
 
-The selected task and those that have changed keep their names longest. Every task is always accounted for.
+The selected task and those that have changed are the last to lose their names. Every task is drawn or counted.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ LAYOUTS_CACHED = 128
 
 
 class Rank(enum.IntEnum):
-    """How much a task needs to be seen, the most first."""
+    """How important it is to show a task's name, the most important first."""
 
     SELECTED = enum.auto()
     FAILING = enum.auto()
@@ -33,8 +33,9 @@ class Rank(enum.IntEnum):
 class TaskBox(NamedTuple):
     """One task as it is drawn. `id` is "" for a task that has left, which cannot be selected.
 
-    `tags`, such as `new` and `from n2`, get their own rows if they need them. Without those, `brief` stands for them.
-    `state` spells out the `glyph` where there is room. `cell` stands for the whole task where there is no more.
+    `tags`, such as `new` and `from n2`, get rows of their own if they do not fit beside the name. If no rows are free,
+    `brief` replaces them. `state` is the word for the `glyph`, shown if there is room. `cell` is the one character that
+    is drawn if there is no room for the name.
     """
 
     id: str
@@ -91,7 +92,7 @@ def boxes_on_card(boxes: tuple[TaskBox, ...], width: int, height: int) -> tuple[
         return (boxes_on_line(boxes, width),)
     by_rank = sorted(boxes, key=lambda box: box.rank)
     named_count = height - 1
-    if len(boxes) - named_count > height:  # so many are left that a few more names would say little
+    if len(boxes) - named_count > height:  # with so many unnamed tasks, a few more names would be of little use
         named_count = min(named_count, sum(box.rank < Rank.STEADY for box in boxes))
     if named_count == height - 1:
         rest = [boxes_on_line(tuple(by_rank[named_count:]), width)]
@@ -111,7 +112,8 @@ def boxes_on_line(boxes: tuple[TaskBox, ...], width: int) -> Row:
     while rest and (rest[0].rank < Rank.STEADY or len(boxes) * NAME_WIDTH_MIN <= width):
         piece = _inline(rest[0], rest[0].brief)
         rest_width = min(len(rest) - 1, len(f"+{len(rest)}"))
-        if row_width([*named, piece]) + bool(rest_width) + rest_width > width:
+        gap = 1 if rest_width else 0
+        if row_width([*named, piece]) + gap + rest_width > width:
             if rest[0].rank is not Rank.SELECTED:
                 break
             piece = piece._replace(text=fit_to_width(piece.text, max(1, width - rest_width - 1)))
@@ -163,7 +165,7 @@ def _fits(box: TaskBox, tag: str, width: int) -> bool:
 
 
 def _box_text(box: TaskBox, tag: str, width: int) -> str:
-    """Return the task's first row. The tag is left out rather than cut a name or a number."""
+    """Return the task's first row. If space is short, the tag is left out before a name or a number is truncated."""
     ending = f" {tag}" if tag[:1].isalpha() else tag  # an arrow or a count needs no space to stand apart
     for start, end in ((f"{box.glyph} ", f" {tag}".rstrip()), (box.glyph, ending), (f"{box.glyph} ", "")):
         if cell_len(start + box.name + end) <= width:
@@ -172,6 +174,7 @@ def _box_text(box: TaskBox, tag: str, width: int) -> str:
 
 
 def _unnamed_rows(boxes: Sequence[TaskBox], width: int, height: int) -> list[Row]:
+    """Draw the tasks as one cell each or, if they are too many for that, as counts."""
     if len(boxes) <= width * height:
         cells = [Piece(box.cell, box.ink, box.id) for box in boxes]
         if len(spaced := _wrap(cells, width)) <= height:
@@ -198,8 +201,9 @@ def _counts(boxes: Sequence[TaskBox]) -> Iterator[list[Piece]]:
 def _wrap(pieces: Iterable[Piece], width: int) -> list[Row]:
     rows: list[Row] = []
     for piece in pieces:
-        if rows and row_width(longer := (*rows[-1], SPACE, piece)) <= width:
-            rows[-1] = longer
+        extended = (*rows[-1], SPACE, piece) if rows else ()
+        if extended and row_width(extended) <= width:
+            rows[-1] = extended
         else:
             rows.append((piece,))
     return rows

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Sequence
 from itertools import groupby
 from typing import TypeVar
@@ -27,19 +28,22 @@ class Second:
 
 
 def bar_rows(seconds: Sequence[Second], width: int, rows: int) -> list[Line]:
-    columns, steps = stretch_to_width(seconds, width), len(BARS) - 1
+    columns = stretch_to_width(seconds, width)
+    steps = len(BARS) - 1
     scale = max([SCALE_MIN, *(second.writes or 0 for second in columns if not second.is_outage)])
     lines = []
     for row in reversed(range(rows)):
         cells: list[Span] = []
         for second in columns:
             height = max(1, round(second.writes * rows * steps / scale)) - row * steps if second.writes else 0
-            if second.is_outage:
-                cells.append((" ", "") if row else ("╳", "bad"))
-            elif height > 0:
+            if height > 0 and not second.is_outage:
                 cells.append((BARS[min(steps, height)], f"{term_ink(second.term)}-dim"))
+            elif row:
+                cells.append((" ", ""))
+            elif second.is_outage:
+                cells.append(("╳", "bad"))
             else:
-                cells.append((" ", "") if row else ("·" if second.writes is None else "_", "frame"))
+                cells.append(("·" if second.writes is None else "_", "frame"))
         lines.append(merge_spans(cells))
     return lines
 
@@ -51,7 +55,10 @@ def leader_row(seconds: Sequence[Second], width: int) -> Line:
         length = len(list(run))
         verb = "leads" if len(cells) + length == width else "led"
         label = next((text for text in (f"{leader} {verb} term {term} ", f"{leader} ") if len(text) <= length), "")
-        cells += [(letter, term_ink(term)) for letter in label.ljust(length, "━")] if leader else [(" ", "")] * length
+        if leader:
+            cells += [(letter, term_ink(term)) for letter in label.ljust(length, "━")]
+        else:
+            cells += [(" ", "")] * length
     return merge_spans(cells)
 
 
@@ -60,10 +67,15 @@ def _leader_and_term(second: Second) -> tuple[str, int]:
 
 
 def seconds_shown(seconds: int, width: int) -> int:
-    return width // -(-width // seconds) if width > 0 else 0
+    """Return how many whole seconds `stretch_to_width` fits into this width."""
+    if width <= 0:
+        return 0
+    return width // math.ceil(width / seconds)
 
 
 def stretch_to_width(seconds: Sequence[T], width: int) -> list[T]:
     """Repeat each second for the same number of columns, so that the graph keeps its shape as it scrolls."""
-    cells = -(-width // len(seconds))
-    return [second for second in seconds for _ in range(cells)][-width:] if width > 0 else []
+    if width <= 0:
+        return []
+    columns_per_second = math.ceil(width / len(seconds))
+    return [second for second in seconds for _ in range(columns_per_second)][-width:]

@@ -46,13 +46,15 @@ class Chunk:
 
     def compress(self) -> None:
         self._sealed = Packed(self._items), Packed(self._texts)
-        self._items, self._texts = [], []
+        self._items = []
+        self._texts = []
         self.size += sum(part.size for part in self._sealed) + self._moments.itemsize * len(self._moments)
 
     def observations(self) -> list[TimedObservation]:
         return self._items if self._sealed is None else self._sealed[0].unpack()
 
     def event_moments(self, words: str) -> list[float]:
+        """Return the moments of the events that match the filter `words`."""
         positions = [position for position, moment in enumerate(self._moments) if moment >= self.start]
         if words:
             texts = self._texts if self._sealed is None else self._sealed[1].unpack()

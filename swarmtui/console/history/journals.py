@@ -45,7 +45,7 @@ def prepend_journals(
             earlier.drop_old_chunks()
             yield
     if latest:
-        # Items older than KEPT_S may have been deleted, so begin only where each such journal has its first item.
+        # A journal that reaches back further than KEPT_S may have lost its oldest items, so begin at its first one.
         first_moments = (next(iter(journal), (now, None))[0] for journal in journals.values())
         earlier.begins = max(
             earlier.begins, now - 2 * KEPT_S, *(first for first in first_moments if first < now - KEPT_S)
@@ -54,9 +54,9 @@ def prepend_journals(
 
 
 def _observations(node: str, journal: Journal) -> Iterator[TimedObservation]:
-    records_valid_after = (
-        0.0 if node else max((moment for moment, item in journal if item == RECORDS_NOT_KEPT), default=0.0)
-    )
+    records_valid_after = 0.0
+    if not node:  # the host's journal notes when it has stopped keeping the records
+        records_valid_after = max((moment for moment, item in journal if item == RECORDS_NOT_KEPT), default=0.0)
     has_records = False  # changes are skipped until the first full set of records
     for moment, item in journal:
         match item:
@@ -70,7 +70,8 @@ def _observations(node: str, journal: Journal) -> Iterator[TimedObservation]:
                 yield moment, LogSeen(node, item)
             case HostReport():
                 # Yield the report twice: the timeline backdates the first to the fault; the second marks nodes as dead.
-                yield from [(moment, HostSeen(item))] * 2
+                yield moment, HostSeen(item)
+                yield moment, HostSeen(item)
             case ConnectionCounts():
                 yield moment, ConnectionsSeen(item)
             case Manifest():

@@ -50,20 +50,25 @@ def opening_observations(model: Model, latest: Latest, now: float) -> Iterator[T
 
 def _node_and_host_observations(model: Model, latest: Latest) -> Iterator[TimedObservation]:
     for moment, observation in latest.values():
-        if not isinstance(observation, observations.NodeLinked):
-            yield 0.0 if isinstance(observation, observations.NodesSeen) else moment, observation
-        elif (node := model.nodes.get(observation.node)) is not None and node.mark is not None:
-            # The report dates from when the console connected, so update it from the node's latest status.
-            latest_fields = {field: getattr(node.mark, field) for field in MARK_FIELDS}
-            report = attrs.evolve(observation.report, leader_since=node.leader_since, **latest_fields)
-            yield node.mark_at, observations.NodeLinked(node.name, report)
+        if isinstance(observation, observations.NodesSeen):
+            yield 0.0, observation
+        elif not isinstance(observation, observations.NodeLinked):
+            yield moment, observation
+        else:
+            node = model.nodes.get(observation.node)
+            if node is not None and node.mark is not None:
+                # The report dates from when the console connected, so update it from the node's latest status.
+                latest_fields = {field: getattr(node.mark, field) for field in MARK_FIELDS}
+                report = attrs.evolve(observation.report, leader_since=node.leader_since, **latest_fields)
+                yield node.mark_at, observations.NodeLinked(node.name, report)
     for node in model.nodes.values():
         if node.link in (LinkState.LOST, LinkState.REFUSED):
             yield node.link_since, observations.NodeLost(node.name, node.link_reason, node.link is LinkState.REFUSED)
 
 
 def _history_so_far(model: Model, now: float) -> observations.OpeningSeen:
-    snapshot, recorded = model.snapshot(now), None
+    snapshot = model.snapshot(now)
+    recorded = None
     if (banner := snapshot.banner) is not None:
         until = banner.since + SHOWN_FOR_S if banner.settled else now + UNSETTLED_BANNER_S
         recorded = observations.RecordedBanner(

@@ -58,19 +58,22 @@ class Recorder:
         self._write(observation, now)
 
     def start(self, path: Path, now: float) -> None:
-        self._writer, self.events = RecordingWriter(path, self._model.manifest, now), 0
+        self._writer = RecordingWriter(path, self._model.manifest, now)
+        self.events = 0
         for moment, observation in opening_observations(self._model, self._latest, now):
             self._write(observation, moment)
         self.flush()
 
     def flush(self) -> None:
-        writer, self._writer = self._writer, None
+        writer = self._writer
+        self._writer = None  # if flushing fails, the recording has ended
         if writer is not None:
             writer.flush()
         self._writer = writer
 
     def stop(self) -> None:
-        writer, self._writer = self._writer, None
+        writer = self._writer
+        self._writer = None
         if writer is not None:
             writer.close()
 
@@ -84,7 +87,9 @@ class Recorder:
                 self.events += 1
             case RecordsSeen(node, change):
                 # A Docker swarm's records are already redacted. Redacting again would lose the tags that show changes.
-                for part in _split_change(redact(PeerRole.OBSERVER, change) if self._model.can.is_local else change):
+                if self._model.can.is_local:
+                    change = redact(PeerRole.OBSERVER, change)
+                for part in _split_change(change):
                     self._writer.add(now, RecordsSeen(node, part))
                 return
             case HostSeen(report) if report is not None:

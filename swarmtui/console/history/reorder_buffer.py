@@ -64,7 +64,8 @@ class ReorderBuffer:
 
     def _time_of_report(self, report: HostReport, now: float) -> float:
         """Return the time of the last change of faults that this report is the first to show, or else `now`."""
-        before, self._faults = self._faults, {fault.id: fault.since for fault in report.faults}
+        before = self._faults
+        self._faults = {fault.id: fault.since for fault in report.faults}
         if before is None:  # the first report is part of the initial state, and shows no change
             return now
         times = []

@@ -54,7 +54,8 @@ class Replay(Travel):
         try:
             batch = list(islice(self._observations, READ_AT_ONCE))
         except RecordingError as error:
-            batch, self.reader.damage = [], str(error)
+            batch = []
+            self.reader.damage = str(error)
         for now, observation in batch:
             self.timeline.add(observation, now)
         if len(batch) < READ_AT_ONCE:
@@ -62,16 +63,17 @@ class Replay(Travel):
             self.is_read = True
 
     def _read_until_found(self, time_or_words: str, *, may_drop_chunks: bool) -> None:
-        """Read up to that moment. Without `may_forget`, stop when the timeline is full."""
+        """Read up to that moment. Without `may_drop_chunks`, stop when the timeline is full."""
         with contextlib.suppress(ValueError):  # `go_to` reports the invalid time later
-            searched_until = start = self.hold().moment
+            start = self.hold().moment
+            searched_until = start
             seconds = parse_time_offset(time_or_words, start, utc=self._utc)
             while not self.is_read and (may_drop_chunks or not self.timeline.is_full):
-                if (
-                    self.timeline.next_event(searched_until, 1, time_or_words)
-                    if seconds is None
-                    else self.ends > start + seconds
-                ):
+                if seconds is None:
+                    is_reached = bool(self.timeline.next_event(searched_until, 1, time_or_words))
+                else:
+                    is_reached = self.ends > start + seconds
+                if is_reached:
                     return
                 searched_until = self.ends
                 self._read_batch()

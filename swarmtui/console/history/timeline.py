@@ -30,7 +30,8 @@ COMPLETE_AFTER_S = 5.0  # the snapshot counts as complete after this long, even 
 LANDMARKS_MAX = 5_000
 MARKER = "marker"  # the event kind of the user's markers
 
-_MOMENT, _START = attrgetter("moment"), attrgetter("start")
+_MOMENT = attrgetter("moment")
+_START = attrgetter("start")
 
 
 @attrs.frozen
@@ -57,7 +58,8 @@ class Timeline:
     """The history from `begins` to `ends`. `is_complete` means that the whole cluster is known from `begins` on."""
 
     def __init__(self, manifest: Manifest, chunk_weight: int | None = None) -> None:
-        self.begins = self.ends = 0.0
+        self.begins = 0.0
+        self.ends = 0.0
         self.is_complete = False
         self.has_forgotten = False
         self.is_rewound = False
@@ -98,7 +100,8 @@ class Timeline:
         chunk = self._chunks[-1]
         if chunk.weight >= self._chunk_weight or self._fold_s > CHUNK_FOLD_S or chunk.shift != self._shift:
             chunk.compress()
-            chunk, self._fold_s = Chunk(self._model, moment, self._shift), 0.0
+            chunk = Chunk(self._model, moment, self._shift)
+            self._fold_s = 0.0
             self._chunks.append(chunk)
         chunk.add(moment, observation)
         began = time.thread_time()
@@ -106,17 +109,25 @@ class Timeline:
         self._fold_s += time.thread_time() - began
         if isinstance(observation, EventSeen):
             self._index_event(chunk, moment, observation.event)
-        elif isinstance(observation, OpeningSeen) or (
-            not self.is_complete and (moment > self._first + COMPLETE_AFTER_S or _has_all_reports(self._model, moment))
-        ):
-            self.begins, self.is_complete = moment, True
+        elif isinstance(observation, OpeningSeen) or self._becomes_complete_at(moment):
+            self.begins = moment
+            self.is_complete = True
+
+    def _becomes_complete_at(self, moment: float) -> bool:
+        if self.is_complete:
+            return False
+        return moment > self._first + COMPLETE_AFTER_S or _has_all_reports(self._model, moment)
 
     def _index_event(self, chunk: Chunk, moment: float, event: Event) -> None:
-        is_landmark = event.kind in (("fault",) if self._model.can.injects_faults else ("node", "gap"))
+        landmark_kinds = ("fault",) if self._model.can.injects_faults else ("node", "gap")
+        is_landmark = event.kind in landmark_kinds
         if event.kind == "election" and "role" in event.data:
             is_leader = event.data["role"] == "leader"
             is_landmark = is_leader or event.node in self._leading
-            (self._leading.add if is_leader else self._leading.discard)(event.node)
+            if is_leader:
+                self._leading.add(event.node)
+            else:
+                self._leading.discard(event.node)
         if event.kind == MARKER:  # a marker can be set in the past
             self.add_landmark(event.time + self._shift, event)
         elif event.time + self._shift >= self._first:  # skip older events that a node sent on connecting
@@ -125,7 +136,8 @@ class Timeline:
                 self.add_landmark(moment, event)
 
     def add_landmark(self, moment: float, event: Event) -> None:
-        if all(landmark.event != event for landmark in self.landmarks if event.kind == MARKER):
+        is_duplicate = event.kind == MARKER and any(landmark.event == event for landmark in self.landmarks)
+        if not is_duplicate:
             insort(self.landmarks, Landmark(moment, event), key=_MOMENT)
             del self.landmarks[:-LANDMARKS_MAX]
 
@@ -156,11 +168,13 @@ class Timeline:
 
     def drop_old_chunks(self, *, before: float = 0.0, keep_from: float = math.inf) -> None:
         """Drop chunks older than `before`, and more while the timeline is full. Keep everything from `keep_from` on."""
-        while len(self._chunks) > 1 and (start := self._chunks[1].start) <= keep_from:
-            if start > before and not self.is_full:
+        while len(self._chunks) > 1:
+            start = self._chunks[1].start
+            if start > keep_from or (start > before and not self.is_full):
                 return
             del self._chunks[0]
-            self.begins, self.has_forgotten = max(self.begins, start), True
+            self.begins = max(self.begins, start)
+            self.has_forgotten = True
 
     # ------------------------------------------------------------------------------------------------------- looking
 
@@ -172,7 +186,8 @@ class Timeline:
 
     def state_at(self, moment: float) -> tuple[Model, Event | None]:
         """Return the model at this moment and the last event up to it. The model is valid only until the next call."""
-        chunk, cursor = self._chunks[self._chunk_index(moment)], self._cursor
+        chunk = self._chunks[self._chunk_index(moment)]
+        cursor = self._cursor
         if cursor is None or cursor.chunk is not chunk or cursor.moment > moment:
             items = cursor.items if cursor is not None and cursor.chunk is chunk else chunk.observations()
             cursor = self._cursor = _Cursor(chunk, items, chunk.state.unpack())
@@ -218,7 +233,8 @@ def _has_all_reports(model: Model, now: float) -> bool:
     if model.host is None or not model.records.index:
         return False
     assessment = model.assessment(now)
-    if assessment.leader is not None and (leader := assessment.leader.mark) is not None:
+    leader = assessment.leader.mark if assessment.leader is not None else None
+    if leader is not None:
         marks = (node.mark for node in assessment.nodes.values() if node.mark is not None)
         if any(mark.term == leader.term and mark.last > leader.last for mark in marks):
             return False

@@ -57,7 +57,8 @@ class Travel:
         if self.held is not None:
             return self.held
         self.timeline.flush()
-        self.output, self.count = self._live.output.copy(), self._live.events.count
+        self.output = self._live.output.copy()
+        self.count = self._live.events.count
         return self.show(self.ends, is_past=False)
 
     def show(self, moment: float, *, is_past: bool = True) -> HeldView:
@@ -80,7 +81,8 @@ class Travel:
 
     def _show_search_result(self, moment: float | None, direction: int, searched_for: str) -> None:
         if moment is None:
-            raise NoSuchMoment(f"no {'later' if direction > 0 else 'earlier'} {searched_for} {self._time_range_text()}")
+            side = "later" if direction > 0 else "earlier"
+            raise NoSuchMoment(f"no {side} {searched_for} {self._time_range_text()}")
         self.show(moment)
 
     def go_to(self, text: str) -> None:
@@ -118,7 +120,9 @@ class Travel:
         return event
 
     def time_view(self) -> TimeView:
-        held, timeline, ends = self.hold(), self.timeline, self.ends
+        held = self.hold()
+        timeline = self.timeline
+        ends = self.ends
         begins = timeline.begins or ends
         length = max(ends - begins, 0.001)
         marks = (mark for mark in timeline.landmarks if mark.moment >= begins)

@@ -16,13 +16,15 @@ def parse_time_offset(text: str, shown_time: float, *, utc: bool = False) -> flo
     A time of day means its nearest occurrence. Raises ValueError for an invalid time.
     """
     if re.match(r"[-+]\d", text):
-        return parse_duration_s(text[1:]) * (-1 if text[0] == "-" else 1)
+        seconds = parse_duration_s(text[1:])
+        return -seconds if text[0] == "-" else seconds
     match = _TIME_OF_DAY.fullmatch(text)
     if match is None:
         return None
     hour, minute, second, fraction = match.groups("")
     # Event times are displayed truncated to milliseconds. Round up, so that a copied time includes its event.
-    microsecond = int(fraction.ljust(6, "9" if len(fraction) == 3 else "0"))
+    padding = "9" if len(fraction) == 3 else "0"
+    microsecond = int(fraction.ljust(6, padding))
     try:
         typed = datetime.fromtimestamp(shown_time, UTC if utc else None).replace(
             hour=int(hour), minute=int(minute), second=int(second or 0), microsecond=microsecond

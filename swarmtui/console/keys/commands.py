@@ -91,7 +91,8 @@ def invocation_for(
         if action == "restart" and target.kind != "service":
             return NotApplicable("on a Docker swarm, only a service can be restarted")
         argument = target.name  # a Docker command takes only one kind of target, so no prefix is needed
-    if target.kind == "node" and (node := snapshot.node(target.name)) is not None:
+    node = snapshot.node(target.name) if target.kind == "node" else None
+    if node is not None:
         return _node_invocation(action, node, argument, hint)
     if action == "drain":
         return NotApplicable("only a node can be drained")
@@ -146,7 +147,8 @@ def target_argument(target: KeyTarget, snapshot: ClusterSnapshot) -> str | None:
 
     That is its name, `kind/name` if the name is ambiguous, or the ID for a task that has been replaced.
     """
-    node, service = snapshot.node(target.name), snapshot.service(target.name)
+    node = snapshot.node(target.name)
+    service = snapshot.service(target.name)
     task = snapshot.task(target.id) if target.kind == "task" else None
     row = {"node": node, "service": service, "task": task}[target.kind]
     if row is None or (target.id and row.id != target.id):
@@ -222,7 +224,8 @@ def confirmation_for(
         lines.append(f"The view shows {held_at}; this returns to the live view and acts on the current cluster.")
         named = (node for node in snapshot.nodes if node.name in arguments)
         lines.extend(f"{node.name} is now {LOOKS[node.condition].word}." for node in named)
-    if effect.loses_quorum and (voters := effect.voters) is not None:
+    voters = effect.voters
+    if effect.loses_quorum and voters is not None:
         leader = snapshot.leadership.name
         if leader and leader in arguments:
             lines.append(f"{leader} leads term {snapshot.leadership.term}.")
@@ -253,25 +256,37 @@ def confirmation_for(
 def _describe_way_back(
     verb: str, arguments: Sequence[str], snapshot: ClusterSnapshot, hint: KeyHints, *, typed: bool
 ) -> str:
-    """Name the key that reverts a command. Some act on the selection, which a typed command does not move."""
+    """Name the key that reverts a command, or return "".
+
+    Some of these keys act on the selection, which may be something else if the command was typed.
+    """
     if verb == "restart":
         return "it restarts automatically"
     if verb not in UNDO_ON_SELECTION:
         return hint("fault.undo", UNDO.get(verb, ""))
     if typed and verb != "drain" and arguments and all(map(snapshot.node, arguments)):
-        return hint("fault.undo", f"{{}} {'resumes' if verb == 'pause' else 'starts'} {' '.join(arguments)} again")
+        names = " ".join(arguments)
+        return hint("fault.undo", f"{{}} resumes {names} again" if verb == "pause" else f"{{}} starts {names} again")
     is_service_stop = verb == "stop" and all(map(snapshot.service, arguments))
     key_id, text = UNDO_ON_SELECTION[verb]
-    return hint(key_id, "select it, then " * typed + ("{} starts it again" if is_service_stop else text))
+    if is_service_stop:
+        text = "{} starts it again"
+    if typed:
+        text = f"select it, then {text}"
+    return hint(key_id, text)
 
 
 def _describe_last_replica_losses(effect: PredictedEffect) -> Iterator[str]:
     endings = effect.endings
     for ending in endings[:LAST_REPLICAS_LISTED_MAX]:
         yield f"{ending.service}: {ending.running} of {ending.wanted} running becomes 0."
-    if (more := len(endings) - LAST_REPLICAS_LISTED_MAX) > 0:
-        yield f"{more} more {'service loses its' if more == 1 else 'services lose their'} last replica too."
-    if endings and not (effect.loses_quorum or effect.may_stop_writes) and all(ending.comes_back for ending in endings):
+    more = len(endings) - LAST_REPLICAS_LISTED_MAX
+    if more == 1:
+        yield "1 more service loses its last replica too."
+    elif more > 1:
+        yield f"{more} more services lose their last replica too."
+    writes_continue = not (effect.loses_quorum or effect.may_stop_writes)
+    if endings and writes_continue and all(ending.comes_back for ending in endings):
         if len(endings) > 1:
             yield "They restart as soon as they are rescheduled."
         else:

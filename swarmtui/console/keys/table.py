@@ -213,7 +213,8 @@ class KeyHints:
 
     def __call__(self, key_id: str, text: str) -> str:
         """Return `text` with the action's key in place of `{}`, or "" if the action has no key."""
-        return text.replace("{}", key) if (key := self.shown[key_id]) else ""
+        key = self.shown[key_id]
+        return text.replace("{}", key) if key else ""
 
 
 DEFAULT_HINTS = KeyHints({key.id: key.shown for key in KEYS})

@@ -66,6 +66,7 @@ def key_hints(custom_keys: Sequence[CustomKey]) -> KeyHints:
 
 
 def load_custom_keys() -> tuple[list[CustomKey], list[str]]:
+    """Return the valid bindings in the user's file, and a message for each problem."""
     try:
         content = read_user_file(platformdirs.user_config_path("swarmtui") / FILE_NAME)
         return parse_custom_keys(content.decode("utf-8-sig"))
@@ -77,13 +78,16 @@ def load_custom_keys() -> tuple[list[CustomKey], list[str]]:
 
 def parse_custom_keys(text: str) -> tuple[list[CustomKey], list[str]]:
     """Return the valid bindings and a message for each invalid one. Raises ValueError for invalid TOML."""
-    keys, problems, lines = [], [], key_lines(text)
+    keys = []
+    problems = []
+    lines = key_lines(text)
     for name, value in tomllib.loads(text).items():
         try:
             keys.append(_parse_binding(name, value))
         except ValueError as error:
             line = line_of(lines, name)
-            problems.append(f"{FILE_NAME}{f', line {line}' if line else ''}: {error}")
+            place = f"{FILE_NAME}, line {line}" if line else FILE_NAME
+            problems.append(f"{place}: {error}")
     return keys, problems
 
 

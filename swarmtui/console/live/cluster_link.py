@@ -133,11 +133,14 @@ class ClusterLink:
     async def complete_names(self, kind: str, prefix: str) -> Sequence[str]:
         async def fetch(cluster: Cluster) -> list[str]:
             with trio.move_on_after(TIMEOUT_S):
-                return [completion.word for completion in await fetch_names(cluster, kind, prefix)]
+                completions = await fetch_names(cluster, kind, prefix)
+                return [completion.word for completion in completions]
             return []
 
+        if self._cluster is None:
+            return ()
         try:
-            return await self._trio.call(partial(fetch, self._cluster)) if self._cluster is not None else ()
+            return await self._trio.call(partial(fetch, self._cluster))
         except (ClientError, CallFailed, TrioStopped):
             return ()
 
@@ -182,7 +185,10 @@ class ClusterLink:
         self._cluster = cluster
 
     async def _follow_nodes(self, cluster: Cluster, nursery: trio.Nursery) -> None:
-        """Keep one observer task running for each node in the manifest. The host has an event for each change of it."""
+        """Keep one observer task running for each node in the manifest.
+
+        The manifest is read again after each poll of the host, which follows the host's event for each change.
+        """
         reported_nodes: tuple[NodeEntry, ...] = ()
         scopes: dict[str, trio.CancelScope] = {}
         while True:
@@ -213,13 +219,16 @@ class ClusterLink:
 
     async def _observe_node(self, cluster: Cluster, node: str) -> None:
         """Stream one node's status updates and events, reconnecting with backoff."""
-        seq, started_at, pause = -1, 0.0, RETRY_S
+        seq = -1
+        started_at = 0.0
+        pause = RETRY_S
         while True:
             try:
                 report = await self._fetch_report(cluster, node)
                 if report is not None:
                     if report.started_at != started_at:  # a restarted node numbers its events from 1 again
-                        seq, started_at = -1, report.started_at
+                        seq = -1
+                        started_at = report.started_at
                     pause = RETRY_S
                 async for item in cluster.stream(node, Observe(seq, marks=True)):
                     if isinstance(item, Mark):
@@ -286,12 +295,14 @@ class ClusterLink:
 
     async def _follow_host(self, cluster: Cluster) -> None:
         """Stream the host's events. Each one triggers a poll of its report, because the faults may have changed."""
-        seq, pause = -1, RETRY_S
+        seq = -1
+        pause = RETRY_S
         while True:
             try:
                 async for item in cluster.host.observe(Observe(seq, marks=False)):
                     if isinstance(item, Event):
-                        seq, pause = item.seq, RETRY_S
+                        seq = item.seq
+                        pause = RETRY_S
                         self._emit(EventSeen(item))
                         self._host_changed.set()
             except Failure:

@@ -51,7 +51,8 @@ class OutputStreams:
                 self._changed = trio.Event()
 
     async def _follow(self, node: str, task_id: str, scope: trio.CancelScope) -> None:
-        position, stream_count = ReadPosition(0.0), max(1, len(self._wanted))
+        position = ReadPosition(0.0)
+        stream_count = max(1, len(self._wanted))
         with scope:
             while True:
                 tail = OUTPUT_TAIL_MAX if position.count else max(OUTPUT_TAIL, OUTPUT_TAIL_MAX // stream_count)

@@ -75,7 +75,8 @@ class SwarmLink:
             await self.poller.run(self._emit_update)
 
     def _emit_update(self, update: PollResult) -> None:
-        before, self._last = self._last, update
+        before = self._last
+        self._last = update
         for observation in _observations(before, update, self.swarm.context):
             self._sink(observation)
 

@@ -25,7 +25,9 @@ GAP_LABEL = "docker"
 
 class SwarmOutput:
     def __init__(self, swarm: DockerSwarm, sink: Sink, nursery: trio.Nursery) -> None:
-        self._swarm, self._sink, self._nursery = swarm, sink, nursery
+        self._swarm = swarm
+        self._sink = sink
+        self._nursery = nursery
         self._streams: dict[str, trio.CancelScope] = {}  # by service ID
         self._task_ids: Collection[str] = ()
         self._ready: deque[SwarmLogLine] = deque(maxlen=OUTPUT_LINES_MAX)
@@ -42,12 +44,14 @@ class SwarmOutput:
         for line in waiting:
             self._queue(line)
         for task in snapshot.tasks:
-            if task.id in task_ids and (why := why_unreadable(task.spec)):
-                self._sink(OutputSeen("", OutputLines(task.id, (), missing=why)))
+            reason = why_unreadable(task.spec) if task.id in task_ids else ""
+            if reason:
+                self._sink(OutputSeen("", OutputLines(task.id, (), missing=reason)))
         service_ids = {task.service_id for task in snapshot.tasks if task.id in task_ids}
         if restart:
             while self._streams:
-                self._streams.popitem()[1].cancel()
+                _, scope = self._streams.popitem()
+                scope.cancel()
         elif service_ids:  # if nothing is wanted, keep the streams: reopening them would repeat lines
             for id in self._streams.keys() - service_ids:
                 self._streams.pop(id).cancel()
@@ -70,7 +74,8 @@ class SwarmOutput:
         self._sink(OutputSeen("", OutputLines(GAP_LABEL, (OutputLine(time.time(), "stderr", line.text),))))
 
     def _queue(self, line: SwarmLogLine) -> None:
-        (self._ready if line.task_id in self._task_ids else self._unclaimed).append(line)
+        queue = self._ready if line.task_id in self._task_ids else self._unclaimed
+        queue.append(line)
 
     async def _deliver(self) -> None:
         """Deliver lines in batches, so that a flood cannot push records out of the console's buffer."""

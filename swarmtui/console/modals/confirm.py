@@ -55,7 +55,8 @@ class Confirm(Dialog[bool]):
         self.set_interval(UPDATE_S, self._update)
 
     async def _update(self) -> None:
-        if self.is_active and (question := self._ask_again()) is not None and question != self.question:
+        question = self._ask_again() if self.is_active else None
+        if question is not None and question != self.question:
             self.question = question
             await self.recompose()
             for button in self.query("#no"):  # there is none if the dialog was closed meanwhile

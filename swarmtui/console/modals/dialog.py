@@ -23,11 +23,12 @@ class Dialog(SteadyModalScreen[T]):
     """A modal screen that caches the dimmed background. Textual's own dimming takes half of a key press's time."""
 
     def dismiss(self, result: T | None = None) -> AwaitComplete:
-        """Close the dialog, unless it is closed already: two keys or clicks can both be on their way to it."""
+        """Close the dialog, unless it is closed already. A second key or click may have been queued for it."""
         return super().dismiss(result) if self.is_active else AwaitComplete()
 
     def render_lines(self, crop: Region) -> list[Strip]:
-        shade, stack = self.styles.background, self.app.screen_stack
+        shade = self.styles.background
+        stack = self.app.screen_stack
         below = stack[stack.index(self) - 1] if self in stack else None
         if below is None or shade.a == 1 or laid_out_size(below) != self.size:
             return super().render_lines(crop)

@@ -22,7 +22,8 @@ from swarmtui.console.panes.sequence_diagram import DiagramRow, sequence_diagram
 from swarmtui.console.view import View
 from swarmtui.objects.events import Event
 
-WIDTH_MIN, WIDTH_MAX = 60, 140
+WIDTH_MIN = 60
+WIDTH_MAX = 140
 TIME_WIDTH = 9
 TEXT_WIDTH_MIN = 20
 ROWS_MAX = 300
@@ -45,7 +46,9 @@ class ElectionPage(TextPage):
     def __init__(self, elections: Mapping[int, Sequence[Event]], term: int, view: View) -> None:
         began = view.format_time(elections[term][0].time, milliseconds=True)
         super().__init__(f"Election for term {term}, from {began}", [], ascii_only=view.ascii)
-        self._elections, self._term, self._view = elections, term, view
+        self._elections = elections
+        self._term = term
+        self._view = view
         terms = list(elections)
         self._neighbours = {position - terms.index(term): other for position, other in enumerate(terms)}
         # The bracket is escaped, because the frame's subtitle is parsed as markup.
@@ -86,17 +89,18 @@ def election_lines(events: Sequence[Event], width: int) -> list[Line]:
     names = participants(events)
     timed_rows = fold_pre_votes(election_rows(events))
     room = max(TEXT_WIDTH_MIN, text_width(names, width - TIME_WIDTH))
-    times, rows = ["seconds"], []
+    times = ["seconds"]
+    rows = []
     for time, row in timed_rows[-ROWS_MAX:]:
         first, *rest = textwrap.wrap(f"{row.text} {row.detail}", room) or [""]
         rows.append(attrs.evolve(row, text=first[: len(row.text)], detail=first[len(row.text) + 1 :]))
         rows += [DiagramRow("", "", "", more) for more in rest]
         times += [f"{time - events[0].time:.3f}", *[""] * len(rest)]
     diagram = sequence_diagram(names, rows, width - TIME_WIDTH)
-    note = NOTE + (
-        f" Only the last {ROWS_MAX} of {len(timed_rows)} rows are shown." if len(timed_rows) > ROWS_MAX else ""
-    )
-    return [
-        *(((f"{time} ".rjust(TIME_WIDTH), "quiet"), *line) for time, line in zip(times, diagram, strict=True)),
-        *(((line, "quiet"),) for line in ["", *textwrap.wrap(note, width)]),
+    lines: list[Line] = [
+        ((f"{time} ".rjust(TIME_WIDTH), "quiet"), *line) for time, line in zip(times, diagram, strict=True)
     ]
+    note = NOTE
+    if len(timed_rows) > ROWS_MAX:
+        note += f" Only the last {ROWS_MAX} of {len(timed_rows)} rows are shown."
+    return lines + [((text, "quiet"),) for text in ["", *textwrap.wrap(note, width)]]

@@ -22,12 +22,13 @@ FOR_TASKS = [
     "Connections between the sides stop. The tasks keep running.",
     "For one pair, type :cut A B or :link A B delay=100ms.",
 ]
-STRAY_KEY, STRAY_VALUE = "stray-write", "1"
+STRAY_KEY = "stray-write"
+STRAY_VALUE = "1"
 
 
 @attrs.frozen
 class Split:
-    """The `partition` command, and the `offer` that is to reach the leader before it notices, if any."""
+    """The `partition` command, and an optional `offer` of a write to the leader before it notices the partition."""
 
     partition: Invocation
     offer: Invocation | None = None
@@ -87,10 +88,10 @@ class Partition(Dialog[Split | None]):
         leader = self.snapshot.leadership.name
         if self.kind != "node" or not leader:
             return ""
-        others = [name for name in self.names if (name in self.left) != (leader in self.left)]
-        return (
-            leader if others and self.snapshot.connectivity.within(others).writes is not WriteAvailability.STOP else ""
-        )
+        other_side = [name for name in self.names if (name in self.left) != (leader in self.left)]
+        if not other_side or self.snapshot.connectivity.within(other_side).writes is WriteAvailability.STOP:
+            return ""
+        return leader
 
     def _update_labels(self) -> None:
         def side_markup(names: list[str]) -> str:
@@ -99,11 +100,10 @@ class Partition(Dialog[Split | None]):
         left_side = [name for name in self.names if name in self.left]
         right_side = [name for name in self.names if name not in self.left]
         self.query_one("#sides", Label).update(f"{side_markup(left_side)}  [b]╳[/b]  {side_markup(right_side)}")
-        sentences = (
-            [describe_partition_side(side, self.snapshot) if side else "" for side in (left_side, right_side)]
-            if self.kind == "node"
-            else FOR_TASKS
-        )
+        sentences = FOR_TASKS
+        if self.kind == "node":
+            sides = (left_side, right_side)
+            sentences = [describe_partition_side(side, self.snapshot) if side else "" for side in sides]
         self.query_one("#side-one", Label).update(sentences[0])
         self.query_one("#side-two", Label).update(sentences[1])
         leader = self._cut_off_leader
@@ -138,7 +138,9 @@ class Partition(Dialog[Split | None]):
             self.dismiss(Split(self.invocation))
 
     def action_confirm_with_write(self) -> None:
-        if self.invocation is not None and (leader := self._cut_off_leader):
+        if self.invocation is None:
+            return
+        if leader := self._cut_off_leader:
             self.dismiss(Split(self.invocation, Invocation(("offer", leader, STRAY_KEY, STRAY_VALUE))))
 
     def action_leave(self) -> None:

@@ -55,7 +55,9 @@ class TextPage(Dialog[None]):
 
     def _printable_text(self, lines: Sequence[str]) -> str:
         left_out = len(lines) - TEXT_LINES_MAX
-        shown_lines = [*lines[:TEXT_LINES_MAX], *([f"… {left_out} more lines"] if left_out > 0 else [])]
+        shown_lines = list(lines[:TEXT_LINES_MAX])
+        if left_out > 0:
+            shown_lines.append(f"… {left_out} more lines")
         safe = map(one_line, shown_lines)  # strip escape sequences, which a kv value may contain
         return "\n".join(map(to_ascii, safe) if self.ascii_only else safe)
 
@@ -76,7 +78,11 @@ class TextPage(Dialog[None]):
     def _show_key_hints(self) -> None:
         """List the page's keys in its frame. The arrows appear only if the page can scroll."""
         page = self.query_one("#page", VerticalScroll)
-        scroll_keys = [*(["↑ ↓ more"] if page.max_scroll_y else []), *(["← → rest"] if page.max_scroll_x else [])]
+        scroll_keys = []
+        if page.max_scroll_y:
+            scroll_keys.append("↑ ↓ more")
+        if page.max_scroll_x:
+            scroll_keys.append("← → rest")
         links = [f"[@click=screen.{key.action}]{key.label}[/]" for key in (*self.more_keys, PageKey("esc", "leave"))]
         page.border_subtitle = self._printable_text(["   ".join([*scroll_keys, *links])])
 

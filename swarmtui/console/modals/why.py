@@ -10,7 +10,8 @@ from textual.binding import Binding, BindingType
 from swarmtui.console.modals.text import PageKey, TextPage
 from swarmtui.explain.explanation import Explanation
 
-WIDTH_MIN, WIDTH_MAX = 30, 100
+WIDTH_MIN = 30
+WIDTH_MAX = 100
 FRAME = 7  # columns of border, padding and scroll bar
 
 

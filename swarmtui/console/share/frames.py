@@ -9,10 +9,13 @@ from itertools import groupby
 
 import attrs
 from rich.cells import cell_len
+from rich.color import Color
 from rich.segment import Segment
 from rich.style import Style
 
-FOREGROUND, BACKGROUND = "#e0e0e0", "#121212"  # used in place of the terminal's default colours
+# These are used in place of the terminal's default colours.
+FOREGROUND = "#e0e0e0"
+BACKGROUND = "#121212"
 ATTRIBUTES = ("bold", "dim", "italic", "underline", "strike")  # each is a CSS class in page.html
 
 
@@ -50,10 +53,12 @@ def _encode_row(line: tuple[Segment, ...]) -> str:
 
 @lru_cache(maxsize=1024)
 def _encode_style(style: Style) -> tuple[str, str, str]:
-    colour, background = (
-        default if chosen is None or chosen.is_default else chosen.get_truecolor().hex
-        for chosen, default in ((style.color, FOREGROUND), (style.bgcolor, BACKGROUND))
-    )
+    colour = _hex_colour(style.color, FOREGROUND)
+    background = _hex_colour(style.bgcolor, BACKGROUND)
     if style.reverse:
         colour, background = background, colour
     return colour, background, " ".join(name for name in ATTRIBUTES if getattr(style, name))
+
+
+def _hex_colour(colour: Color | None, default: str) -> str:
+    return default if colour is None or colour.is_default else colour.get_truecolor().hex

@@ -58,6 +58,8 @@ class ShareBar(Static):
             share.publish(HIDDEN)
         elif not share.viewer_count:
             share.publish(WAITING)
-        elif self.app.screen_stack and (size := laid_out_size(self.app.screen)):  # a new dialog has no layout yet
-            # Capture Textual's screen, not the terminal, so that viewers never see a shell opened from the console.
-            share.publish(encode_screen(size.width, render_screen_strips(self.app.screen)))
+        elif self.app.screen_stack:
+            size = laid_out_size(self.app.screen)
+            if size:  # a new dialog has no layout yet
+                # Capture Textual's screen, not the terminal, so that viewers never see a shell opened from the console.
+                share.publish(encode_screen(size.width, render_screen_strips(self.app.screen)))

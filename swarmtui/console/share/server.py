@@ -110,7 +110,8 @@ class ShareServer:
         await connection.send(_response(HTTPStatus.OK, "text/event-stream"))
         sent = ScreenFrame()
         while True:
-            frame, changed = self._frame, self._changed
+            frame = self._frame
+            changed = self._changed
             await connection.send(h11.Data(change_event(sent, frame)))
             sent = frame
             with trio.move_on_after(KEEPALIVE_S):

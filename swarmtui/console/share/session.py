@@ -54,7 +54,10 @@ def _listen(address: ShareAddress) -> socket.socket:
 
 
 def _authority(host: str, port: int) -> str:
-    return (f"[{host}]" if ":" in host else host) + (f":{port}" if port else "")
+    """Return the host and port as they are written in a URL."""
+    if ":" in host:
+        host = f"[{host}]"
+    return f"{host}:{port}" if port else host
 
 
 def _network_address(family: socket.AddressFamily) -> str:

@@ -20,7 +20,7 @@ PROGRAM_LIMIT_S = 2.0
 
 
 async def copy_text(app: App[Any], text: str, description: str, prefix: str = "") -> None:
-    """Copy the text and notify the user, referring to the text as `what`."""
+    """Copy the text and notify the user. `description` names the text in the notification."""
     data = text.encode(errors="replace")
     app.copy_to_clipboard(data.decode())
     is_confirmed = not app.is_headless and await asyncio.to_thread(copy_with_programs, data)

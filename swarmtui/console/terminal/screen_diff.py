@@ -60,7 +60,8 @@ class ScreenDiff:
         cells: list[Cell] = []
         for style, letters in zip(parts[::2], parts[1::2], strict=True):
             cells.extend(zip(repeat(style), letters))
-        on_screen, end = self._rows[row], start + len(cells)
+        on_screen = self._rows[row]
+        end = start + len(cells)
         on_screen.extend([None] * (end - len(on_screen)))
         changed = [position for position, old in enumerate(on_screen[start:end]) if old != cells[position]]
         on_screen[start:end] = cells
