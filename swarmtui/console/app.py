@@ -20,12 +20,12 @@ from textual.widgets import Input
 from swarmtui.client.recording_file import RecordingError
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.console.actions import view_keys
+from swarmtui.console.actions.change_keys import OrderKeys
 from swarmtui.console.actions.context import KeyContext
 from swarmtui.console.actions.developer_keys import DeveloperKeys
 from swarmtui.console.actions.dispatch import CommandDispatcher
 from swarmtui.console.actions.history_keys import HistoryKeys
 from swarmtui.console.actions.input_line import InputLine
-from swarmtui.console.actions.order_keys import OrderKeys
 from swarmtui.console.actions.page_keys import PageKeys
 from swarmtui.console.actions.text_keys import SEARCH, TextKeys
 from swarmtui.console.arrangement import NODES

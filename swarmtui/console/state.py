@@ -14,8 +14,8 @@ from swarmtui.console.history.recorder import Recorder
 from swarmtui.console.history.travel import Travel
 from swarmtui.console.keys.commands import Invocation
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
+from swarmtui.console.model.dirty_flags import News
 from swarmtui.console.model.fold import Model
-from swarmtui.console.model.news import News
 from swarmtui.console.model.observations import LogSeen, Observation
 from swarmtui.console.output_follower import OutputFollower
 from swarmtui.console.view import HeldView, View, output_until

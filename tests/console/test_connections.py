@@ -12,7 +12,7 @@ from swarmtui.console.drawing.ink import to_ascii
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
 from swarmtui.console.model.connection_history import ConnectionTotals
 from swarmtui.console.model.costs import describe_cost
-from swarmtui.console.model.news import News
+from swarmtui.console.model.dirty_flags import News
 from swarmtui.console.model.observations import ConnectionsSeen, RecordsSeen
 from swarmtui.objects.records import Service, UpdateStatus
 from swarmtui.objects.run_state import RunState

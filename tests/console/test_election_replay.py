@@ -6,8 +6,8 @@ import pytest
 from swarmtui.console.election_player import STEP_S
 from swarmtui.console.model.election_steps import STEPS_MAX, election_steps
 from swarmtui.console.model.observations import EventSeen
+from swarmtui.console.panes.election_replay_rows import retelling_rows
 from swarmtui.console.panes.election_rows import elections_in
-from swarmtui.console.panes.retelling_rows import retelling_rows
 from swarmtui.console.view import Retelling
 from swarmtui.explain.faults import REPORT_DELAY_S
 from swarmtui.objects.events import Event

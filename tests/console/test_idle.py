@@ -3,7 +3,7 @@
 import attrs
 import pytest
 
-from swarmtui.console.model.news import News
+from swarmtui.console.model.dirty_flags import News
 from swarmtui.console.model.observations import MarkSeen
 from swarmtui.console.painter import ACTIVE_TICKS
 from swarmtui.wire.node_calls import Mark

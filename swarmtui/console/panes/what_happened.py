@@ -11,8 +11,8 @@ from swarmtui.console.model.cluster_snapshot import Banner, ClusterSnapshot, Con
 from swarmtui.console.model.faults import fault_glyph
 from swarmtui.console.model.services import ServiceRow
 from swarmtui.console.model.task_places import first_few
+from swarmtui.console.panes.election_replay_rows import retelling_rows
 from swarmtui.console.panes.framed_pane import FramedPane
-from swarmtui.console.panes.retelling_rows import retelling_rows
 from swarmtui.console.view import View
 from swarmtui.health.faults import ActiveFault
 from swarmtui.health.troubles import TroubleKind
