@@ -20,7 +20,7 @@ from textual.widgets import Input
 from swarmtui.client.recording_file import RecordingError
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.console.actions import view_keys
-from swarmtui.console.actions.change_keys import OrderKeys
+from swarmtui.console.actions.change_keys import ChangeKeys
 from swarmtui.console.actions.context import KeyContext
 from swarmtui.console.actions.developer_keys import DeveloperKeys
 from swarmtui.console.actions.dispatch import CommandDispatcher
@@ -114,7 +114,9 @@ class ConsoleApp(ShareableApp):
         super().__init__()
         state = self.STATE_CLASS(manifest, backend, **options)
         self.state = state
-        layout = initial_layout(manifest, state.directory) if state.model.can.shows_raft else ScreenLayout.SWARM
+        layout = (
+            initial_layout(manifest, state.directory) if state.model.capabilities.shows_raft else ScreenLayout.SWARM
+        )
         self.main_screen = ClusterScreen(layout, opened_at=0.0 if self.IS_REPLAY else state.now())
         self.main_screen.shows_hint = not (self.IS_LESSON or self.IS_REPLAY)
         self.theme_switcher = ThemeSwitcher(self)
@@ -137,7 +139,7 @@ class ConsoleApp(ShareableApp):
         self._history_keys = HistoryKeys(context, self._input_line.open_with_prompt)
         self._text_keys = TextKeys(context, self._input_line.open_with_prompt)
         self._page_keys = PageKeys(context)
-        self._order_keys = OrderKeys(context, self.dispatcher)
+        self._change_keys = ChangeKeys(context, self.dispatcher)
         self.developer_keys = DeveloperKeys(
             context,
             self.dispatcher,
@@ -257,7 +259,7 @@ class ConsoleApp(ShareableApp):
     async def run_action(self, action: str | ActionParseResult, *args: Any, **options: Any) -> bool:
         """Run an action, or refuse it if this kind of cluster lacks it. Aliases and custom keys also pass here."""
         await wait_until_mounted(self.main_screen)  # mounting sets the focus
-        if action in unavailable_actions(self.state.model.can) and self.check_action("submit", ()):
+        if action in unavailable_actions(self.state.model.capabilities) and self.check_action("submit", ()):
             self.notify(
                 "this key is not available on a Docker swarm" + self.key_hint("app.help", "; {} lists the keys")
             )
@@ -273,7 +275,7 @@ class ConsoleApp(ShareableApp):
         return self.main_screen.is_too_small
 
     def action_submit(self, command_name: str) -> None:
-        self._order_keys.run_key_command(command_name, self.open_output)
+        self._change_keys.run_key_command(command_name, self.open_output)
 
     def action_dev_key(self, name: str) -> None:
         self.developer_keys.handlers[name]()
@@ -287,10 +289,10 @@ class ConsoleApp(ShareableApp):
             await self.developer_keys.run_custom_key(key)
 
     def action_pace(self, slower_steps: int) -> None:
-        self._order_keys.change_slow_motion(slower_steps)
+        self._change_keys.change_slow_motion(slower_steps)
 
     def action_partition(self) -> None:
-        self._order_keys.open_partition_dialog()
+        self._change_keys.open_partition_dialog()
 
     # ------------------------------------------------------------------------------------------------------- view
 
@@ -355,7 +357,7 @@ class ConsoleApp(ShareableApp):
             read_only=self.state.read_only,
             replay=self.IS_REPLAY,
             lesson=self.IS_LESSON,
-            capabilities=self.state.model.can,
+            capabilities=self.state.model.capabilities,
             shows_raft=self.main_screen.status.shows_raft,
             custom_keys=self.custom_keys,
         )
@@ -375,7 +377,7 @@ class ConsoleApp(ShareableApp):
     @property
     def _may_be_running(self) -> bool:
         snapshot = self.state.live_snapshot()
-        return snapshot.connection is not ConnectionState.DOWN and not snapshot.gone
+        return snapshot.connection is not ConnectionState.DOWN and not snapshot.gone_reason
 
     def _stop_or_leave(self, should_stop: bool | None) -> None:
         if should_stop is not None:

@@ -30,8 +30,8 @@ WHAT_HAPPENED_ROWS_MIN = 2
 WHAT_HAPPENED_ROWS = 5
 WIDE_LOWER_ROWS_MIN = 2 * WHAT_HAPPENED_ROWS + 1  # what the wide layout needs below the log
 
-RETELLING_ROWS_MIN = 9
-RETELLING_ROWS_MAX = 16
+REPLAY_ROWS_MIN = 9
+REPLAY_ROWS_MAX = 16
 
 Regions = dict[int, Region]
 
@@ -59,7 +59,7 @@ class PaneNeeds:
     services: int | None
     program_list_width: int
     notice: int
-    is_retold: bool = False  # whether an election is being played again
+    is_replaying_election: bool = False  # whether an election is being played again
     task_rows: int = 0  # how many rows the cards can use for tasks, beyond the greatest height in `nodes`
     has_connections: bool = False  # whether the chart has a row for connections to published ports
 
@@ -69,8 +69,8 @@ def arrange(needs: PaneNeeds) -> Regions:
     area = Region(0, 0, needs.width, needs.height)
     if needs.is_full:
         return {NODES if needs.is_at_nodes else needs.active: area}
-    if needs.is_retold:
-        return _arrange_retelling(needs, area)
+    if needs.is_replaying_election:
+        return _arrange_election_replay(needs, area)
     if needs.layout is ScreenLayout.RAFT:
         is_roomy = _rows_below_log(needs) >= WIDE_LOWER_ROWS_MIN
         arrange_raft = _arrange_wide_raft if needs.width >= WIDE and is_roomy else _arrange_narrow_raft
@@ -192,12 +192,12 @@ def _arrange_wide_raft(needs: PaneNeeds, area: Region) -> Regions:
     return regions
 
 
-def _arrange_retelling(needs: PaneNeeds, area: Region) -> Regions:
+def _arrange_election_replay(needs: PaneNeeds, area: Region) -> Regions:
     """Place the steps of an election right below the cards that they are about, and the log if there is room."""
     node_rows = max(1, min(needs.nodes[-1], area.height - WHAT_HAPPENED_ROWS_MIN))
     log_rows = needs.managers + TABLE_EDGES
     banner_rows = area.height - node_rows - log_rows
-    banner_rows = min(banner_rows, RETELLING_ROWS_MAX) if banner_rows >= RETELLING_ROWS_MIN else area.height
+    banner_rows = min(banner_rows, REPLAY_ROWS_MAX) if banner_rows >= REPLAY_ROWS_MIN else area.height
     if node_rows < needs.nodes[0]:
         node_rows = 1
     regions, _ = stack_panes(area, [(NODES, node_rows), (WHAT_HAPPENED, banner_rows), (RAFT, area.height)])

@@ -282,27 +282,27 @@ class ClusterScreen(Screen[None]):
         screen = self.app.size
         width, height = self._body.size if self._body.size else (screen.width, screen.height - 2)
         has_notice = self.pane_layout is not ScreenLayout.RAFT or snapshot.has_warnings
-        is_retold = view.retelling is not None  # then the cards and "What happened" must be visible
+        is_replaying_election = view.election_replay is not None  # then the cards and "What happened" must be visible
         self.nodes.screen_height = screen.height
-        self.nodes.is_full = self.is_full and not is_retold
+        self.nodes.is_full = self.is_full and not is_replaying_election
         node_heights, task_rows = self.nodes.heights(snapshot, width)
         return PaneNeeds(
-            layout=ScreenLayout.RAFT if is_retold else self.pane_layout,
+            layout=ScreenLayout.RAFT if is_replaying_election else self.pane_layout,
             width=width,
             height=height,
-            active=RAFT if is_retold else self.active,
+            active=RAFT if is_replaying_election else self.active,
             lower=self._lower,
-            is_full=self.is_full and not is_retold,
+            is_full=self.is_full and not is_replaying_election,
             nodes=node_heights,
             task_rows=task_rows,
             has_connections=snapshot.has_connections,
             shows_nodes=len(snapshot.nodes) > 1 and self.status.shows_raft,
             is_at_nodes=self._wants_nodes,
             managers=len(snapshot.managers),
-            lists_entries=self.log_grid.shows_list and not is_retold,
-            services=None if self.hides_services or is_retold else len(snapshot.services),
+            lists_entries=self.log_grid.shows_list and not is_replaying_election,
+            services=None if self.hides_services or is_replaying_election else len(snapshot.services),
             program_list_width=program_list_width(snapshot, width),
-            is_retold=is_retold,
+            is_replaying_election=is_replaying_election,
             notice=self.what_happened.notice_height(view, width) if has_notice else 0,
         )
 

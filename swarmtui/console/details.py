@@ -35,7 +35,7 @@ def _target_lines(target: KeyTarget, snapshot: ClusterSnapshot, utc: bool, is_sh
         return _node_lines(node, snapshot)
     service = snapshot.service(target.name) if target.kind == "service" else None
     if service is not None:
-        return _service_lines(service, snapshot, hides_values=is_shared or not snapshot.can.is_local)
+        return _service_lines(service, snapshot, hides_values=is_shared or not snapshot.capabilities.is_local)
     task = snapshot.task(target.id) if target.kind == "task" else None
     if task is not None:
         return _format_fields(_task_fields(task, snapshot, utc))
@@ -56,7 +56,7 @@ def _node_lines(node: NodeRow, snapshot: ClusterSnapshot) -> list[str]:
         ("availability", node.availability.value),
     ]
     record = node.record
-    if not snapshot.can.is_local and record is not None:
+    if not snapshot.capabilities.is_local and record is not None:
         description = record.description
         fields += [
             ("status", f"{record.status.state}: {record.status.message}".removesuffix(": ")),
@@ -92,7 +92,7 @@ def _service_lines(service: ServiceRow, snapshot: ClusterSnapshot, hides_values:
             ("address", service.address),
             ("ports", service.ports),
             *_usage_fields(tasks, snapshot),
-            ("restarts", str(service.restarts) if snapshot.can.is_local else ""),
+            ("restarts", str(service.restarts) if snapshot.capabilities.is_local else ""),
             ("id", service.id),
         ]
     )
@@ -127,7 +127,7 @@ def _task_fields(task: TaskRow, snapshot: ClusterSnapshot, utc: bool) -> list[tu
         ("desired", task.desired.word.lower()),
         ("why", task.state_reason),
         ("exit code", "" if task.exit_code is None else str(task.exit_code)),
-        ("restarts", str(task.restarts) if snapshot.can.is_local else ""),
+        ("restarts", str(task.restarts) if snapshot.capabilities.is_local else ""),
         ("version", task.version),
         *_usage_fields([task], snapshot),
         ("node", task.node or "none yet"),

@@ -9,14 +9,14 @@ import attrs
 from swarmtui.console.history.travel import NoSuchMoment, Travel
 from swarmtui.console.keys.table import DEFAULT_HINTS
 from swarmtui.console.model.election_steps import Act, ElectionStep
-from swarmtui.console.view import HeldView, Retelling
+from swarmtui.console.view import ElectionReplay, HeldView
 
 STEP_S = 1.6  # long enough to read a sentence and find its card
 RUN_DOWN_S = 1.2  # the part of a step in which the timers run down
 
 
 @attrs.define
-class _Showing:
+class _Playback:
     """An election that is being played. `held` is the view of the step at `position`, shown `since` then."""
 
     travel: Travel
@@ -33,14 +33,14 @@ class ElectionPlayer:
     def __init__(self, now: Callable[[], float]) -> None:
         self._now = now
         self.key_hint = DEFAULT_HINTS
-        self._showing: _Showing | None = None
+        self._playback: _Playback | None = None
 
     @property
-    def retelling(self) -> Retelling | None:
-        showing = self._showing
-        if showing is None or showing.travel.held is not showing.held:
+    def election_replay(self) -> ElectionReplay | None:
+        playback = self._playback
+        if playback is None or playback.travel.held is not playback.held:
             return None
-        return Retelling(showing.steps, showing.position)
+        return ElectionReplay(playback.steps, playback.position)
 
     def play(self, travel: Travel, steps: Sequence[ElectionStep], returns_to: float | None) -> None:
         """Show the first step. Raises NoSuchMoment if the history does not reach back to it."""
@@ -49,33 +49,33 @@ class ElectionPlayer:
         if (first := travel.timeline.to_moment(steps[0].moment)) < travel.timeline.begins:
             advice = self.key_hint("view.election", "; {} draws it")
             raise NoSuchMoment(f"the last election is older than the history{advice}")
-        self._showing = _Showing(travel, steps, returns_to, travel.show(first), self._now())
+        self._playback = _Playback(travel, steps, returns_to, travel.show(first), self._now())
 
     def restart(self) -> None:
-        if (showing := self._showing) is not None:
-            self.play(showing.travel, showing.steps, showing.returns_to)
+        if (playback := self._playback) is not None:
+            self.play(playback.travel, playback.steps, playback.returns_to)
 
     def tick(self) -> None:
-        showing = self._showing
-        if showing is None or self.retelling is None:
-            self._showing = None
-        elif self._now() - showing.since >= STEP_S:
-            travel = showing.travel
-            showing.since = self._now()
-            showing.position += 1
-            if showing.position < len(showing.steps):
-                self._show_step(showing)
+        playback = self._playback
+        if playback is None or self.election_replay is None:
+            self._playback = None
+        elif self._now() - playback.since >= STEP_S:
+            travel = playback.travel
+            playback.since = self._now()
+            playback.position += 1
+            if playback.position < len(playback.steps):
+                self._show_step(playback)
             else:
-                self._showing = None
-                travel.held = None if showing.returns_to is None else travel.show(showing.returns_to)
-        elif showing.steps[showing.position].act is Act.WAIT:
-            self._show_step(showing)
+                self._playback = None
+                travel.held = None if playback.returns_to is None else travel.show(playback.returns_to)
+        elif playback.steps[playback.position].act is Act.WAIT:
+            self._show_step(playback)
 
-    def _show_step(self, showing: _Showing) -> None:
+    def _show_step(self, playback: _Playback) -> None:
         """Show the moment of the current step. A wait moves there gradually, so that the timers visibly run down."""
-        step = showing.steps[showing.position]
+        step = playback.steps[playback.position]
         moment = step.moment
         if step.act is Act.WAIT:
-            share_left = max(0.0, 1 - (self._now() - showing.since) / RUN_DOWN_S)
-            moment -= share_left * (moment - showing.steps[showing.position - 1].moment)
-        showing.held = showing.travel.show(showing.travel.timeline.to_moment(moment))
+            share_left = max(0.0, 1 - (self._now() - playback.since) / RUN_DOWN_S)
+            moment -= share_left * (moment - playback.steps[playback.position - 1].moment)
+        playback.held = playback.travel.show(playback.travel.timeline.to_moment(moment))

@@ -19,7 +19,7 @@ class Hints:
         self._replay_until: float | None = None
 
     def hint(self, view: View, target: KeyTarget | None, keys: KeyHints) -> Line:
-        if view.retelling is not None:
+        if view.election_replay is not None:
             self._replay_until = 0.0  # the user has found the key
         if view.held_at is None and self._suggests_replay(view.snapshot):
             return _sentence(" Too fast? Press ", keys.shown["time.election"], " to watch the election again, slowly.")
@@ -40,7 +40,7 @@ class Hints:
 
 
 def _is_untouched_leader(target: KeyTarget | None, snapshot: ClusterSnapshot) -> bool:
-    if snapshot.faults or snapshot.earlier or not snapshot.quorum.held or not snapshot.quorum.may_fail:
+    if snapshot.faults or snapshot.earlier_banners or not snapshot.quorum.held or not snapshot.quorum.may_fail:
         return False
     return target == KeyTarget("node", snapshot.leadership.name)
 

@@ -22,19 +22,19 @@ class OutputFollower:
 
     def __init__(self, backend: Backend, output: OutputBuffer) -> None:
         self.target: KeyTarget | None = None
-        self._more: tuple[KeyTarget, ...] = ()
+        self._more_targets: tuple[KeyTarget, ...] = ()
         self._backend = backend
         self._output = output
-        self._wanted: list[tuple[str, str]] = []  # (node name, task ID)
+        self._sources: list[tuple[str, str]] = []  # (node name, task ID)
         self._tasks: Sequence[TaskRow] = ()
 
     @property
     def targets(self) -> tuple[KeyTarget, ...]:
-        return () if self.target is None else (self.target, *self._more)
+        return () if self.target is None else (self.target, *self._more_targets)
 
     def follow(self, target: KeyTarget, snapshot: ClusterSnapshot, *more: KeyTarget) -> None:
         self.target = target
-        self._more = more
+        self._more_targets = more
         self._output.reset(" ".join(followed.name for followed in (target, *more)))
         self._follow_tasks(snapshot, restart=True)
 
@@ -47,14 +47,14 @@ class OutputFollower:
         self._tasks = snapshot.tasks
         all_tasks = output_tasks(self.targets, snapshot)
         tasks = all_tasks
-        if not snapshot.can.is_local:
+        if not snapshot.capabilities.is_local:
             services = list(dict.fromkeys(task.service for task in tasks))[:SWARM_SERVICES_MAX]
             tasks = [task for task in tasks if task.service in services]
         tasks = tasks[:FOLLOWED_TASKS_MAX]
         self._output.left_out = sum(not task.past for task in all_tasks) - sum(not task.past for task in tasks)
         sources = [(task.node, task.id) for task in tasks]
-        is_changed = sources != self._wanted or restart
-        self._wanted = sources
+        is_changed = sources != self._sources or restart
+        self._sources = sources
         if is_changed:
             for task in tasks:
                 self._output.set_label(task.id, _label(task, snapshot), task.ink)

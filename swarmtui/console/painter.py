@@ -83,7 +83,7 @@ class Painter:
             return  # skip the repaint, because dimming the screen below a dialog is expensive
         time_key = self._time_key()
         view = self._context.view()
-        self._state.news.clear()
+        self._state.dirty.clear()
         self._state.output_follower.update(view.snapshot)
         self._screen.show(view)
         self._request_shown_entries()
@@ -111,7 +111,7 @@ class Painter:
 
     def _is_full_repaint_due(self) -> bool:
         state = self._state
-        if self._paints_every_tick or state.news.of_anything_else or state.pending_commands:
+        if self._paints_every_tick or state.dirty.anything_else or state.pending_commands:
             return True
         return self._ticks < self._input_tick + ACTIVE_TICKS or self._time_key() != self._steady_at
 
@@ -121,23 +121,23 @@ class Painter:
         return int(now), [node.condition(now) for node in self._state.model.nodes.values()]
 
     def _paint_raft_panes(self) -> None:
-        news = self._state.news
+        dirty = self._state.dirty
         log_grid = self._screen.log_grid
         panes: list[LineWidget] = []
         if self._screen.nodes.shows_timers and self._are_timers_moving():
             panes.append(self._screen.nodes)
         # The pane cannot show a new entry before it has been fetched, so it waits for the answer.
         is_log_changed = log_grid.display and (
-            news.of_log_entries or (news.of_log_positions and not log_grid.missing_ranges())
+            dirty.log_entries or (dirty.log_positions and not log_grid.missing_ranges())
         )
         if is_log_changed:
             panes.append(log_grid)
         if panes:
             self._screen.show_only(panes, self._context.view())
-        if news.of_log_entries or news.of_log_positions:
+        if dirty.log_entries or dirty.log_positions:
             self._request_shown_entries()
             self._request_log_ends()
-        news.clear()
+        dirty.clear()
 
     def _are_timers_moving(self) -> bool:
         """Whether an election timer has recently run for long enough to be seen moving."""

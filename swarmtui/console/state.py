@@ -14,7 +14,7 @@ from swarmtui.console.history.recorder import Recorder
 from swarmtui.console.history.travel import Travel
 from swarmtui.console.keys.commands import Invocation
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
-from swarmtui.console.model.dirty_flags import News
+from swarmtui.console.model.dirty_flags import DirtyFlags
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.observations import LogSeen, Observation
 from swarmtui.console.output_follower import OutputFollower
@@ -46,7 +46,7 @@ class ConsoleState:
         self.utc = utc
         self.model = Model(manifest)
         self.buffer = Buffer()
-        self.news = News()
+        self.dirty = DirtyFlags()
         self.output_follower = OutputFollower(backend, self.model.output)
         self.travel = Travel(self.model, self.now, utc=utc)
         self.election_player = ElectionPlayer(self.now)
@@ -59,8 +59,8 @@ class ConsoleState:
         return self.travel.held
 
     def drain_buffer(self) -> None:
-        """Pass the buffered observations to the model, the timeline, the recorder and the news."""
-        self.buffer.drain(self.model, self.travel.timeline.add, self.recorder.add, self.news.add)
+        """Pass the buffered observations to the model, the timeline, the recorder and the dirty flags."""
+        self.buffer.drain(self.model, self.travel.timeline.add, self.recorder.add, self.dirty.add)
 
     def observe(self, observation: Observation) -> None:
         """Buffer an observation until the next tick. This is the backend's sink."""
@@ -84,7 +84,7 @@ class ConsoleState:
             output = self.travel.output
             if held.is_past:
                 output = output_until(output, snapshot.now)
-            behind = self.model.events.count - self.travel.count
+            behind = self.model.events.count - self.travel.event_count
             held_at = held.snapshot.now
             any_node_responds = held.is_past or bool(self.model.assessment(now).responding_nodes)
         else:
@@ -105,15 +105,15 @@ class ConsoleState:
             held_at=held_at,
             time=None if held is None else self.travel.time_view(),
             is_recording=self.recorder.path is not None,
-            behind=behind,
+            events_behind=behind,
             dropped=self.buffer.dropped,
-            answers=any_node_responds,
+            any_node_responds=any_node_responds,
             watch=self.read_only,
             ascii=self.ascii_only,
             utc=self.utc,
             echo=echo,
             echo_ink=ink,
-            retelling=self.election_player.retelling,
+            election_replay=self.election_player.election_replay,
         )
 
     def live_snapshot(self) -> ClusterSnapshot:

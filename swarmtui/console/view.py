@@ -38,7 +38,7 @@ class TimeView:
 
 
 @attrs.frozen
-class Retelling:
+class ElectionReplay:
     """An election that is played again. The view shows the moment of the step at `position`."""
 
     steps: Sequence[ElectionStep]
@@ -53,9 +53,9 @@ class Retelling:
 class View:
     """Everything that the panes need for one frame.
 
-    `held_at` is the time that a held view shows, or None while live. `behind` counts the events since it was held.
-    `dropped` counts the observations lost to a full buffer. `answers` is whether any node responds now, even in a held
-    view. `echo` is the last command that was run, and the style `echo_ink` shows its outcome.
+    `held_at` is the time that a held view shows, or None while live. `events_behind` counts the events since it was
+    held. `dropped` counts the observations lost to a full buffer. `any_node_responds` is about the present, even in a
+    held view. `echo` is the last command that was run, and the style `echo_ink` shows its outcome.
     """
 
     snapshot: ClusterSnapshot
@@ -66,15 +66,15 @@ class View:
     held_at: float | None = None
     time: TimeView | None = None
     is_recording: bool = False
-    behind: int = 0
+    events_behind: int = 0
     dropped: int = 0
-    answers: bool = True
+    any_node_responds: bool = True
     watch: bool = False
     ascii: bool = False
     utc: bool = False
     echo: str = ""
     echo_ink: str = "echo"
-    retelling: Retelling | None = None
+    election_replay: ElectionReplay | None = None
 
     def format_time(self, moment: float, *, milliseconds: bool = False) -> str:
         """Format a time, with its day unless that is the day shown, which the header gives for a past view."""

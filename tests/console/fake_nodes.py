@@ -110,7 +110,7 @@ class ScriptedNodes:
         self.faults: list[FaultReport] = []
         self.tasks: dict[str, Task] = {}
         self.silent: set[str] = set()
-        self.host_answers = True
+        self.host_responds = True
         self.drained: set[str] = set()
         self.counted_down: set[str] = set()
         self._sink: Sink | None = None
@@ -211,7 +211,7 @@ class ScriptedNodes:
         self.emit(EventSeen(Event(self.now, node, self._seq, kind, text, term, index, "", data)))
 
     def emit_host_report(self) -> None:
-        if not self.host_answers:
+        if not self.host_responds:
             self.emit(HostSeen(None, "the host does not answer"))
             return
         nodes = tuple(

@@ -77,7 +77,7 @@ async def quorum_lost(app: ConsoleApp, cluster: ScriptedCluster, pilot: Any) -> 
 async def everything_lost(app: ConsoleApp, cluster: ScriptedCluster, pilot: Any) -> None:
     await calm(app, cluster, pilot)
     cluster.silent.update(cluster.nodes)
-    cluster.host_answers = False
+    cluster.host_responds = False
     cluster.emit_host_report()
     await run_for(app, cluster, 12)
 

@@ -39,8 +39,8 @@ def test_quorum_figures_are_consistent_after_any_faults(script) -> None:
     model = Model(cluster.manifest)
     cluster.start(lambda observation: model.apply_observation(observation, cluster.now))
     cluster.open()
-    for act, seconds, host_answers in script:
-        cluster.host_answers = host_answers
+    for act, seconds, host_responds in script:
+        cluster.host_responds = host_responds
         cluster.apply_command(*act)
         cluster.step(seconds, writes=2)
         cluster.emit_host_report()

@@ -236,7 +236,7 @@ def test_nine_managers_leave_room_to_read_an_entry() -> None:
     grid = LogGrid()
     grid._managers = tuple(f"n{number}" for number in range(1, 10))
     assert grid._column_widths(80).entry >= ENTRY_WIDTH_FAIR
-    grid._fields = None
+    grid._widths = None
     assert grid._column_widths(200).gap == 1
 
 

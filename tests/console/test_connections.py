@@ -12,7 +12,7 @@ from swarmtui.console.drawing.ink import to_ascii
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
 from swarmtui.console.model.connection_history import ConnectionTotals
 from swarmtui.console.model.costs import describe_cost
-from swarmtui.console.model.dirty_flags import News
+from swarmtui.console.model.dirty_flags import DirtyFlags
 from swarmtui.console.model.observations import ConnectionsSeen, RecordsSeen
 from swarmtui.objects.records import Service, UpdateStatus
 from swarmtui.objects.run_state import RunState
@@ -40,7 +40,7 @@ def lose_quorum(cluster: ScriptedCluster) -> None:
 
 
 def costs_of(snapshot: ClusterSnapshot, cause: str) -> list[str]:
-    row = next(row for row in (snapshot.banner, *snapshot.earlier) if row and row.cause.startswith(cause))
+    row = next(row for row in (snapshot.banner, *snapshot.earlier_banners) if row and row.cause.startswith(cause))
     return [part for part in row.parts if part.startswith(("web: ", "api: "))]
 
 
@@ -190,9 +190,9 @@ def test_without_traffic_there_is_no_row_and_no_cost(observed) -> None:
 
 
 def test_counts_cause_no_repaint_of_their_own() -> None:
-    news = News()
+    news = DirtyFlags()
     news.add(ConnectionsSeen(ConnectionCounts(1.8, (SERVED,))), 1.8)
-    assert not news.of_anything_else
+    assert not news.anything_else
 
 
 @pytest.mark.slow

@@ -6,9 +6,9 @@ import pytest
 from swarmtui.console.election_player import STEP_S
 from swarmtui.console.model.election_steps import STEPS_MAX, election_steps
 from swarmtui.console.model.observations import EventSeen
-from swarmtui.console.panes.election_replay_rows import retelling_rows
+from swarmtui.console.panes.election_replay_rows import election_replay_rows
 from swarmtui.console.panes.election_rows import elections_in
-from swarmtui.console.view import Retelling
+from swarmtui.console.view import ElectionReplay
 from swarmtui.explain.faults import REPORT_DELAY_S
 from swarmtui.objects.events import Event
 from swarmtui.raft.effects import Role
@@ -232,7 +232,7 @@ def test_a_question_precedes_its_answer_although_it_was_reported_later():
 def test_requests_and_votes_are_drawn_beside_their_steps():
     events = [*failover("n2", "n1"), at(120.45, narrated("n4", "vote granted", to="n2"))]
     steps = election_steps(events)
-    lines = retelling_rows(Retelling(steps, len(steps) - 1), ("n1", "n2", "n3", "n4"), 110, 7)
+    lines = election_replay_rows(ElectionReplay(steps, len(steps) - 1), ("n1", "n2", "n3", "n4"), 110, 7)
     assert ["".join(text for text, _ in line)[14:39].rstrip() for line in lines[1:]] == [
         "│       │       │       │",
         "│◂──────┤       │       │",

@@ -25,7 +25,7 @@ def check_what_happened(snapshot, recipe: str) -> None:
     assert snapshot.banner.parts[0] == "new cluster forced → n1 n2 are excluded"
     assert "term and index jump" in snapshot.banner.parts[1]
     assert recipe in snapshot.banner.parts[2]
-    assert not any("could not be started" in row.cause for row in snapshot.earlier)
+    assert not any("could not be started" in row.cause for row in snapshot.earlier_banners)
 
 
 @simulated
@@ -41,7 +41,7 @@ async def test_excluded_managers_are_named_with_the_recipe_that_the_commands_giv
         check_what_happened(snapshot, recipe)
         async with watching(world) as later:
             check_what_happened(
-                await later.until("the host", lambda snapshot: snapshot.banner and snapshot.host_answers), recipe
+                await later.until("the host", lambda snapshot: snapshot.banner and snapshot.host_responds), recipe
             )
         demote, *commands = recipe.replace("swarmtui ", "").split(" && ")
         await world.must(demote)

@@ -25,7 +25,7 @@ from tests.console.test_timeline import stream_of, timeline_of
 
 
 def headings(snapshot) -> list[str]:
-    return [row.parts[0] for row in sorted([*snapshot.earlier, snapshot.banner], key=lambda row: row.since)]
+    return [row.parts[0] for row in sorted([*snapshot.earlier_banners, snapshot.banner], key=lambda row: row.since)]
 
 
 def change_faults(observed, before: FaultTable, after: FaultTable) -> None:
@@ -51,7 +51,7 @@ def test_a_report_that_was_in_flight_during_a_kill_is_no_restart_in_the_past() -
         (now + 0.03, HostSeen(attrs.evolve(before, faults=killed))),
     ]
     snapshot = timeline_of(stream).state_at(now + 1)[0].snapshot(now + 1)
-    assert [row.cause for row in (*snapshot.earlier, snapshot.banner)] == ["n1 killed"]
+    assert [row.cause for row in (*snapshot.earlier_banners, snapshot.banner)] == ["n1 killed"]
     assert len(snapshot.faults) == 1
 
 
@@ -62,7 +62,7 @@ def test_a_later_election_is_not_blamed_on_a_dead_follower(observed) -> None:
     cluster.nodes["n1"].raft_role = "follower"
     cluster.elect([node for node in cluster.managers if node.lives])
     cluster.step(200)
-    rows = observed.snapshot().earlier
+    rows = observed.snapshot().earlier_banners
     assert [row.parts[0] for row in rows] == ["n4 paused → n1 still leads term 7", "election → n2 leads term 8"]
 
 
@@ -72,7 +72,7 @@ def test_the_end_of_a_drain_has_its_own_row_and_time(observed) -> None:
     observed.cluster.step(9)
     observed.cluster.apply_command("activate", "n2")
     snapshot = observed.snapshot()
-    rows = [(row.cause, row.since - began) for row in (*snapshot.earlier, snapshot.banner)]
+    rows = [(row.cause, row.since - began) for row in (*snapshot.earlier_banners, snapshot.banner)]
     assert rows == [("n2 drained", 0), ("n2 no longer drained", 9)]
 
 
@@ -143,7 +143,7 @@ def test_the_row_of_a_rollback_stays_as_it_was_written(observed) -> None:
         store(spec=changed, update_status=status)
         assert observed.snapshot().banner == row
     observed.cluster.step(ROLLBACK_SHOWN_S + 1)
-    assert observed.snapshot().earlier == (row,)
+    assert observed.snapshot().earlier_banners == (row,)
 
 
 def test_the_last_words_of_a_killed_leader_do_not_revive_it(observed) -> None:

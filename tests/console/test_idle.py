@@ -3,7 +3,7 @@
 import attrs
 import pytest
 
-from swarmtui.console.model.dirty_flags import News
+from swarmtui.console.model.dirty_flags import DirtyFlags
 from swarmtui.console.model.observations import MarkSeen
 from swarmtui.console.painter import ACTIVE_TICKS
 from swarmtui.wire.node_calls import Mark
@@ -112,10 +112,10 @@ def test_a_timer_that_runs_down_is_drawn_on_every_tick():
         ({"refuses_writes": True}, False, True),
     ],
 )
-def test_a_status_is_news_only_if_more_than_its_times_has_changed(change, of_log_positions, of_anything_else):
+def test_a_status_is_news_only_if_more_than_its_times_has_changed(change, log_positions, anything_else):
     mark = Mark("id", 1.0, "follower", 2, "leader", 5, 5, 5, 1, (), False, 0.5, 0.5)
-    news = News()
-    news.add(MarkSeen("n1", mark), 1.0)
-    news.clear()
-    news.add(MarkSeen("n1", attrs.evolve(mark, **change)), 2.0)
-    assert (news.of_log_positions, news.of_anything_else) == (of_log_positions, of_anything_else)
+    dirty = DirtyFlags()
+    dirty.add(MarkSeen("n1", mark), 1.0)
+    dirty.clear()
+    dirty.add(MarkSeen("n1", attrs.evolve(mark, **change)), 2.0)
+    assert (dirty.log_positions, dirty.anything_else) == (log_positions, anything_else)

@@ -172,7 +172,7 @@ def test_typed_commands_run_on_the_cluster(live: RealCluster) -> None:
 
 def test_an_observer_sees_the_host_but_cannot_kill_a_node(live: RealCluster) -> None:
     async def scene(console: Console) -> None:
-        await console.until("the host", lambda p: p.host_answers)
+        await console.until("the host", lambda p: p.host_responds)
         answer = await console.app.state.backend.run(("kill", "n1"))
         assert answer.exit_code == 1
         assert console.snapshot.quorum.up == 3
@@ -185,12 +185,12 @@ def test_the_console_stays_live_while_the_host_is_stopped(live: RealCluster) -> 
     async def scene(console: Console) -> None:
         os.kill(live.host_pid(), signal.SIGSTOP)
         try:
-            await console.until("the host's silence said", lambda p: not p.host_answers)
+            await console.until("the host's silence said", lambda p: not p.host_responds)
             assert console.snapshot.connection is ConnectionState.LIVE
             assert console.snapshot.quorum.health is QuorumHealth.HEALTHY
         finally:
             os.kill(live.host_pid(), signal.SIGCONT)
-        await console.until("the host again", lambda p: p.host_answers)
+        await console.until("the host again", lambda p: p.host_responds)
 
     run_console(live, scene)
 

@@ -49,12 +49,12 @@ def test_the_tasks_that_a_fault_names_are_marked_and_the_cluster_is_not(observed
     assert marks(observed) == expected
     (text, *_), snapshot = (fault.text for fault in observed.cluster.faults), observed.snapshot()
     assert len(snapshot.sides) == 1
-    assert [row.steps for row in (*snapshot.earlier, snapshot.banner)] == [()] * len(rules)
+    assert [row.steps for row in (*snapshot.earlier_banners, snapshot.banner)] == [()] * len(rules)
     observed.cluster.step(1)
     inject(observed.cluster)
     snapshot = observed.snapshot()
     assert marks(observed) == {}
-    assert {text, f"healed {text}"} <= {row.cause for row in (*snapshot.earlier, snapshot.banner)}
+    assert {text, f"healed {text}"} <= {row.cause for row in (*snapshot.earlier_banners, snapshot.banner)}
 
 
 def test_a_partition_of_nodes_marks_the_tasks_on_its_smaller_side(observed) -> None:

@@ -23,7 +23,7 @@ SUBJECTS = re.compile(r"((?:n\d |web\.1 |all nodes )*)(.*)")
 
 
 def rows_of(snapshot: ClusterSnapshot) -> list[Banner]:
-    return [*snapshot.earlier, *filter(None, [snapshot.banner])]
+    return [*snapshot.earlier_banners, *filter(None, [snapshot.banner])]
 
 
 def claims_of(run: SimulatedRun, row: Banner) -> Iterator[tuple[str, str]]:

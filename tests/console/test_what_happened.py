@@ -36,7 +36,7 @@ async def start(world: World, managers: int = 3) -> None:
 
 
 def what_happened(snapshot: ClusterSnapshot) -> str:
-    rows = [*snapshot.earlier, snapshot.banner]
+    rows = [*snapshot.earlier_banners, snapshot.banner]
     return "\n".join("; ".join(row.parts) for row in rows if row is not None and row.settled)
 
 

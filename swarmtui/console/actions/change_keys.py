@@ -14,7 +14,7 @@ from swarmtui.objects.slow_motion import step_pace
 REPORT_DELAY_S = 2.0  # how long the host may still report the old speed after a `pace` command
 
 
-class OrderKeys:
+class ChangeKeys:
     def __init__(self, context: KeyContext, dispatcher: CommandDispatcher) -> None:
         self._app = context.app
         self._screen = context.screen

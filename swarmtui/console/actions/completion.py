@@ -40,7 +40,7 @@ class Completer(Suggester):
     ) -> None:
         super().__init__(use_cache=False, case_sensitive=True)
         self._backend = backend
-        self._own = console_commands
+        self._console_commands = console_commands
         nodes = [node.name for node in snapshot.nodes]
         services = [service.name for service in snapshot.services]
         tasks = [task.name for task in snapshot.tasks if not task.past]
@@ -57,8 +57,12 @@ class Completer(Suggester):
 
     async def _next_words(self, earlier_words: list[str], prefix: str) -> Sequence[str]:
         if not earlier_words:
-            return [*(words.split()[0] for words in self._backend.command_names()), *SHORT_FORMS, *self._own]
-        if arguments := self._own.get(earlier_words[0]):
+            return [
+                *(words.split()[0] for words in self._backend.command_names()),
+                *SHORT_FORMS,
+                *self._console_commands,
+            ]
+        if arguments := self._console_commands.get(earlier_words[0]):
             return arguments
         names_by_kind = dict(self._names)
         prefixes_to_fetch: dict[str, str] = {}

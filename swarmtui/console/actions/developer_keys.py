@@ -120,7 +120,7 @@ class DeveloperKeys:
         argument = target_argument(target, snapshot)
         tasks = (task for task in snapshot.tasks if task.id == target.id or task.service == target.name)
         alive = [task for task in tasks if task.is_alive]
-        if not snapshot.can.is_local:
+        if not snapshot.capabilities.is_local:
             hints = (f"on {task.node}, run: docker exec -it $(docker ps -qf name={task.id}) sh" for task in alive)
             self._app.notify(next(hints, f"{target.name} is not running"), timeout=HINT_SECONDS)
         elif argument and alive:
@@ -168,7 +168,7 @@ class DeveloperKeys:
             await self._app.run_action(key.built_in.action)
         elif key.command:
             self._run_typed([Template(word).safe_substitute(variables) for word in key.command])
-        elif key.shell and not self._state.model.can.is_local:
+        elif key.shell and not self._state.model.capabilities.is_local:
             self._app.notify("custom shell keys are not available on a Docker swarm")
         elif key.shell and not self._dispatcher.refuse_if_read_only(key.shown) and self._state.directory is not None:
             variables["SWARMTUI_CLUSTER"] = str(self._state.directory.parent)

@@ -55,7 +55,7 @@ class HistoryKeys:
         self._state.drain_buffer()
         player = self._state.election_player
         held = self._state.held_view
-        if player.retelling is not None:
+        if player.election_replay is not None:
             self._move_view(player.restart)
             return
         term = undecided_term(self._context.view().events) if held is None else 0

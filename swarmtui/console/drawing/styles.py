@@ -24,13 +24,13 @@ GLOBAL_TASK_STRENGTH = 0.7
 
 @attrs.frozen
 class Ink:
-    """A style whose `text` and `ground` (background) colours are names of theme variables.
+    """A style whose `text` and `background` (background) colours are names of theme variables.
 
     `strength` is the opacity of the background colour. If there is none, it is the opacity of the text.
     """
 
     text: str = ""
-    ground: str = ""
+    background: str = ""
     bold: bool = False
     strike: bool = False
     strength: float = 1.0
@@ -84,7 +84,7 @@ INKS: Mapping[str, Ink] = {
     "bad-fill": Ink("alert-ink", "error", bold=True),
     "held-fill": Ink("alert-ink", "accent", bold=True),
     "quiet-fill": Ink("chip-ink", "chip"),
-    "cursor": Ink(ground="cursor", bold=True),
+    "cursor": Ink(background="cursor", bold=True),
     **{name: ink for number in range(TERM_INKS) for name, ink in _styles_for_term(f"term-{number}").items()},
     **{name: ink for number in range(SERVICE_INKS) for name, ink in _styles_for_service(f"service-{number}").items()},
 }
@@ -99,10 +99,10 @@ def resolve_style(name: str, variables: Mapping[str, str], *, has_256_colours: b
         mixed = Color.parse(variables["background"]).blend(Color.parse(variables[variable]), strength)
         return nearest_of_256(mixed) if has_256_colours else mixed
 
-    text_strength = 1.0 if ink.ground else ink.strength
+    text_strength = 1.0 if ink.background else ink.strength
     return Style(
         color=colour(ink.text, text_strength).rich_color if ink.text else None,
-        bgcolor=colour(ink.ground, ink.strength).rich_color if ink.ground else None,
+        bgcolor=colour(ink.background, ink.strength).rich_color if ink.background else None,
         bold=ink.bold or None,
         strike=ink.strike or None,
     )

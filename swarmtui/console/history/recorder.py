@@ -87,7 +87,7 @@ class Recorder:
                 self.events += 1
             case RecordsSeen(node, change):
                 # A Docker swarm's records are already redacted. Redacting again would lose the tags that show changes.
-                if self._model.can.is_local:
+                if self._model.capabilities.is_local:
                     change = redact(PeerRole.OBSERVER, change)
                 for part in _split_change(change):
                     self._writer.add(now, RecordsSeen(node, part))

@@ -119,7 +119,7 @@ class Timeline:
         return moment > self._first + COMPLETE_AFTER_S or _has_all_reports(self._model, moment)
 
     def _index_event(self, chunk: Chunk, moment: float, event: Event) -> None:
-        landmark_kinds = ("fault",) if self._model.can.injects_faults else ("node", "gap")
+        landmark_kinds = ("fault",) if self._model.capabilities.injects_faults else ("node", "gap")
         is_landmark = event.kind in landmark_kinds
         if event.kind == "election" and "role" in event.data:
             is_leader = event.data["role"] == "leader"

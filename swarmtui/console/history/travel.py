@@ -31,7 +31,7 @@ class Travel:
         self.timeline = Timeline(live.manifest)
         self.held: HeldView | None = None
         self.output = live.output  # the task output when the view was held
-        self.count = 0  # the number of events at the time of holding the view
+        self.event_count = 0  # the number of events at the time of holding the view
         self._live = live
         self._now = now
         self._utc = utc
@@ -58,7 +58,7 @@ class Travel:
             return self.held
         self.timeline.flush()
         self.output = self._live.output.copy()
-        self.count = self._live.events.count
+        self.event_count = self._live.events.count
         return self.show(self.ends, is_past=False)
 
     def show(self, moment: float, *, is_past: bool = True) -> HeldView:

@@ -79,7 +79,7 @@ def invocation_for(
 ) -> Invocation | NotApplicable:
     """Return the command that a key such as K or R runs, given the target's current state."""
     if action in ("undo", "heal"):
-        if snapshot.can_heal or not snapshot.host_answers:
+        if snapshot.can_heal or not snapshot.host_responds:
             return Invocation((action,))
         return NotApplicable(_describe_remaining_faults(snapshot) or "no faults to heal")
     if target is None:
@@ -87,7 +87,7 @@ def invocation_for(
     argument = target_argument(target, snapshot)
     if argument is None:
         return NotApplicable(f"{target.name} no longer exists: select something else")
-    if not snapshot.can.injects_faults:
+    if not snapshot.capabilities.injects_faults:
         if action == "restart" and target.kind != "service":
             return NotApplicable("on a Docker swarm, only a service can be restarted")
         argument = target.name  # a Docker command takes only one kind of target, so no prefix is needed
@@ -135,7 +135,7 @@ def _exited_task_invocation(
     if any(other.name == task.name and not other.past for other in snapshot.tasks):
         return NotApplicable(f"this attempt of {task.name} has exited; select the current one in Tasks (3)")
     service = target_argument(KeyTarget("service", task.service), snapshot)
-    if service is None or not snapshot.can.injects_faults:
+    if service is None or not snapshot.capabilities.injects_faults:
         return NotApplicable(f"{task.name} has exited")
     if action == "restart":
         return Invocation(("start", service))
@@ -247,13 +247,13 @@ def confirmation_for(
         lines.append("The tasks have not been received yet, so this may end a service's last replica.")
     elif not effect.needs_confirmation and not held_at:
         lines.append("This no longer risks the quorum or a last replica.")
-    way_back = _describe_way_back(invocation.words[0], arguments, snapshot, hint, typed=typed) or undo or "not possible"
+    undo_text = _describe_undo(invocation.words[0], arguments, snapshot, hint, typed=typed) or undo or "not possible"
     if nodes := [word for word in arguments if snapshot.node(word)]:
-        way_back = way_back.replace("NODE", " ".join(nodes))
-    return Question(f"{title}?", verb, tuple(lines), way_back, invocation)
+        undo_text = undo_text.replace("NODE", " ".join(nodes))
+    return Question(f"{title}?", verb, tuple(lines), undo_text, invocation)
 
 
-def _describe_way_back(
+def _describe_undo(
     verb: str, arguments: Sequence[str], snapshot: ClusterSnapshot, hint: KeyHints, *, typed: bool
 ) -> str:
     """Name the key that reverts a command, or return "".

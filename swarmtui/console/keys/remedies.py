@@ -72,5 +72,5 @@ def _start_remedy(snapshot: ClusterSnapshot, target: KeyTarget | None) -> Iterat
     ]
     if target is not None and target.kind == "service" and target.name in failed:
         yield Remedy("target.restart", "restart", target.name)
-    elif failed and snapshot.can.is_local:
+    elif failed and snapshot.capabilities.is_local:
         yield Remedy(COMMAND, "start", failed[0])

@@ -24,7 +24,7 @@ class OutputStreams:
         self._cluster = cluster
         self._sink = sink
         self._streams: dict[tuple[str, str], trio.CancelScope] = {}
-        self._wanted: tuple[tuple[str, str], ...] = ()
+        self._wanted_tasks: tuple[tuple[str, str], ...] = ()
         self._changed = trio.Event()
         nursery.start_soon(self._run)
 
@@ -32,7 +32,7 @@ class OutputStreams:
         """Follow exactly these tasks. Streams that are already open continue, unless `restart` restarts them."""
         if restart:
             self._stop(set(self._streams))
-        self._wanted = tuple(tasks)
+        self._wanted_tasks = tuple(tasks)
         self._changed.set()
 
     def _stop(self, tasks: set[tuple[str, str]]) -> None:
@@ -42,8 +42,8 @@ class OutputStreams:
     async def _run(self) -> None:
         async with trio.open_nursery() as nursery:
             while True:
-                self._stop(set(self._streams) - set(self._wanted))
-                for task in self._wanted:
+                self._stop(set(self._streams) - set(self._wanted_tasks))
+                for task in self._wanted_tasks:
                     if task not in self._streams:
                         scope = self._streams[task] = trio.CancelScope()
                         nursery.start_soon(self._follow, *task, scope)
@@ -52,7 +52,7 @@ class OutputStreams:
 
     async def _follow(self, node: str, task_id: str, scope: trio.CancelScope) -> None:
         position = ReadPosition(0.0)
-        stream_count = max(1, len(self._wanted))
+        stream_count = max(1, len(self._wanted_tasks))
         with scope:
             while True:
                 tail = OUTPUT_TAIL_MAX if position.count else max(OUTPUT_TAIL, OUTPUT_TAIL_MAX // stream_count)

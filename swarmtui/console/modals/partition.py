@@ -53,8 +53,8 @@ class Partition(Dialog[Split | None]):
         self.kind = chosen.kind
         self.ends = _endpoints(snapshot, chosen.kind)
         self.names = list(self.ends)
-        self.left = {chosen.name}
-        self.at = self.names.index(chosen.name) if chosen.name in self.names else 0
+        self.left_side = {chosen.name}
+        self.cursor = self.names.index(chosen.name) if chosen.name in self.names else 0
 
     def compose(self) -> ComposeResult:
         with Vertical(id="partition", classes="dialog") as dialog:
@@ -77,7 +77,7 @@ class Partition(Dialog[Split | None]):
     @property
     def invocation(self) -> Invocation | None:
         """The `partition` command, or None while one side is empty."""
-        left_side = [name for name in self.names if name in self.left]
+        left_side = [name for name in self.names if name in self.left_side]
         if not left_side or len(left_side) == len(self.names):
             return None
         return Invocation(("partition", *(argument_for(self.ends[name]) for name in left_side)))
@@ -88,7 +88,7 @@ class Partition(Dialog[Split | None]):
         leader = self.snapshot.leadership.name
         if self.kind != "node" or not leader:
             return ""
-        other_side = [name for name in self.names if (name in self.left) != (leader in self.left)]
+        other_side = [name for name in self.names if (name in self.left_side) != (leader in self.left_side)]
         if not other_side or self.snapshot.connectivity.within(other_side).writes is WriteAvailability.STOP:
             return ""
         return leader
@@ -97,8 +97,8 @@ class Partition(Dialog[Split | None]):
         def side_markup(names: list[str]) -> str:
             return "  ".join(map(self._name_markup, names)) or f" no {self.kind} "
 
-        left_side = [name for name in self.names if name in self.left]
-        right_side = [name for name in self.names if name not in self.left]
+        left_side = [name for name in self.names if name in self.left_side]
+        right_side = [name for name in self.names if name not in self.left_side]
         self.query_one("#sides", Label).update(f"{side_markup(left_side)}  [b]╳[/b]  {side_markup(right_side)}")
         sentences = FOR_TASKS
         if self.kind == "node":
@@ -118,19 +118,19 @@ class Partition(Dialog[Split | None]):
 
     def _name_markup(self, name: str) -> str:
         position = self.names.index(name)
-        label = f"[reverse] {name} [/]" if position == self.at else f" {name} "
+        label = f"[reverse] {name} [/]" if position == self.cursor else f" {name} "
         return f"[@click=screen.pick({position})]{label}[/]"
 
     def action_pick(self, position: int) -> None:
-        self.at = position
+        self.cursor = position
         self.action_switch_side()
 
     def action_move(self, step: int) -> None:
-        self.at = (self.at + step) % max(1, len(self.names))
+        self.cursor = (self.cursor + step) % max(1, len(self.names))
         self._update_labels()
 
     def action_switch_side(self) -> None:
-        self.left ^= set(self.names[self.at : self.at + 1])
+        self.left_side ^= set(self.names[self.cursor : self.cursor + 1])
         self._update_labels()
 
     def action_confirm(self) -> None:

@@ -17,10 +17,10 @@ EVENT_LAG_S = 0.2  # a node sends its new state just before the events that say 
 class ManagerCatchUp:
     """The progress of a manager that was away.
 
-    `had` is its commit index when it left, or 0 if that is unknown. `goal` is the leader's when it returned.
+    `commit_before` is its commit index when it left, or 0 if that is unknown. `goal` is the leader's when it returned.
     """
 
-    had: int
+    commit_before: int
     goal: int = 0
     snapshot: int = 0  # the last index of the snapshot that it was sent
     overwritten: tuple[str, ...] = ()
@@ -30,7 +30,7 @@ class ManagerCatchUp:
     def record_arrival(self, now: float) -> None:
         """Record that the manager has reached its goal. It is done once the events that say how have arrived."""
         self.reached_at = self.reached_at or now
-        if self.goal <= self.had or now - self.reached_at >= EVENT_LAG_S:
+        if self.goal <= self.commit_before or now - self.reached_at >= EVENT_LAG_S:
             self.done_at = now
 
     def steps(self, node: str) -> list[str]:
@@ -40,9 +40,9 @@ class ManagerCatchUp:
             steps.append(f"overwritten on {node}: {first_few(self.overwritten)}")
         if self.snapshot:
             steps.append(f"{node} caught up by snapshot, up to entry {self.snapshot}")
-        elif self.goal > self.had:
-            if self.had:
-                steps.append(f"{node} caught up by log, from entry {self.had} to {self.goal}")
+        elif self.goal > self.commit_before:
+            if self.commit_before:
+                steps.append(f"{node} caught up by log, from entry {self.commit_before} to {self.goal}")
             else:
                 steps.append(f"{node} caught up by log, up to entry {self.goal}")
         return steps
@@ -54,10 +54,10 @@ class CatchUps:
     def __init__(self) -> None:
         self._latest: dict[str, ManagerCatchUp] = {}
 
-    def expect(self, node: str, had: int = 0) -> None:
+    def expect(self, node: str, commit_before: int = 0) -> None:
         """Start following a manager that will have to catch up, unless it is followed already."""
         if self._unfinished(node) is None:
-            self._latest[node] = ManagerCatchUp(had)
+            self._latest[node] = ManagerCatchUp(commit_before)
 
     def _unfinished(self, node: str) -> ManagerCatchUp | None:
         catch_up = self._latest.get(node)

@@ -27,12 +27,12 @@ FIRST_UP_S = 30.0  # a service that a file creates this soon after the cluster g
 
 @attrs.frozen
 class Scaling:
-    """A change in a service's number of replicas. `places` maps each task's name to its node before the change."""
+    """A change in a service's number of replicas. `nodes_before` maps the name of each earlier task to its node."""
 
     began: float
-    before: int
+    replicas_before: int
     service: Service
-    places: dict[str, str]
+    nodes_before: dict[str, str]
 
     def row(self, state: ClusterState, latest: Service | None) -> Banner:
         replicas = _replicas(self.service)
@@ -41,12 +41,14 @@ class Scaling:
         remaining = {task.name for task in tasks}
         is_done = len(running) == len(tasks) == replicas
         steps = [] if is_done else [f"{len(running)} of {replicas} running"]
-        if started := [f"{task.name} on {task.node}" for task in running if task.name not in self.places]:
+        if started := [f"{task.name} on {task.node}" for task in running if task.name not in self.nodes_before]:
             steps.append(f"started {first_few(started)}")
-        if stopped := [f"{name} on {node}" for name, node in self.places.items() if node and name not in remaining]:
+        if stopped := [
+            f"{name} on {node}" for name, node in self.nodes_before.items() if node and name not in remaining
+        ]:
             steps.append(f"stopped {first_few(stopped)}")
         is_outdated = latest is None or latest.stopped or _replicas(latest) != replicas
-        heading = f"{self.service.name} scaled from {self.before} to {replicas}"
+        heading = f"{self.service.name} scaled from {self.replicas_before} to {replicas}"
         return _row(heading, steps, self.began, is_settled=is_done or is_outdated)
 
 
@@ -125,7 +127,7 @@ class Changes:
         nodes = {node.id: node for node in records.records_of(Node)}
         changes: list[Change] = []
         if self._is_founded:
-            self._tell_of_services(services, records.records_of(Cluster), now)
+            self._report_services(services, records.records_of(Cluster), now)
             for service in services.values():
                 changes += self._service_changes(self._services.get(service.id, service), service, now)
             for node in nodes.values():
@@ -142,7 +144,7 @@ class Changes:
         if changes:
             self.update(state)
 
-    def _tell_of_services(self, services: dict[str, Service], clusters: Sequence[Cluster], now: float) -> None:
+    def _report_services(self, services: dict[str, Service], clusters: Sequence[Cluster], now: float) -> None:
         """Write a row for the services that were created, and one for those that were removed."""
         first_up_ends = max((cluster.created_at + FIRST_UP_S for cluster in clusters), default=0.0)
         new_services = (service for service in services.values() if service.id not in self._services)
@@ -162,10 +164,10 @@ class Changes:
         if _replicas(before) != _replicas(service):
             names = {node.id: node.name for node in self._nodes.values()}
             tasks = sorted((task for task in self._tasks if task.service_id == service.id), key=lambda task: task.slot)
-            places = {
+            nodes_before = {
                 task.name: names.get(task.node_id, "") for task in tasks if task.desired_state <= TaskState.RUNNING
             }
-            yield Scaling(moment, _replicas(before), service, places)
+            yield Scaling(moment, _replicas(before), service, nodes_before)
         is_resumed = _update_state(before) is UpdateState.PAUSED and _update_state(service) is UpdateState.UPDATING
         if is_resumed or _update_target(service) not in ("", _update_target(before)):
             yield Rollout(moment, service)

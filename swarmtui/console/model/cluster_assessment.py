@@ -141,7 +141,9 @@ class ClusterAssessment:
     def outages(self) -> Outages:
         """The nodes that are dead, paused, or down according to the managers."""
         unreachable = frozenset(
-            name for name, node in self.nodes.items() if node.stored is NodeState.DOWN and name not in self.dead_nodes
+            name
+            for name, node in self.nodes.items()
+            if node.recorded_state is NodeState.DOWN and name not in self.dead_nodes
         )
         return Outages(self.death_times, self.paused_nodes, unreachable, self.is_down)
 

@@ -130,17 +130,17 @@ class ClusterSnapshot:
     tasks: tuple[TaskRow, ...]
     faults: tuple[ActiveFault, ...]  # newest first
     traffic_marks: Mapping[str, TrafficMark]  # network fault labels, by task ID
-    host_answers: bool
+    host_responds: bool
     host_reason: str
-    gone: str  # why the cluster is permanently gone, or ""
+    gone_reason: str  # why the cluster is permanently gone, or ""
     banner: Banner | None
-    earlier: tuple[Banner, ...]  # the other rows of "What happened", oldest first
+    earlier_banners: tuple[Banner, ...]  # the other rows of "What happened", oldest first
     sides: tuple[frozenset[str], ...]  # the sides of a partition, or one set of all nodes
     writes: Mapping[int, int]  # entries committed, by second
     connections: Mapping[int, ByService]  # to published ports, for the seconds with traffic
     outages: tuple[tuple[float, float | None], ...]  # (start, end) of each period without writes
     leaders: tuple[tuple[str, int, float], ...]  # (name, term, start time), oldest first
-    can: Capabilities
+    capabilities: Capabilities
     facts: Facts  # what the `e` key's explanations are built from
     usage: Mapping[str, TaskUsage]  # by task ID
     tasks_by_service: Mapping[str, tuple[TaskRow, ...]]

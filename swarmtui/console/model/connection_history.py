@@ -38,7 +38,7 @@ class ConnectionTotals:
     def has_trouble(self) -> bool:
         return bool(self.waited or self.waiting or self.failed or self.broken or self.was_closed)
 
-    def beside(self, other: ConnectionTotals) -> ConnectionTotals:
+    def combined_with(self, other: ConnectionTotals) -> ConnectionTotals:
         """Add the connections of another port in the same second."""
         return ConnectionTotals(
             accepted=self.accepted + other.accepted,
@@ -56,7 +56,9 @@ class ConnectionTotals:
     def followed_by(self, later: ConnectionTotals) -> ConnectionTotals:
         """Add the connections of a later second."""
         closed_s = self.closed_s + later.closed_s
-        return attrs.evolve(self.beside(later), waiting=later.waiting, closed_s=closed_s, is_closed=later.is_closed)
+        return attrs.evolve(
+            self.combined_with(later), waiting=later.waiting, closed_s=closed_s, is_closed=later.is_closed
+        )
 
 
 ByService = Mapping[str, ConnectionTotals]
@@ -65,7 +67,7 @@ ByService = Mapping[str, ConnectionTotals]
 def total(services: Iterable[ConnectionTotals]) -> ConnectionTotals:
     result = ConnectionTotals()
     for connections in services:
-        result = result.beside(connections)
+        result = result.combined_with(connections)
     return result
 
 
@@ -88,7 +90,7 @@ class ConnectionHistory:
         services: dict[str, ConnectionTotals] = {}
         for count in report.ports:
             other_ports = services.get(count.service, ConnectionTotals())
-            services[count.service] = other_ports.beside(_connections_of(count, generations))
+            services[count.service] = other_ports.combined_with(_connections_of(count, generations))
         self.reports = {at: earlier for at, earlier in self.reports.items() if abs(second - at) <= GRAPH_SECONDS}
         self.seconds = {**{at: self.seconds[at] for at in self.reports}, second: services}
         self.reports[second] = report

@@ -24,13 +24,13 @@ _OTHER_FIELDS = [field.name for field in attrs.fields(Mark) if field.name not in
 _other_fields = attrgetter(*_OTHER_FIELDS)
 
 
-class News:
-    """What has changed since the last `clear`, apart from the time and the election timers."""
+class DirtyFlags:
+    """Records what has changed since the last `clear`, apart from the time and the election timers."""
 
     def __init__(self) -> None:
-        self.of_log_positions = False  # a log has grown, or more of it is committed
-        self.of_log_entries = False  # requested entries have arrived
-        self.of_anything_else = False
+        self.log_positions = False  # a log has grown, or more of it is committed
+        self.log_entries = False  # requested entries have arrived
+        self.anything_else = False
         self._marks: dict[str, Mark] = {}  # the last of each node
         self._polled: dict[type, Observation] = {}  # the last of each kind
 
@@ -41,28 +41,28 @@ class News:
             case ConnectionsSeen():
                 pass  # these arrive just before the repaint that happens every second anyway
             case LogSeen():
-                self.of_log_entries = True
+                self.log_entries = True
             case HostSeen() | UsageSeen():
                 self._add_poll(observation)
             case SwarmSeen():
                 self._add_poll(attrs.evolve(observation, read_at=None))
             case _:
-                self.of_anything_else = True
+                self.anything_else = True
 
     def clear(self) -> None:
-        self.of_log_positions = False
-        self.of_log_entries = False
-        self.of_anything_else = False
+        self.log_positions = False
+        self.log_entries = False
+        self.anything_else = False
 
     def _add_mark(self, node: str, mark: Mark) -> None:
         before = self._marks.get(node)
         self._marks[node] = mark
         if before is None or _other_fields(before) != _other_fields(mark):
-            self.of_anything_else = True
+            self.anything_else = True
         elif _log_position(before) != _log_position(mark):
-            self.of_log_positions = True
+            self.log_positions = True
 
     def _add_poll(self, observation: Observation) -> None:
         if observation != self._polled.get(type(observation)):
             self._polled[type(observation)] = observation
-            self.of_anything_else = True
+            self.anything_else = True

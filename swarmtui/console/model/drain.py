@@ -22,7 +22,7 @@ class Drain:
     began: float
     nodes: tuple[str, ...]
     slots: dict[str, str]
-    bound: tuple[str, ...]
+    global_tasks: tuple[str, ...]
     moved: dict[str, float] = attrs.field(factory=dict)
     moves: tuple[TaskMove, ...] = ()
     closed: bool = False
@@ -38,10 +38,10 @@ class Drain:
     def banner(self, assessment: ClusterAssessment) -> Banner:
         parts = [f"{' '.join(self.nodes)} drained → {self._tasks_text()}"]
         parts += describe_moves(move for move in self.moves if move.name in self.moved)
-        if len(self.bound) == 1:
+        if len(self.global_tasks) == 1:
             parts.append("1 global task stops")
-        elif self.bound:
-            parts.append(f"{len(self.bound)} global tasks stop")
+        elif self.global_tasks:
+            parts.append(f"{len(self.global_tasks)} global tasks stop")
         if voters := [name for name in self.nodes if name in assessment.reachable_voters]:
             verb = "votes" if len(voters) == 1 else "vote"
             parts.append(f"{join_names(voters)} still {verb}")

@@ -89,13 +89,15 @@ def election_steps(events: Iterable[Event]) -> list[ElectionStep]:
     later_faults = [
         ElectionStep(fault.time, (), fault.text) for fault in faults if fault.time > first.time and fault not in causes
     ]
-    rivals = _idle_rivals(campaign)
-    described = [event for event in campaign if pre_vote_asker(event) not in rivals]
+    redundant_askers = _redundant_askers(campaign)
+    described = [event for event in campaign if pre_vote_asker(event) not in redundant_askers]
     answers = [event for event in ordered if _is_answer(event) and event.time >= first.time]
-    steps = _merge_alike([*described, *commits], answers)
-    if rivals:
+    steps = _merge_into_steps([*described, *commits], answers)
+    if redundant_askers:
         position = next(position for position, step in enumerate(steps) if step.act is Act.ASK)
-        steps[position] = attrs.evolve(steps[position], text=f"{steps[position].text}; {join_names(rivals)} asked too")
+        steps[position] = attrs.evolve(
+            steps[position], text=f"{steps[position].text}; {join_names(redundant_askers)} asked too"
+        )
     del steps[1 : 1 - STEPS_MAX]  # keep the first step and the last ones
     steps = sorted([*steps, *later_faults[-LATER_FAULTS_MAX:]], key=lambda step: step.time)
     if cause is not None:
@@ -120,7 +122,7 @@ def began_with_closed_port(events: Iterable[Event]) -> bool:
     return any(starts_pre_vote(event) and event.data.get("rule") == "dial-refused" for event in events)
 
 
-def _idle_rivals(campaign: Sequence[Event]) -> set[str]:
+def _redundant_askers(campaign: Sequence[Event]) -> set[str]:
     """Return the nodes whose pre-votes only repeat that of the first node, and led to nothing."""
     askers = [event.node for event in campaign if starts_pre_vote(event)]
     candidates = {event.node for event in campaign if new_role(event) in ("candidate", "leader")}
@@ -168,7 +170,7 @@ def _campaign(events: Sequence[Event], win: Event, last_term: int) -> list[Event
         # A closed port matters only if it starts the election, and not once the cards show votes.
         is_irrelevant_notice = notices_closed_port(event) and (has_candidate or not is_early)
         is_unused_grant = event.data.get("what") == "pre-vote granted" and event.data.get("to") not in candidates
-        if event.time < oldest or is_irrelevant_notice or is_unused_grant or not _predicate(event):
+        if event.time < oldest or is_irrelevant_notice or is_unused_grant or not _describe_action(event):
             continue
         has_candidate |= new_role(event) == "candidate"
         if asker := pre_vote_asker(event):
@@ -195,7 +197,7 @@ def _is_answer(event: Event) -> bool:
     return event.kind == "election" and "to" in event.data
 
 
-def _merge_alike(events: Sequence[Event], answers: Sequence[Event]) -> list[ElectionStep]:
+def _merge_into_steps(events: Sequence[Event], answers: Sequence[Event]) -> list[ElectionStep]:
     """Turn events into steps. Nodes that do the same thing between two actions of a candidate share a step.
 
     Between two such actions, the nodes that notice the leader's absence come before those that answer a request.
@@ -206,13 +208,13 @@ def _merge_alike(events: Sequence[Event], answers: Sequence[Event]) -> list[Elec
         if is_reaction:  # keep each node's last answer: it may refuse, notice the leader's absence, and then agree
             last_reactions = {(event.node, event.data.get("to")): event for event in run}
             run = sorted(last_reactions.values(), key=_is_answer)
-        alike: dict[str, list[Event]] = {}
+        by_action: dict[str, list[Event]] = {}
         for event in run:
-            alike.setdefault(_predicate(event), []).append(event)
-        for predicate, same_events in alike.items():
+            by_action.setdefault(_describe_action(event), []).append(event)
+        for action, same_events in by_action.items():
             nodes = tuple(natural_order({event.node for event in same_events}))
             time = max([event.time for event in same_events] + [step.time for step in steps[-1:]])
-            text = f"{join_names(nodes)} {predicate}{_describe_spare_votes(same_events[0], answers)}"
+            text = f"{join_names(nodes)} {action}{_describe_spare_votes(same_events[0], answers)}"
             targets = set.intersection(*(_targets(event, answers) for event in same_events))
             steps.append(
                 ElectionStep(time, nodes, text, act=_act(same_events[0]), targets=tuple(natural_order(targets)))
@@ -250,7 +252,7 @@ def _describe_spare_votes(event: Event, answers: Sequence[Event]) -> str:
     return f", before it heard from {join_names(spare)}" if spare else ""
 
 
-def _predicate(event: Event) -> str:
+def _describe_action(event: Event) -> str:
     """Say what the node did, in words that also suit several nodes. Return "" for an event that is left out."""
     data = event.data
     to = event.data.get("to")

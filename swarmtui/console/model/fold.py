@@ -71,7 +71,7 @@ class Model:
         self.service_inks = ServiceColours()
         self.host: HostReport | None = None
         self.host_reason = ""
-        self.gone = ""
+        self.gone_reason = ""
         self.down_by = 0  # the PID of the host that received `swarmtui down`
         self.records = RecordCache()
         self.reported_ends = ReportedEnds()
@@ -79,7 +79,7 @@ class Model:
         self.usage: dict[str, observations.TaskUsage] = {}
         self._paths: dict[str, str] = {}
         self.swarm = observations.SwarmSeen() if manifest.profile == SWARM_PROFILE else None
-        self.can = LOCAL_CLUSTER if self.swarm is None else DOCKER_SWARM
+        self.capabilities = LOCAL_CLUSTER if self.swarm is None else DOCKER_SWARM
         self._table: ServiceRows | None = None
         self._is_table_current = False
         self._settled_at = 0.0
@@ -137,7 +137,7 @@ class Model:
             case observations.NodesSeen(nodes):
                 self._set_nodes(nodes)
             case observations.HostSeen(report, reason, final):
-                self.gone = reason if final else ""
+                self.gone_reason = reason if final else ""
                 self._apply_host_report(report, reason, now)
             case observations.ConnectionsSeen(counts):
                 self.connections.add(counts, {task.id: task.generation for task in self.state(now).tasks})
@@ -284,7 +284,7 @@ class Model:
         for node in self.records.records_of(Node):
             if (knowledge := self.nodes.get(self.names.get(node.id, ""))) is not None:
                 knowledge.availability = node.spec.availability
-                knowledge.stored = node.status.state
+                knowledge.recorded_state = node.status.state
         self.service_inks.assign_colours(self._services())  # assigns colours in the order in which services appear
         self._is_table_current = False
         self._records_at = now
@@ -414,19 +414,19 @@ class Model:
             swarm=self.swarm,
             faults=table.active_faults(in_force),
             traffic_marks=traffic_marks(in_force, table.tasks),
-            host_answers=self.host is not None,
+            host_responds=self.host is not None,
             host_reason=self.host_reason,
-            gone=self.gone,
+            gone_reason=self.gone_reason,
             banner=banner and self.costs.with_cost(banner),
             facts=facts,
             usage=self.usage,
-            earlier=tuple(map(self.costs.with_cost, self.incident_tracker.earlier_banners(banner))),
+            earlier_banners=tuple(map(self.costs.with_cost, self.incident_tracker.earlier_banners(banner))),
             sides=assessment.partition_sides,
             writes=self.write_rate.counts,
             connections=self.connections.seconds,
             outages=tuple(self.incident_tracker.outages.items()),
             leaders=tuple((span.name, span.term, span.led_at) for span in self.leaderships.started_since(0.0)),
-            can=self.can,
+            capabilities=self.capabilities,
         )
 
     def _prefer_recorded_banner(self, banner: Banner | None, now: float) -> Banner | None:

@@ -34,7 +34,7 @@ class Incident:
     """One fault and its measured consequences. `nodes` and `verb` form the heading, such as `n1 killed`.
 
     A fault on one link has only a `subject`. `faults` has the host's IDs. `slots` are the affected tasks that will be
-    rescheduled, and `bound` the tasks of global services, which cannot move. The `*_after_s` fields count from
+    rescheduled, and `global_tasks` the tasks of global services, which cannot move. The `*_after_s` fields count from
     `began` and are None until known. `earlier` has the headings of previous faults in the same outage.
     """
 
@@ -44,7 +44,7 @@ class Incident:
     faults: tuple[int, ...] = ()
     leader_before: str = ""
     slots: dict[str, str] = attrs.field(factory=dict)  # the ID of the lost task, by slot name
-    bound: tuple[str, ...] = ()
+    global_tasks: tuple[str, ...] = ()
     subject: str = ""
     command_id: str = ""  # identifies the command, if it affected several nodes
     earlier: tuple[str, ...] = ()
@@ -90,7 +90,7 @@ class Incident:
             nodes=tuple(dict.fromkeys((*self.nodes, *later.nodes))) if is_alike else later.nodes,
             faults=self.faults + later.faults if is_alike else later.faults,
             slots=self.slots | later.slots,
-            bound=tuple(dict.fromkeys((*self.bound, *later.bound))),
+            global_tasks=tuple(dict.fromkeys((*self.global_tasks, *later.global_tasks))),
         )
 
     def measure(
@@ -139,7 +139,7 @@ class Incident:
         leader, *steps = self._leader_steps(assessment) or [""]
         # Tasks that are only cut off keep running, and without a leader nobody gives them up.
         are_tasks_lost = quorum.held or self.verb != CUT_OFF
-        if self.has_taken_effect and (self.slots or self.bound) and are_tasks_lost:
+        if self.has_taken_effect and (self.slots or self.global_tasks) and are_tasks_lost:
             steps += describe_moves(move for move in self.moves if move.name in self.moved)
             steps.append(self._tasks_text(quorum))
         ink = "good"
@@ -176,7 +176,7 @@ class Incident:
             return [minority_leader.description, minority_leader.election_forecast]
         steps = [self._leader_text(assessment), self._outage_text(assessment.now, quorum)]
         if quorum.health is QuorumHealth.NO_QUORUM:
-            steps.append(_way_to_quorum(assessment))
+            steps.append(_describe_quorum_remedy(assessment))
             if assessment.responding_nodes:
                 steps.append("running tasks keep running")
         return list(filter(None, steps))
@@ -214,13 +214,13 @@ class Incident:
             parts.append("1 task waits for a leader")
         elif remaining:
             parts.append(f"{remaining} tasks wait for a leader")
-        if self.bound:
-            services = {name.rpartition(".")[0] for name in self.bound}
-            nodes = " ".join(dict.fromkeys(name.rpartition(".")[2] for name in self.bound))
+        if self.global_tasks:
+            services = {name.rpartition(".")[0] for name in self.global_tasks}
+            nodes = " ".join(dict.fromkeys(name.rpartition(".")[2] for name in self.global_tasks))
             if len(services) == 1:
                 parts.append(f"{min(services)} waits for {nodes}")
             else:
-                parts.append(f"{len(self.bound)} tasks wait for {nodes}")
+                parts.append(f"{len(self.global_tasks)} tasks wait for {nodes}")
         return ", ".join(parts)
 
     def _is_settled(self, assessment: ClusterAssessment) -> bool:
@@ -228,7 +228,7 @@ class Incident:
         return self.has_taken_effect and has_outcome and assessment.quorum.held and len(self.moved) == len(self.slots)
 
 
-def _way_to_quorum(assessment: ClusterAssessment) -> str:
+def _describe_quorum_remedy(assessment: ClusterAssessment) -> str:
     """Say what restores the quorum: healing the network, starting managers, either of them, or only both."""
     connectivity = assessment.connectivity
     missing = connectivity.needed - len(connectivity.live)

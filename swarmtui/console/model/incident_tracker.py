@@ -74,17 +74,17 @@ class IncidentTracker:
         self.catch_ups = CatchUps()
         self._other_moves = OtherMoves()
         self._downs: dict[str, tuple[float, str]] = {}  # (time, reason) by node that was marked down and has no row yet
-        self._told_downs: set[str] = set()  # the nodes that have a "marked down" row and are not ready again
+        self._reported_downs: set[str] = set()  # the nodes that have a "marked down" row and are not ready again
         self._refusals: dict[str, tuple[float, str]] = {}  # the key of each node's last row about a refused start
         self._excluded: frozenset[str] = frozenset()  # the managers that the row of a forced cluster names
         self._host = HostChanges()
-        self._row = 0  # the key of the current row in the history
+        self._row_key = 0  # the key of the current row in the history
         self._reported_faults: frozenset[int] = frozenset()
         self._returned_at: dict[str, float] = {}  # when each node last began to respond again
-        self._without_writes = 0.0  # when the cluster last lacked a quorum
+        self._no_quorum_at = 0.0  # when the cluster last lacked a quorum
         self._outage: Incident | None = None  # the incident that stopped writes, until they resume
         self._wins: list[Event] = []  # the elections that have no row yet
-        self._told_terms: deque[int] = deque(maxlen=LEADERSHIPS_MAX)  # the terms whose election a row reports
+        self._reported_terms: deque[int] = deque(maxlen=LEADERSHIPS_MAX)  # the terms whose election a row reports
 
     def forget_rows(self) -> None:
         self.current = None
@@ -117,8 +117,8 @@ class IncidentTracker:
         self._downs[node] = moment, reason
 
     def record_ready(self, node: str, moment: float) -> None:
-        if node in self._told_downs:
-            self._told_downs.remove(node)
+        if node in self._reported_downs:
+            self._reported_downs.remove(node)
             self.write_note(moment, f"{node} is ready again", "good")
 
     # ------------------------------------------------------------------------------------------------------- causes
@@ -127,12 +127,12 @@ class IncidentTracker:
         """Begin a row if the event deserves one. Few do, so `state` is computed only then."""
         self.catch_ups.apply_event(event)
         if event.data.get("what") == "snapshot taken":
-            self._tell_of_snapshot(event, state().assessment)
+            self._report_snapshot(event, state().assessment)
         elif event.kind == "election" and event.data.get("role") == "leader":
             if event.data.get("rule") not in STARTUP_RULES:
                 self._wins = [*self._wins[-LEADERSHIPS_MAX:], event]
         elif event.kind == "fault" and event.object and "id" not in event.data:  # a signal to one task
-            if self._is_news(event.time):
+            if self._is_after_opening(event.time):
                 self.write_note(event.time, _task_fault_text(event), "warn", task=event.data.get("task", ""))
         elif changes := self._host.from_event(event):
             self._apply_changes(changes, state())
@@ -144,13 +144,13 @@ class IncidentTracker:
             self.current.closed = True  # what follows is a consequence of the healing, whose event is on its way
         self._apply_changes(self._host.from_report(report, state.now), state)
 
-    def _is_news(self, moment: float) -> bool:
+    def _is_after_opening(self, moment: float) -> bool:
         """Whether this moment is late enough for the console to have watched the consequences."""
         return moment > self.opened_at - HEARD_LATE_S
 
     def _apply_changes(self, changes: Iterable[HostChange], state: ClusterState) -> None:
         for change in changes:
-            if self._is_news(change.time):
+            if self._is_after_opening(change.time):
                 self._apply_change(change, state)
 
     def _apply_change(self, change: HostChange, state: ClusterState) -> None:
@@ -192,7 +192,7 @@ class IncidentTracker:
         current = self.current
         assessment = state.assessment
         if opened.loses_tasks:
-            opened.slots, opened.bound = incident.slots_and_global_tasks_on(state.tasks, opened.nodes)
+            opened.slots, opened.global_tasks = incident.slots_and_global_tasks_on(state.tasks, opened.nodes)
         are_all_dead = assessment.dead_nodes.union(opened.nodes).issuperset(assessment.nodes)
         if opened.is_fatal and len(assessment.nodes) > 1 and are_all_dead:
             opened.subject = "all nodes"  # naming only the last node to die would mislead
@@ -221,12 +221,14 @@ class IncidentTracker:
 
     def open_drain(self, node: str, began: float, state: ClusterState) -> None:
         """Start tracking a drain, given the `state` before it. Nodes that are drained together share a row."""
-        slots, bound = incident.slots_and_global_tasks_on([task for task in state.tasks if not task.past], (node,))
+        slots, global_tasks = incident.slots_and_global_tasks_on(
+            [task for task in state.tasks if not task.past], (node,)
+        )
         last = self.current
-        opened = Drain(began, (node,), slots, bound)
+        opened = Drain(began, (node,), slots, global_tasks)
         is_same_row = isinstance(last, Drain) and node not in last.nodes and 0 <= began - last.began < SAME_STEP_S
         if isinstance(last, Drain) and is_same_row:
-            opened = Drain(last.began, (*last.nodes, node), slots | last.slots, last.bound + bound)
+            opened = Drain(last.began, (*last.nodes, node), slots | last.slots, last.global_tasks + global_tasks)
         self._measure(opened, state, is_same_row=is_same_row)
 
     def end_drain(self, node: str, moment: float) -> None:
@@ -238,9 +240,9 @@ class IncidentTracker:
     def _measure(self, opened: Measured, state: ClusterState, *, is_same_row: bool) -> None:
         """Make `opened` the current row. With `is_same_row`, it replaces the row that was current."""
         if is_same_row:
-            self.banners.remove(self._row)
+            self.banners.remove(self._row_key)
         else:
-            self._row += 1
+            self._row_key += 1
         self.current = opened
         if state.moves:
             self.record_moves(state.moves)
@@ -260,13 +262,13 @@ class IncidentTracker:
         """Update the outages and the current row, and close that once its numbers are final."""
         self._update_outages(assessment)
         self.catch_ups.update(assessment)
-        self._tell_of_exclusion(assessment)
+        self._report_exclusion(assessment)
         for node in list(self._downs):
-            self._tell_of_down_node(node, assessment)
+            self._report_down_node(node, assessment)
         if self.current is not None and not self.current.closed:
             self._update_row(self.current, assessment)
         if self._wins:
-            self._wins = [win for win in self._wins if not self._tell_of_election(win, assessment)]
+            self._wins = [win for win in self._wins if not self._report_election(win, assessment)]
 
     def _update_outages(self, assessment: ClusterAssessment) -> None:
         current = self.current
@@ -275,7 +277,7 @@ class IncidentTracker:
             self._outage = None
             self.outages = {began: ended or now for began, ended in self.outages.items()}
             return
-        self._without_writes = now
+        self._no_quorum_at = now
         if isinstance(current, Incident) and not current.closed and not current.kept_leader:
             self._outage = current
         if assessment.quorum.health.stops_writes and None not in self.outages.values():
@@ -291,12 +293,12 @@ class IncidentTracker:
         if isinstance(current, Drain):  # a drain stays open longer, as new tasks may be slow to become healthy
             is_overdue = assessment.now - current.began > SHOWN_FOR_S
         else:
-            is_overdue = assessment.now - max(current.began, self._without_writes) > SETTLES_AFTER_S
+            is_overdue = assessment.now - max(current.began, self._no_quorum_at) > SETTLES_AFTER_S
         row = self._measure_row(current, assessment)
         current.closed = row.settled or is_overdue
-        self.banners.write(self._row, attrs.evolve(row, settled=current.closed))
-        if row.term and row.term not in self._told_terms:
-            self._told_terms.append(row.term)
+        self.banners.write(self._row_key, attrs.evolve(row, settled=current.closed))
+        if row.term and row.term not in self._reported_terms:
+            self._reported_terms.append(row.term)
         if isinstance(current, Recovery) and current.outage_began is not None and current.outage_s is not None:
             self.outages[current.outage_began] = current.outage_began + current.outage_s
         elif isinstance(current, Incident) and current.writes_after_s is not None:
@@ -311,12 +313,12 @@ class IncidentTracker:
             return current.banner(assessment, self.catch_ups)
         return current.banner(assessment)
 
-    def _tell_of_snapshot(self, event: Event, assessment: ClusterAssessment) -> None:
-        if len(assessment.voters) > 1 and self._is_news(event.time):
+    def _report_snapshot(self, event: Event, assessment: ClusterAssessment) -> None:
+        if len(assessment.voters) > 1 and self._is_after_opening(event.time):
             steps = [f"it keeps its log from entry {event.data['first']} on"] if "first" in event.data else []
             self.write_note(event.time, f"{event.node} took a snapshot up to entry {event.index}", "good", *steps)
 
-    def _tell_of_exclusion(self, assessment: ClusterAssessment) -> None:
+    def _report_exclusion(self, assessment: ClusterAssessment) -> None:
         """Write one row for a forced cluster, in place of the rows about the refused starts of its old managers.
 
         The host refuses those starts before the console can know that a new cluster was forced.
@@ -331,7 +333,7 @@ class IncidentTracker:
                 self.banners.write(("excluded", row.since), row)
         self._excluded = excluded
 
-    def _tell_of_down_node(self, node: str, assessment: ClusterAssessment) -> None:
+    def _report_down_node(self, node: str, assessment: ClusterAssessment) -> None:
         """Write a row for a node that the leader has marked down, unless a fault's row says what became of it."""
         moment, reason = self._downs[node]
         current = self.current
@@ -344,24 +346,24 @@ class IncidentTracker:
             del self._downs[node]
         elif assessment.now - moment >= HEARD_LATE_S:
             del self._downs[node]
-            self._told_downs.add(node)
+            self._reported_downs.add(node)
             self.write_note(moment, f"{node} marked down", "warn", reason)
 
-    def _tell_of_election(self, win: Event, assessment: ClusterAssessment) -> bool:
+    def _report_election(self, win: Event, assessment: ClusterAssessment) -> bool:
         """Write a row for an election that no fault's row reports, such as a transfer.
 
         Return False if it is too early to decide, so that the election is offered again.
         """
         age_s = assessment.now - win.time
-        if win.term in self._told_terms or age_s > SHOWN_FOR_S:
+        if win.term in self._reported_terms or age_s > SHOWN_FOR_S:
             return True
         if win.data["rule"] == "dial-refused" and age_s < HEARD_LATE_S:
             return False  # the host is about to report the old leader's death
-        if not self._is_news(win.time):
+        if not self._is_after_opening(win.time):
             leadership = assessment.leadership
             if (win.node, win.term) != (leadership.name, leadership.term):
                 return win.term < leadership.term  # of the earlier elections, only the last is of interest
-        self._told_terms.append(win.term)
+        self._reported_terms.append(win.term)
         text = f"election → {win.node} leads term {win.term}"
         row = Banner((text,), settled=True, ink="good", since=win.time, term=win.term)
         self.banners.write(("election", win.term), row)
@@ -384,7 +386,7 @@ class IncidentTracker:
             row = attrs.evolve(self._measure_row(copy.copy(current), assessment), settled=False)
         elif rows := self.banners.rows:
             row = rows[-1]
-            current_row = self.banners.row(self._row)
+            current_row = self.banners.row(self._row_key)
             if current_row is not None and current_row.term and current_row.term == row.term:
                 row = current_row  # the fault was reported after its election, and says more
             current = current if row is current_row else None

@@ -40,7 +40,7 @@ class NodeCondition(enum.Enum):
 
     @property
     def is_responding(self) -> bool:
-        return self in _ANSWERING
+        return self in _RESPONDING
 
 
 _DEAD = frozenset(
@@ -53,7 +53,7 @@ _DEAD = frozenset(
         NodeCondition.DOWN,
     }
 )
-_ANSWERING = frozenset(
+_RESPONDING = frozenset(
     {
         NodeCondition.LEADER,
         NodeCondition.DOUBTED,

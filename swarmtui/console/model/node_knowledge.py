@@ -57,7 +57,7 @@ class NodeKnowledge:
     power: NodePower | None = None
     power_at: float = 0.0
     availability: Availability = Availability.ACTIVE
-    stored: NodeState | None = None  # the state in the node's record
+    recorded_state: NodeState | None = None  # the state in the node's record
     disk: str = ""
     role_history: RoleHistory = attrs.field(factory=RoleHistory)
 

@@ -35,7 +35,7 @@ class OtherMoves:
         self._seen = {move.new_id for move in settled}
         if seen is None:
             return
-        self._remove_told_rows(reported_ids, banners)
+        self._remove_reported_rows(reported_ids, banners)
         groups = {}
         for move in settled:
             if move.new_id not in seen and move.new_id not in reported_ids:
@@ -47,7 +47,7 @@ class OtherMoves:
                 key, Banner((HEADINGS[reason], *describe_moves(group)), settled=True, ink="good", since=group[0].at)
             )
 
-    def _remove_told_rows(self, reported_ids: Collection[str], banners: BannerHistory) -> None:
+    def _remove_reported_rows(self, reported_ids: Collection[str], banners: BannerHistory) -> None:
         """Remove the rows whose moves a fault's row now reports. A fault can be reported after its tasks have moved."""
         for reason, group in list(self._latest.items()):
             if all(move.new_id in reported_ids for move in group):

@@ -22,7 +22,7 @@ class RecordCache:
     def __init__(self) -> None:
         self.index = 0
         self._tables: dict[str, dict[str, Record]] = {cls.TABLE: {} for cls in (Cluster, Node, Service, Task)}
-        self._named: set[tuple[str, str]] | None = None  # the (table, ID) pairs received during a reset
+        self._listed: set[tuple[str, str]] | None = None  # the (table, ID) pairs received during a reset
         self._sorted: dict[str, tuple[Any, ...]] = {}
 
     def __getstate__(self) -> dict[str, object]:
@@ -43,22 +43,22 @@ class RecordCache:
     def apply(self, change: RecordsChanged) -> None:
         """Apply one change. When a multi-part reset ends, delete the records that it did not list."""
         if change.reset:
-            self._named = set() if change.index >= self.index else None
+            self._listed = set() if change.index >= self.index else None
         if change.index < self.index:
             return
         self._sorted.clear()
         for record in change.records:
             if (table := self._tables.get(record.TABLE)) is not None:
                 table[record.id] = record
-                if self._named is not None:
-                    self._named.add((record.TABLE, record.id))
+                if self._listed is not None:
+                    self._listed.add((record.TABLE, record.id))
         for name, id in change.removed:
             self._tables.get(name, {}).pop(id, None)
         if change.more:
             return
-        if self._named is not None:
+        if self._listed is not None:
             for name, table in self._tables.items():
-                for id in [id for id in table if (name, id) not in self._named]:
+                for id in [id for id in table if (name, id) not in self._listed]:
                     del table[id]
-            self._named = None
+            self._listed = None
         self.index = change.index

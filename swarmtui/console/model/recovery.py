@@ -19,7 +19,7 @@ from swarmtui.util.durations import format_duration
 class Recovery:
     """The recovery from faults that were healed at `began`.
 
-    `returned` says of each node whether it was `started` or `resumed`, and `back` has the seconds until it
+    `returned` says of each node whether it was `started` or `resumed`, and `back_after_s` has the seconds until it
     responded again. `healed` describes the network `faults` that ended. `outage_began` is when writes stopped, if they
     did.
     """
@@ -35,11 +35,11 @@ class Recovery:
     has_taken_effect: bool = False
     outage_began: float | None = None
     outage_s: float | None = None
-    back: dict[str, float] = attrs.field(factory=dict)
+    back_after_s: dict[str, float] = attrs.field(factory=dict)
     leader_after: str = ""
     term_after: int = 0
     leader_after_s: float | None = None
-    whole_after_s: float | None = None
+    reconnected_after_s: float | None = None
     closed: bool = False  # whether measuring has ended
 
     @property
@@ -54,14 +54,14 @@ class Recovery:
             faults=self.faults + later.faults,
             last_change_at=later.began,
             has_taken_effect=False,
-            whole_after_s=None,
+            reconnected_after_s=None,
             closed=False,
         )
 
     def record_response(self, node: str, moment: float) -> None:
         """Record that a node responded at `moment`, by its own clock."""
         if node in self.returned and moment >= self.began and not self.closed:
-            self.back.setdefault(node, max(0.001, moment - self.began))
+            self.back_after_s.setdefault(node, max(0.001, moment - self.began))
 
     def measure(
         self, assessment: ClusterAssessment, reported: frozenset[int], leaderships: Sequence[LeadershipSpan]
@@ -69,8 +69,8 @@ class Recovery:
         """Record when the managers were in contact again, and the first leader if the cluster had none before."""
         self.has_taken_effect |= reported.isdisjoint(self.faults)
         living = set(assessment.voters) - assessment.dead_or_paused_nodes
-        if self.has_taken_effect and self.whole_after_s is None and assessment.quorum.up >= len(living):
-            self.whole_after_s = max(0.001, assessment.now - self.began)
+        if self.has_taken_effect and self.reconnected_after_s is None and assessment.quorum.up >= len(living):
+            self.reconnected_after_s = max(0.001, assessment.now - self.began)
         if not self.had_leader and leaderships:
             span = leaderships[0]
             self.leader_after = span.name
@@ -78,8 +78,8 @@ class Recovery:
             self.leader_after_s = span.led_at - self.began
             # A node that voted is back, even though the console may reconnect to it much later.
             voted = {node: self.leader_after_s for node in (span.name, *span.votes) if node in self.nodes}
-            self.back = self.back | {
-                node: min(after_s, self.back.get(node, after_s)) for node, after_s in voted.items()
+            self.back_after_s = self.back_after_s | {
+                node: min(after_s, self.back_after_s.get(node, after_s)) for node, after_s in voted.items()
             }
             if self.outage_began is not None and span.wrote_at is not None:
                 self.outage_s = span.wrote_at - self.outage_began
@@ -101,9 +101,9 @@ class Recovery:
             parts.append("no writes yet")
         ink = "good" if health in (QuorumHealth.HEALTHY, QuorumHealth.MAY_FAIL) and not cut_off else "warn"
         if self.returned:
-            is_back = len(self.back) == len(self.returned)
+            is_back = len(self.back_after_s) == len(self.returned)
         else:
-            is_back = self.whole_after_s is not None or bool(cut_off)
+            is_back = self.reconnected_after_s is not None or bool(cut_off)
         awaits_writes = self.leader_after and self.outage_began is not None and self.outage_s is None
         is_settled = bool(self.has_taken_effect and is_back and quorum.held and not awaits_writes)
         is_settled &= not catch_ups.under_way(assessment)
@@ -130,9 +130,9 @@ class Recovery:
 
     def _describe_returned_nodes(self) -> str:
         if not self.nodes:
-            after_s = self.whole_after_s
+            after_s = self.reconnected_after_s
             return "reconnecting" if after_s is None else f"reconnected after {format_duration(after_s)}"
-        waiting = [node for node in self.nodes if node not in self.back]
+        waiting = [node for node in self.nodes if node not in self.back_after_s]
         if waiting:
             return f"waiting for {' '.join(waiting)}"
-        return f"back after {format_duration(max(self.back.values()))}"
+        return f"back after {format_duration(max(self.back_after_s.values()))}"

@@ -42,7 +42,7 @@ class SwarmAssessment(ClusterAssessment):
     def _condition(self, node: NodeKnowledge) -> NodeCondition:
         manager = self._managers.find_manager(node.id)
         if manager is None:
-            return WORKER_CONDITIONS.get(node.stored or NodeState.UNKNOWN, NodeCondition.UNKNOWN)
+            return WORKER_CONDITIONS.get(node.recorded_state or NodeState.UNKNOWN, NodeCondition.UNKNOWN)
         if manager.is_leader:
             return NodeCondition.LEADER
         conditions = {REACHABLE: NodeCondition.REACHABLE, UNKNOWN: NodeCondition.UNKNOWN}

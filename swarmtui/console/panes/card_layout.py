@@ -32,7 +32,7 @@ def nodes_with_cards(snapshot: ClusterSnapshot, width: int, screen_height: int) 
     """Return the nodes that get a card, grouped by partition side: all nodes, only the managers, or none."""
     if not 0 < len(snapshot.managers) <= CARDS_MAX:
         return []
-    if not snapshot.can.shows_raft:  # host names can be long, and the table has room for them
+    if not snapshot.capabilities.shows_raft:  # host names can be long, and the table has room for them
         width_min = max(WORKER_CARD_WIDTH_MIN, *(len(node.name) + TITLE_EDGES for node in snapshot.nodes))
         fits = screen_height >= TALL and place_cards([len(snapshot.nodes)], width)[0] >= width_min
         return [list(snapshot.nodes)] if fits else []

@@ -66,7 +66,7 @@ class CommandLine(Horizontal):
         super().__init__(id=id)
         self.sign = ":"
         self.history: list[str] = []
-        self._at = 0
+        self._history_position = 0
 
     def compose(self) -> ComposeResult:
         yield Label(":", id="sign")
@@ -85,7 +85,7 @@ class CommandLine(Horizontal):
         with self.prevent(Input.Changed):
             line.value = text
         line.cursor_position = len(text)
-        self._at = len(self.history)
+        self._history_position = len(self.history)
         self.screen.set_focus(line)  # immediately, or a K typed next would kill a node
 
     def close(self, *, done: bool = False) -> None:
@@ -131,7 +131,7 @@ class CommandLine(Horizontal):
     def _step_through_history(self, step: int) -> None:
         if self.sign != ":" or not self.history:
             return
-        self._at = min(len(self.history), max(0, self._at + step))
+        self._history_position = min(len(self.history), max(0, self._history_position + step))
         line = self.query_one("#typed", Input)
-        line.value = self.history[self._at] if self._at < len(self.history) else ""
+        line.value = self.history[self._history_position] if self._history_position < len(self.history) else ""
         line.cursor_position = len(line.value)

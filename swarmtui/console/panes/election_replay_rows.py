@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from swarmtui.console.drawing.ink import Line, Pen, one_line
 from swarmtui.console.model.election_steps import Act, ElectionStep
 from swarmtui.console.panes.sequence_diagram import DiagramRow, sequence_diagram, text_width
-from swarmtui.console.view import Retelling
+from swarmtui.console.view import ElectionReplay
 
 TIME_WIDTH = len(" ▸ 12,345 ms ")
 TEXT_WIDTH_MIN = 9
@@ -24,17 +24,19 @@ LOOKS = {
 }
 
 
-def retelling_rows(retelling: Retelling, managers: Sequence[str], width: int, height: int) -> list[Line]:
+def election_replay_rows(
+    election_replay: ElectionReplay, managers: Sequence[str], width: int, height: int
+) -> list[Line]:
     """Draw the steps so far. If space is short, the diagram and the oldest steps are left out."""
     room = width - TIME_WIDTH
     has_diagram = height >= DIAGRAM_ROWS_MIN and text_width(managers, room) >= DIAGRAM_TEXT_WIDTH_MIN
     names = managers if has_diagram else ()
-    steps = retelling.steps[: retelling.position + 1]
+    steps = election_replay.steps[: election_replay.position + 1]
     heading, lifelines, *arrows = sequence_diagram(names, [DiagramRow("", "", ""), *map(_arrows, steps)], room)
     text_room = max(TEXT_WIDTH_MIN, text_width(names, room))
     lines: list[Line] = []
     for step, drawing in zip(steps, arrows, strict=True):
-        is_current = step is retelling.step
+        is_current = step is election_replay.step
         elapsed = f"{round(1000 * (step.time - steps[0].time)):,} ms"
         pen = Pen(width).write(" ▸ " if is_current else "   ", "key").write(elapsed.rjust(len("12,345 ms")), "quiet")
         pen.move_to(TIME_WIDTH).write_spans(drawing)

@@ -70,7 +70,7 @@ class EventStream(StreamPane):
         event = self.events[position]
         pen = Pen(width).write(*self.cursor_marker(position))
         pen.write(clock_text(event.time, self._now, milliseconds=True, utc=self._utc), "quiet").skip()
-        if self.view is not None and self.view.snapshot.can.shows_raft:
+        if self.view is not None and self.view.snapshot.capabilities.shows_raft:
             pen.write_padded("–" if event.node in ("", event.kind) else event.node, 5, "strong").skip()
         pen.write_padded(event.kind, 8, KIND_INKS.get(event.kind, "")).skip()
         if (repeats := self._repeats.get(id(event), 1)) > 1:

@@ -118,7 +118,7 @@ class KeyBar(LineWidget):
         """Yield the keys for the selection, the most useful first."""
         target = self.target
         if view.snapshot.connection is ConnectionState.DOWN:  # every other command needs a running cluster
-            yield self._key_hint(DEPLOY, "" if view.snapshot.gone else "start the cluster", view)
+            yield self._key_hint(DEPLOY, "" if view.snapshot.gone_reason else "start the cluster", view)
             return
         replay = self._key_hint(REPLAY, REPLAY.bar if self.offers_replay else "", view)
         yield from ((custom.shown, custom.label) for custom in self.custom_keys if custom.built_in is None)
@@ -137,7 +137,7 @@ class KeyBar(LineWidget):
             yield from (self._key_hint(key, key.bar, view) for key in pane_keys)
             return
         is_target_named = False
-        keys_by_kind = TARGET_KEYS if view.snapshot.can.injects_faults else SWARM_TARGET_KEYS
+        keys_by_kind = TARGET_KEYS if view.snapshot.capabilities.injects_faults else SWARM_TARGET_KEYS
         for key in (*keys_by_kind[target.kind], REPLAY, *ANY_TARGET_KEYS):
             if key is REPLAY:
                 yield replay
@@ -155,7 +155,7 @@ class KeyBar(LineWidget):
 
     def _key_hint(self, key: Key, label: str, view: View) -> KeyHint:
         """Return the key as it is shown and its label, which is "" if the key is not offered in this view."""
-        is_offered = key.is_offered(read_only=view.watch, capabilities=view.snapshot.can)
+        is_offered = key.is_offered(read_only=view.watch, capabilities=view.snapshot.capabilities)
         return shown_key(key, self.custom_keys), label if is_offered else ""
 
 
@@ -191,7 +191,9 @@ def key_label(key_id: str, default_label: str, target: KeyTarget | None, view: V
     if key_id == ROLE_KEY.id:
         return "demote" if node.is_manager else default_label
     if key_id == "node.drain":  # offered for dead swarm nodes too, to keep tasks off them when they return
-        is_useless = view.snapshot.quorum.health.stops_writes or (node.condition.is_dead and view.snapshot.can.is_local)
+        is_useless = view.snapshot.quorum.health.stops_writes or (
+            node.condition.is_dead and view.snapshot.capabilities.is_local
+        )
         if is_useless:
             return ""
         return "drain" if node.availability is Availability.ACTIVE else "activate"

@@ -24,12 +24,12 @@ KEY_OF_SHOWN = {"PgDn": "pagedown", "PgUp": "pageup", "esc": "escape", "any key"
 
 class _Lines(LineWidget):
     def set_lines(self, lines: list[Line], view: View) -> None:
-        self._given = lines
+        self._lines_to_draw = lines
         self.styles.height = len(lines)
         self.show(view)
 
     def draw(self, view: View, width: int, height: int) -> list[Line]:
-        return self._given
+        return self._lines_to_draw
 
 
 class _Keys(_Lines):

@@ -55,14 +55,14 @@ class LogGrid(StreamPane):
         self._log_cache: LogCache | None = None
         self._managers: tuple[str, ...] = ()
         self._voters: tuple[str, ...] = ()
-        self._answering: tuple[str, ...] = ()
+        self._responding: tuple[str, ...] = ()
         self._leader = ""
         self._first = 0  # the index at position 0
         self._conflicts: dict[int, LogRow] = {}  # by position, ascending
-        self._found: list[LogRow] = []
+        self._matches: list[LogRow] = []
         self._rows: dict[int, LogRow] = {}
-        self._fields: GridWidths | None = None
-        self._boxed: Sequence[int] = ()  # the indexes that the diagram shows
+        self._widths: GridWidths | None = None
+        self._figure_indexes: Sequence[int] = ()  # the indexes that the diagram shows
         self._figure: tuple[object, LogFigure] | None = None
 
     @property
@@ -75,18 +75,18 @@ class LogGrid(StreamPane):
 
     def draw(self, view: View, width: int, height: int) -> list[Line]:
         if self.shows_list or not view.log.last_index:
-            self._boxed = ()
+            self._figure_indexes = ()
             return super().draw(view, width, height)
         snapshot = view.snapshot
         self._log_cache = view.log
-        self._answering = tuple(node.name for node in snapshot.managers if node.condition.is_responding)
+        self._responding = tuple(node.name for node in snapshot.managers if node.condition.is_responding)
         nodes = [(node.name, node.condition, node.cut_off) for node in snapshot.managers]
         leader = snapshot.leadership.name
         inputs = (view.log, view.log.version, nodes, snapshot.sides, snapshot.quorum, leader, width, height)
         if self._figure is None or self._figure[0] != inputs:
-            self._figure = inputs, log_figure(view, width - 4, height - 2, max(self._boxed, default=0))
+            self._figure = inputs, log_figure(view, width - 4, height - 2, max(self._figure_indexes, default=0))
         figure = self._figure[1]
-        self._boxed = figure.wanted
+        self._figure_indexes = figure.wanted
         self.window = 0
         rows = [((" ", ""), *line) for line in figure.lines]
         top, footer = _split_legend(figure, width - len(f"╭─ {self.title} <1> ──╮"))
@@ -108,7 +108,7 @@ class LogGrid(StreamPane):
         snapshot = view.snapshot
         self._log_cache = view.log
         self._managers = tuple(node.name for node in snapshot.managers)
-        self._answering = tuple(node.name for node in snapshot.managers if node.condition.is_responding)
+        self._responding = tuple(node.name for node in snapshot.managers if node.condition.is_responding)
         self._voters = snapshot.voters
         self._leader = snapshot.leadership.name or next(
             (node.name for node in snapshot.managers if node.condition is NodeCondition.LEADER), ""
@@ -122,10 +122,10 @@ class LogGrid(StreamPane):
             rows = sorted([*rows, *conflicts], key=row_key)
             # If one entry at an index matches, also show those that conflict with it.
             indexes = {row.index for row in row_filter(self.filter).select(rows, _filtered_texts)}
-            self._found = [row for row in rows if row.index in indexes]
-            return len(self._found)
+            self._matches = [row for row in rows if row.index in indexes]
+            return len(self._matches)
         # A live log can grow faster than it is fetched, so stop at the last fetched entry.
-        end = view.log.last_index_to_show(self._answering) if self.following and view.held_at is None else last
+        end = view.log.last_index_to_show(self._responding) if self.following and view.held_at is None else last
         count = max(0, end - first + 1) if last else 0
         self._first = first
         self._conflicts = {}
@@ -136,7 +136,7 @@ class LogGrid(StreamPane):
 
     def _listed_row(self, position: int) -> LogRow | None:
         """Return the filter's match or the conflicting entry at this position, or None for an ordinary row."""
-        return self._found[position] if self.filter else self._conflicts.get(position)
+        return self._matches[position] if self.filter else self._conflicts.get(position)
 
     def row_key(self, position: int) -> tuple[int, int]:
         row = self._listed_row(position)
@@ -173,19 +173,19 @@ class LogGrid(StreamPane):
         if self._log_cache is not None and not self.filter and self.window:
             rows = self._log_cache.rows(self._managers, self._voters, self._leader, self._bottom_index, self.window)
             self._rows = {row.index: row for row in rows}
-        self._fields = None
+        self._widths = None
 
     def missing_ranges(self) -> list[tuple[str, int, int]]:
         """Return the (node, first, last) ranges that must be fetched for the visible rows."""
-        if self._log_cache is not None and self._boxed:
-            return self._log_cache.ranges_to_fetch(self._answering, FOLLOWED_MARGIN, self._boxed)
+        if self._log_cache is not None and self._figure_indexes:
+            return self._log_cache.ranges_to_fetch(self._responding, FOLLOWED_MARGIN, self._figure_indexes)
         if self._log_cache is None or not self.window or not (self.count or self.filter):
             return []
         if self.filter:
-            return self._log_cache.missing_ranges(self._answering, self._log_cache.last_index, min(FILTER_DEPTH, 200))
+            return self._log_cache.missing_ranges(self._responding, self._log_cache.last_index, min(FILTER_DEPTH, 200))
         if self.following:
-            return self._log_cache.tail_ranges(self._answering, self.window + FOLLOWED_MARGIN)
-        return self._log_cache.missing_ranges(self._answering, self._bottom_index, self.window)
+            return self._log_cache.tail_ranges(self._responding, self.window + FOLLOWED_MARGIN)
+        return self._log_cache.missing_ranges(self._responding, self._bottom_index, self.window)
 
     def empty_text(self) -> str:
         return "no entries yet"
@@ -194,7 +194,7 @@ class LogGrid(StreamPane):
 
     def _column_widths(self, width: int) -> GridWidths:
         """Return the widest columns that fit. The result is cached until the next tick."""
-        if self._fields is None or self._fields.width != width:
+        if self._widths is None or self._widths.width != width:
             count = max(1, len(self._managers))
             terms = (cell.term for row in self._rows.values() for cell in row.cells)
             longest = max((len(str(term)) for term in terms if term), default=1)
@@ -208,8 +208,8 @@ class LogGrid(StreamPane):
                 entry = width - INDEX_WIDTH - term - STATE_WIDTH - 5 - count * (cell + gap)
                 if entry >= ENTRY_WIDTH_FAIR:
                     break
-            self._fields = GridWidths(width, term, min(ENTRY_WIDTH_MAX, max(ENTRY_WIDTH_MIN, entry)), cell, gap)
-        return self._fields
+            self._widths = GridWidths(width, term, min(ENTRY_WIDTH_MAX, max(ENTRY_WIDTH_MIN, entry)), cell, gap)
+        return self._widths
 
     def header(self, width: int) -> Line:
         widths = self._column_widths(width)

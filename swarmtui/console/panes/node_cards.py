@@ -27,7 +27,7 @@ AVAILABILITIES = {Availability.DRAIN: "drained", Availability.PAUSE: "no new tas
 def has_fresh_election(snapshot: ClusterSnapshot) -> bool:
     """Whether the leader took over from another a short while ago."""
     since = snapshot.leadership.since
-    is_successor = snapshot.can.shows_raft and len(snapshot.managers) > 1 and len(snapshot.leaders) > 1
+    is_successor = snapshot.capabilities.shows_raft and len(snapshot.managers) > 1 and len(snapshot.leaders) > 1
     return is_successor and since is not None and snapshot.now - since < VOTES_SHOWN_S
 
 
@@ -86,9 +86,9 @@ def _followed_node(node: NodeRow, snapshot: ClusterSnapshot) -> NodeRow | None:
 
 def _status_note(node: NodeRow, snapshot: ClusterSnapshot) -> Span | None:
     """Return the note for a node's card, or None to show its votes or election timer instead."""
-    if not snapshot.can.shows_raft:
+    if not snapshot.capabilities.shows_raft:
         return _swarm_note(node)
-    if node.condition.is_dead and _has_led_until_lately(node, snapshot):
+    if node.condition.is_dead and _was_recently_leader(node, snapshot):
         return "was leader", "quiet"
     if not node.condition.is_responding:
         if node.since is None:
@@ -108,7 +108,7 @@ def _status_note(node: NodeRow, snapshot: ClusterSnapshot) -> Span | None:
     return None
 
 
-def _has_led_until_lately(node: NodeRow, snapshot: ClusterSnapshot) -> bool:
+def _was_recently_leader(node: NodeRow, snapshot: ClusterSnapshot) -> bool:
     """Whether the node was leading when it was last heard, and its successor is new."""
     if not has_fresh_election(snapshot):
         return False

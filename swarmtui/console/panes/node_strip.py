@@ -57,13 +57,13 @@ class NodeStrip(FramedPane, can_focus=True):
         self._task_rows: list[tuple[int, int, Row]] = []  # each with its x and y
         self._with_tasks: set[str] = set()  # the nodes whose tasks are drawn
         self._waiting_rows = WaitingRows()
-        self._built: tuple[object, NodeTasks] | None = None
+        self._cached_tasks: tuple[object, NodeTasks] | None = None
 
     def heights(self, snapshot: ClusterSnapshot, width: int) -> tuple[range, int]:
         """Return the heights that suit the nodes, and how many more rows their tasks can use."""
         sides = nodes_with_cards(snapshot, width, self.screen_height)
         if not sides:
-            rows_max = max(TABLE_ROWS_MIN, self.screen_height // (4 if snapshot.can.shows_raft else 5))
+            rows_max = max(TABLE_ROWS_MIN, self.screen_height // (4 if snapshot.capabilities.shows_raft else 5))
             rows = TABLE_EDGES + max(1, min(len(snapshot.nodes), rows_max))
             return range(min(rows, TABLE_EDGES + TABLE_ROWS_MIN), rows + 1), 0
         has_worker_line = sum(map(len, sides)) < len(snapshot.nodes)
@@ -104,8 +104,10 @@ class NodeStrip(FramedPane, can_focus=True):
 
     def _is_highlighted(self, node: NodeRow) -> bool:
         """Whether the node is selected or, while an election is played again, acts in the step shown."""
-        retelling = None if self.view is None else self.view.retelling
-        return node.name == self._highlighted_name if retelling is None else node.name in retelling.step.nodes
+        election_replay = None if self.view is None else self.view.election_replay
+        return (
+            node.name == self._highlighted_name if election_replay is None else node.name in election_replay.step.nodes
+        )
 
     def draw(self, view: View, width: int, height: int) -> list[Line]:
         snapshot = view.snapshot
@@ -128,9 +130,9 @@ class NodeStrip(FramedPane, can_focus=True):
         conditions = [node.condition for node in snapshot.nodes]
         changing = snapshot.tasks, snapshot.moves, snapshot.traffic_marks, snapshot.usage.keys()
         inputs = int(snapshot.now), self._highlighted_task, conditions, changing
-        if self._built is None or self._built[0] != inputs:
-            self._built = inputs, NodeTasks(snapshot, self._highlighted_task)
-        return self._built[1]
+        if self._cached_tasks is None or self._cached_tasks[0] != inputs:
+            self._cached_tasks = inputs, NodeTasks(snapshot, self._highlighted_task)
+        return self._cached_tasks[1]
 
     def _place_row(self, row: Row, x: int, y: int) -> Line:
         """Remember where a row with tasks is drawn, for clicks, and return its spans."""
@@ -173,7 +175,9 @@ class NodeStrip(FramedPane, can_focus=True):
             heads = dict.fromkeys(targets, arrow.ink)
 
         cards = [[self._card(node, snapshot, heads.get(node.name, "")) for node in side] for side in sides]
-        captions = [side_caption(side, snapshot, card_width * len(side)) for side in sides if snapshot.can.shows_raft]
+        captions = [
+            side_caption(side, snapshot, card_width * len(side)) for side in sides if snapshot.capabilities.shows_raft
+        ]
         lines += cluster_rows(cards, width, rows.tasks, captions)
         if workers:
             lines.append(self._draw_line("workers", workers, snapshot, width, len(lines), with_tasks=True))

@@ -65,7 +65,7 @@ def _engine_cell(node: NodeRow, snapshot: ClusterSnapshot) -> Span:
 
 
 def _is_wide_swarm(snapshot: ClusterSnapshot, width: int) -> bool:
-    return width >= ADDRESS_FROM_WIDTH and not snapshot.can.is_local
+    return width >= ADDRESS_FROM_WIDTH and not snapshot.capabilities.is_local
 
 
 # The columns between a node's name and its tasks, from left to right.
@@ -75,7 +75,7 @@ COLUMNS = [
         "term",
         5,
         lambda node, _: (str(node.term or ""), term_ink(node.term)),
-        is_shown=lambda snapshot, _: snapshot.can.shows_raft,
+        is_shown=lambda snapshot, _: snapshot.capabilities.shows_raft,
     ),
     NodeColumn("status", 7, _status_cell),
     NodeColumn("availability", 12, _availability_cell),

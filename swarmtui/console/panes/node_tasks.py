@@ -106,7 +106,11 @@ def _look_on_node(task: TaskRow, node: NodeRow, snapshot: ClusterSnapshot) -> Lo
         return OVERRIDE_LOOKS[Override.PAUSED]
     if task.is_unknown and node.condition.is_responding and task.id in snapshot.usage:  # its process was measured
         return STILL_RUNS
-    if not task.is_lost and snapshot.can.is_local and node.condition in (NodeCondition.SILENT, NodeCondition.ASKING):
+    if (
+        not task.is_lost
+        and snapshot.capabilities.is_local
+        and node.condition in (NodeCondition.SILENT, NodeCondition.ASKING)
+    ):
         return OVERRIDE_LOOKS[Override.UNKNOWN]
     if task.is_running and node.condition in (NodeCondition.UNREACHABLE, NodeCondition.UNKNOWN):  # on a Docker swarm
         return OVERRIDE_LOOKS[Override.UNKNOWN]

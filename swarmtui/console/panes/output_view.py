@@ -58,7 +58,7 @@ class OutputView(StreamPane):
         self.key_hints: list[Span] = []  # shown in the frame while it has nothing else to say
         self._target = ""
         self._left_out = 0
-        self._labels = 0
+        self._label_width = 0
         self._line_count = 0
         self._is_full = False  # whether older lines may have been dropped
         self._missing: list[str] = []
@@ -72,7 +72,7 @@ class OutputView(StreamPane):
         self._left_out = output.left_out
         self._utc = view.utc
         self._missing = [f"{label}: {why}" for label, why in output.missing.items()]
-        self._labels = min(LABEL_WIDTH_MAX, output.label_width, self.size.width // LABEL_SHARE)
+        self._label_width = min(LABEL_WIDTH_MAX, output.label_width, self.size.width // LABEL_SHARE)
         matching = row_filter(self.filter).select(output.rows, _filtered_texts)
         self._line_count = len(matching)
         self._is_full = len(output.rows) == OUTPUT_LINES_MAX
@@ -134,7 +134,7 @@ class OutputView(StreamPane):
     @property
     def _prefix_width(self) -> int:
         time_width = self._time_width + 1 if self._shows_time else 0
-        return PREFIX_WIDTH + time_width + self._labels
+        return PREFIX_WIDTH + time_width + self._label_width
 
     @property
     def title(self) -> str:
@@ -186,7 +186,7 @@ class OutputView(StreamPane):
         pen.move_to(1)
         if self._shows_time:
             pen.write(f"{self._time_text(row):>{self._time_width}} ", "quiet")
-        pen.write(fit_name(row.label, self._labels), service_ink(row.ink))
+        pen.write(fit_name(row.label, self._label_width), service_ink(row.ink))
         return pen.write("· " if row.error else "  ", "faint").write_spans(spans).line()
 
 

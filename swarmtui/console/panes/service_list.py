@@ -259,7 +259,7 @@ class ServiceList(ListPane):
         return spans
 
     def empty_text(self) -> str:
-        if self.view is not None and not self.view.snapshot.can.is_local:
+        if self.view is not None and not self.view.snapshot.capabilities.is_local:
             return "no services"
         deploys = self.key_hint("service.deploy", ", {} deploys the project file")
         return f"no services   :service create adds one{deploys}"
@@ -269,7 +269,7 @@ class ServiceList(ListPane):
             return program_header(Pen(width))
         assert self.view is not None
         pen = self._write_names(Pen(width).skip(3), ("stack", "quiet"), ("service", "quiet"))
-        self._layout.fit(width, pen.room - STATE_WIDTH_MIN, self.view.snapshot.can)
+        self._layout.fit(width, pen.room - STATE_WIDTH_MIN, self.view.snapshot.capabilities)
         return self._layout.write_titles(pen).write("state", "quiet").line()
 
     def row(self, position: int, width: int) -> Line:

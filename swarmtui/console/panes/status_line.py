@@ -39,7 +39,7 @@ class StatusLine(LineWidget):
             clauses = [_leader_clause(snapshot)] if snapshot.leadership.name else []
             return [header_row(pen.line(), clauses, corner, width)]
         trouble = None if self.shows_raft else trouble_badge(view, width)
-        pen.write(*trouble or health_badge(snapshot, any_node_responds=view.answers))
+        pen.write(*trouble or health_badge(snapshot, any_node_responds=view.any_node_responds))
         clauses = _cluster_clauses(snapshot) if self.shows_raft else _service_clauses(snapshot)
         if not trouble and snapshot.connection is ConnectionState.LIVE and snapshot.quorum.health.takes_writes:
             clauses = _with_updates(clauses, snapshot, pen.room - line_width(corner))
@@ -89,7 +89,7 @@ def _with_faults(clauses: list[Clause], snapshot: ClusterSnapshot, room: int) ->
 def trouble_badge(view: View, width: int) -> Span | None:
     """Return a badge with the cause if exactly one service is in trouble and the text fits in the header."""
     troubled = [service for service in view.snapshot.services if service.is_failing]
-    if len(troubled) != 1 or not view.answers or view.snapshot.headline.cause is not HeadlineCause.TROUBLE:
+    if len(troubled) != 1 or not view.any_node_responds or view.snapshot.headline.cause is not HeadlineCause.TROUBLE:
         return None
     (service,) = troubled
     text = f"{service.name}: {service.text}"
@@ -103,7 +103,7 @@ def trouble_badge(view: View, width: int) -> Span | None:
 
 
 def _draw_cluster_name(view: View, width: int) -> Pen:
-    name = shorten(view.snapshot.name, width // (NAME_SHARE if view.snapshot.can.is_local else CONTEXT_SHARE))
+    name = shorten(view.snapshot.name, width // (NAME_SHARE if view.snapshot.capabilities.is_local else CONTEXT_SHARE))
     return Pen(width).write(f" {name} ", "strong")
 
 
@@ -111,14 +111,14 @@ def _corner_spans(view: View, *, shows_live: bool) -> list[Span]:
     """Return the labels for the header's right corner, such as `REC` or `LIVE`."""
     snapshot = view.snapshot
     spans = []
-    if not snapshot.host_answers and snapshot.host_reason and snapshot.connection is not ConnectionState.DOWN:
+    if not snapshot.host_responds and snapshot.host_reason and snapshot.connection is not ConnectionState.DOWN:
         spans.append((" ? host silent ", "warn"))
     if view.dropped:
         spans.append((f" {view.dropped:,} dropped ", "warn"))
     if view.time is None or view.time.speed is None:
         if view.watch:
             spans.append((" read-only ", "quiet-fill"))
-        elif not snapshot.can.is_local:
+        elif not snapshot.capabilities.is_local:
             spans.append((" WRITE ", "warn-fill"))
     if view.is_recording:
         spans.append((" REC ", "bad-fill"))
@@ -135,10 +135,10 @@ def connection_span(view: View) -> Span | None:
     if view.time is not None and view.time.is_past:
         return history_label(view, view.time)
     if view.held_at is not None:
-        if not view.answers:
+        if not view.any_node_responds:
             behind = " · nodes unreachable"
-        elif view.behind:
-            behind = f" · {view.behind:,} behind"
+        elif view.events_behind:
+            behind = f" · {view.events_behind:,} behind"
         else:
             behind = ""
         today = view.now if view.time is None else view.time.live_now
@@ -182,7 +182,7 @@ def _cluster_clauses(snapshot: ClusterSnapshot) -> list[Clause]:
 
 def _leader_clause(snapshot: ClusterSnapshot) -> Clause:
     leader = snapshot.leadership
-    term = [(f" term {leader.term}", term_ink(leader.term))] if snapshot.can.shows_raft else []
+    term = [(f" term {leader.term}", term_ink(leader.term))] if snapshot.capabilities.shows_raft else []
     return [[(f"{one_line(leader.name)} leads", "leader"), *term]]
 
 

@@ -113,7 +113,7 @@ class TaskList(ListPane):
         self.with_past = True
         self._shows_all = False
         self._left_out = 0
-        self._in_place = ""  # the ID of the selected task, unless it had already ended when it was selected
+        self._pinned_id = ""  # the ID of the selected task, unless it had already ended when it was selected
         self._now = 0.0
         self._layout = ColumnLayout(COLUMNS)
         self._loaded: object = None
@@ -123,10 +123,10 @@ class TaskList(ListPane):
     def load(self, view: View) -> int:
         snapshot = view.snapshot
         self._now = view.now
-        self._is_swarm = not snapshot.can.is_local
+        self._is_swarm = not snapshot.capabilities.is_local
         chosen = self.chosen()
-        if chosen is not None and chosen.id != self._in_place:
-            self._in_place = "" if chosen.past else chosen.id
+        if chosen is not None and chosen.id != self._pinned_id:
+            self._pinned_id = "" if chosen.past else chosen.id
         ended_id = chosen.id if self.is_current_pane and chosen is not None and chosen.past else ""
         settings = (self.filter, self.sorting.order, self.with_past, self._shows_all, self.window, ended_id)
         if (inputs := (snapshot.tasks, snapshot.usage, settings)) != self._loaded:
@@ -148,7 +148,7 @@ class TaskList(ListPane):
         self._left_out = len(hidden_ids)
         if hidden_ids:
             self.tasks = [task for task in self.tasks if task.id not in hidden_ids]
-        self.tasks.sort(key=lambda task: task.past and task.id != self._in_place)
+        self.tasks.sort(key=lambda task: task.past and task.id != self._pinned_id)
         self.sorting.sort(self.tasks, SORT_VALUES, snapshot)
         self._layout.measure(self.tasks)
         self._longest = {
@@ -193,7 +193,7 @@ class TaskList(ListPane):
         pen.write_padded("node", self._node_width(width), "quiet").skip()
         pen.write_padded("state", 12, "quiet").write_number("age", 6, "quiet").skip()
         assert self.view is not None
-        self._layout.fit(width, pen.room - max(WHY_WIDTH_MIN, width // 4), self.view.snapshot.can)
+        self._layout.fit(width, pen.room - max(WHY_WIDTH_MIN, width // 4), self.view.snapshot.capabilities)
         return self._layout.write_titles(pen).write("why", "quiet").line()
 
     def row(self, position: int, width: int) -> Line:

@@ -24,7 +24,7 @@ class TimeBar(LineWidget):
     def draw(self, view: View, width: int, height: int) -> list[Line]:
         if view.time is None:
             return []
-        keys = keys_line(view.time, width, is_swarm=not view.snapshot.can.shows_raft)
+        keys = keys_line(view.time, width, is_swarm=not view.snapshot.capabilities.shows_raft)
         return [keys, draw_timeline(view.time, width, utc=view.utc)]
 
 
@@ -88,8 +88,8 @@ def history_label(view: View, time: TimeView) -> Span:
 
 def frame_title(view: View) -> str:
     """Return the title of the screen's frame, which describes the last event up to the moment shown."""
-    if (retelling := view.retelling) is not None:
-        return one_line(f"Election in slow motion, step {retelling.position + 1} of {len(retelling.steps)}")
+    if (election_replay := view.election_replay) is not None:
+        return one_line(f"Election in slow motion, step {election_replay.position + 1} of {len(election_replay.steps)}")
     event = None if view.time is None else view.time.event
     if event is None:
         return ""

@@ -16,7 +16,7 @@ class TooSmall(LineWidget):
 
     def draw(self, view: View, width: int, height: int) -> list[Line]:
         leader = view.snapshot.leadership
-        first = Pen(width).write(*health_badge(view.snapshot, any_node_responds=view.answers))
+        first = Pen(width).write(*health_badge(view.snapshot, any_node_responds=view.any_node_responds))
         if len(view.snapshot.managers) > 1:
             first.write(f" {leader.name} t{leader.term}" if leader.name else " no leader")
         size = self.app.size

@@ -11,7 +11,7 @@ from swarmtui.console.model.cluster_snapshot import Banner, ClusterSnapshot, Con
 from swarmtui.console.model.faults import fault_glyph
 from swarmtui.console.model.services import ServiceRow
 from swarmtui.console.model.task_places import first_few
-from swarmtui.console.panes.election_replay_rows import retelling_rows
+from swarmtui.console.panes.election_replay_rows import election_replay_rows
 from swarmtui.console.panes.framed_pane import FramedPane
 from swarmtui.console.view import View
 from swarmtui.health.faults import ActiveFault
@@ -39,11 +39,11 @@ class WhatHappenedPane(FramedPane):
         self._dismissed_since = 0.0
 
     def draw(self, view: View, width: int, height: int) -> list[Line]:
-        if view.retelling is not None:
+        if view.election_replay is not None:
             managers = [node.name for node in view.snapshot.managers]
             if height < FRAMED_ROWS_MIN:
-                return retelling_rows(view.retelling, managers, width, height)
-            rows = retelling_rows(view.retelling, managers, width - FRAME_CELLS, height - FRAME_CELLS)
+                return election_replay_rows(view.election_replay, managers, width, height)
+            rows = election_replay_rows(view.election_replay, managers, width - FRAME_CELLS, height - FRAME_CELLS)
             return self.draw_framed(rows, (width, height), "What happened")
         if height < FRAMED_ROWS_MIN:
             return self.rows(view, width, height, is_notice=True)
@@ -52,7 +52,7 @@ class WhatHappenedPane(FramedPane):
         if hint and len(self.rows(view, width - FRAME_CELLS, room)) + len(hint) > room:
             hint = []  # the key bar shows the same key
         room -= len(hint)
-        earlier = [banner for banner in reversed(view.snapshot.earlier) if self._is_shown(banner, view)]
+        earlier = [banner for banner in reversed(view.snapshot.earlier_banners) if self._is_shown(banner, view)]
         earlier = [banner for banner in earlier if not _has_fault_row(banner, view.snapshot)]
         fitting = earlier[: max(0, room - len(self.rows(view, width - FRAME_CELLS, room)))]
         faults_below = [fault_id for banner in fitting for fault_id in banner.faults]
@@ -75,12 +75,12 @@ class WhatHappenedPane(FramedPane):
         """Draw the present state. `faults_below` has the IDs of the faults that have a row below it."""
         snapshot = view.snapshot
         # If faults have stopped every node, the host still reports them.
-        is_explained_by_host = snapshot.host_answers and snapshot.can_heal and snapshot.quorum.health.stops_writes
+        is_explained_by_host = snapshot.host_responds and snapshot.can_heal and snapshot.quorum.health.stops_writes
         if snapshot.connection is not ConnectionState.LIVE and not is_explained_by_host:
             glyph, ink, parts = _connection_notice(view)
             return _draw_paragraph(glyph, list(map(one_line, parts)), ink, width, room)
         banner = snapshot.banner if snapshot.banner is not None and self._is_shown(snapshot.banner, view) else None
-        if is_notice and banner is not None and _is_overtaken(banner, snapshot):
+        if is_notice and banner is not None and _is_outdated(banner, snapshot):
             banner = None
         faults = _active_faults(snapshot, banner, faults_below)
         if banner is not None and _has_fault_row(banner, snapshot):
@@ -114,9 +114,9 @@ class WhatHappenedPane(FramedPane):
         if exits := _describe_unrecorded_exits(snapshot):
             return _draw_paragraph("✗", [exits], "error", width, min(room, NOTICE_ROWS_MAX))
         troubled = [service for service in snapshot.services if service.is_failing and self.shows_trouble]
-        troubled = [service for service in troubled if not _is_told_by_banner(service, banner)]
+        troubled = [service for service in troubled if not _is_shown_by_banner(service, banner)]
         troubled.sort(key=lambda service: service.name != self.service)
-        service = next((service for service in troubled if not self._is_told_by_strip(service, snapshot)), None)
+        service = next((service for service in troubled if not self._is_shown_by_strip(service, snapshot)), None)
         if service is None:
             waiting = next((task for task in snapshot.tasks if task.waits_for_volume), None)
             if waiting is None:
@@ -125,7 +125,7 @@ class WhatHappenedPane(FramedPane):
         text = one_line(f"{service.name}: {service.text}")
         return _draw_paragraph("✗", [text], "error", width, min(room, NOTICE_ROWS_MAX))
 
-    def _is_told_by_strip(self, service: ServiceRow, snapshot: ClusterSnapshot) -> bool:
+    def _is_shown_by_strip(self, service: ServiceRow, snapshot: ClusterSnapshot) -> bool:
         """Whether the service's trouble is a waiting task, whose reason the node strip already shows."""
         if service.trouble is None or service.trouble.kind is not TroubleKind.STUCK:
             return False
@@ -160,11 +160,13 @@ def _connection_notice(view: View) -> tuple[str, str, list[str]]:
         return "?", "bad", [snapshot.swarm.failure, *last_known, "retrying"]
     match snapshot.connection:
         case ConnectionState.STALE:
-            next_steps = [snapshot.gone] if snapshot.gone else ["retrying", "`swarmtui up` starts the nodes"]
+            next_steps = (
+                [snapshot.gone_reason] if snapshot.gone_reason else ["retrying", "`swarmtui up` starts the nodes"]
+            )
             return "?", "bad", [f"all nodes unreachable since {since}", "showing the last known state", *next_steps]
         case ConnectionState.DOWN:
             stopped = f"stopped at {since} with swarmtui down" if since else "stopped with swarmtui down"
-            return "■", "strong", [stopped, snapshot.gone or "`swarmtui up` starts it again"]
+            return "■", "strong", [stopped, snapshot.gone_reason or "`swarmtui up` starts it again"]
         case ConnectionState.MISMATCH:
             reason = snapshot.connection_reason or "the nodes use a different protocol version"
             return "✗", "bad", [reason, "upgrade the older swarmtui"]
@@ -182,7 +184,7 @@ def _describe_unrecorded_exits(snapshot: ClusterSnapshot) -> str:
     return one_line(f"{names} ended; only a leader can replace a task")
 
 
-def _is_told_by_banner(service: ServiceRow, banner: Banner | None) -> bool:
+def _is_shown_by_banner(service: ServiceRow, banner: Banner | None) -> bool:
     """Whether the service's trouble is a paused update, and the banner is that update's row."""
     update = service.update
     if update is None or banner is None or not update.state.is_paused or not update.cause:
@@ -190,7 +192,7 @@ def _is_told_by_banner(service: ServiceRow, banner: Banner | None) -> bool:
     return any(update.cause in step for step in banner.steps)
 
 
-def _is_overtaken(banner: Banner, snapshot: ClusterSnapshot) -> bool:
+def _is_outdated(banner: Banner, snapshot: ClusterSnapshot) -> bool:
     """Whether a settled row is out of date: a task has crashed since then, or the row's own task has changed.
 
     Shown right below the header, such a row would be mistaken for the cause of the crash, or for the present state.

@@ -93,7 +93,7 @@ def graph_seconds(snapshot: ClusterSnapshot) -> list[Second]:
 def connection_seconds(snapshot: ClusterSnapshot) -> list[ByService | None]:
     """Return the connections of the same seconds. None means that the host may not have been counting."""
     first = min(snapshot.connections)
-    last = snapshot.now if snapshot.host_answers else max(snapshot.connections)
+    last = snapshot.now if snapshot.host_responds else max(snapshot.connections)
     return [
         snapshot.connections.get(second, {}) if first <= second <= last else None for second in snapshot.last_minute
     ]
