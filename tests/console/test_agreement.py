@@ -55,7 +55,7 @@ def test_there_is_no_election_until_a_manager_asks_for_votes(observed, role: str
         [("kill", "n4", 3.0), ("kill", "n5", 3.0), ("kill", "n1", 9.0)],
     ],
 )
-def test_a_recording_opens_on_what_the_console_showed(tmp_path, acts) -> None:
+def test_a_recording_opens_on_the_state_that_the_console_showed(tmp_path, acts) -> None:
     stream = [(sent + 0.002, seen) for sent, seen in stream_of(acts)]  # on a real network nothing arrives at once
     now = stream[-1][0] + 0.05
     stream.append((now, HostSeen(folded(stream).host)))

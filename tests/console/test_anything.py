@@ -58,7 +58,7 @@ def test_quorum_figures_are_consistent_after_any_faults(script) -> None:
 
 
 @given(st.integers(1, 9), st.data())
-def test_the_largest_side_is_what_a_naive_count_finds(size: int, data) -> None:
+def test_the_size_of_the_largest_side_matches_a_naive_count(size: int, data) -> None:
     names = [f"n{number}" for number in range(size)]
     pairs = data.draw(st.sets(st.tuples(st.sampled_from(names), st.sampled_from(names)).filter(lambda p: p[0] != p[1])))
     cut = {frozenset(pair) for pair in pairs}
@@ -87,7 +87,7 @@ def test_the_health_label_agrees_with_the_quorum_sentence(voters: int, up: int, 
     st.integers(0, 120),
     st.floats(150, 300),
 )
-def test_a_lane_has_as_many_cells_as_are_asked_for(changes, width: int, now: float) -> None:
+def test_a_role_history_has_the_requested_number_of_cells(changes, width: int, now: float) -> None:
     role_history = RoleHistory()
     for moment, condition, term in sorted(changes, key=lambda change: change[0]):
         role_history.record(moment, condition, term)

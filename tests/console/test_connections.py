@@ -61,9 +61,7 @@ def plain(spans) -> str:
         (ConnectionTotals(failed=1, closed_s=5, is_closed=True), "port closed for 5.0 s so far, 1 connection failed"),
     ],
 )
-def test_none_failed_is_said_only_if_every_connection_is_accounted_for(
-    connections: ConnectionTotals, text: str
-) -> None:
+def test_a_cost_says_none_failed_only_if_every_connection_was_served(connections: ConnectionTotals, text: str) -> None:
     assert describe_cost(connections) == text
 
 
@@ -169,7 +167,7 @@ def test_a_stop_during_a_fault_is_not_blamed_on_it(observed) -> None:
     assert costs_of(observed.snapshot(), "n6") == ["web: 3 connections, 3 failed"]
 
 
-def test_a_report_that_comes_again_is_counted_once(observed) -> None:
+def test_a_repeated_report_is_counted_once(observed) -> None:
     cluster = observed.cluster
     lose_quorum(cluster)
     cluster.step(1.0)
@@ -189,7 +187,7 @@ def test_without_traffic_there_is_no_row_and_no_cost(observed) -> None:
     assert costs_of(observed.snapshot(), "n1") == []
 
 
-def test_counts_cause_no_repaint_of_their_own() -> None:
+def test_connection_counts_cause_no_extra_repaint() -> None:
     news = DirtyFlags()
     news.add(ConnectionsSeen(ConnectionCounts(1.8, (SERVED,))), 1.8)
     assert not news.anything_else
@@ -197,7 +195,7 @@ def test_counts_cause_no_repaint_of_their_own() -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("size", [(100, 30), (120, 30), (120, 36), (160, 48)])
-def test_the_two_rows_part_when_the_quorum_is_lost(size: tuple[int, int]) -> None:
+def test_the_chart_shows_writes_stopping_and_connections_continuing_without_a_quorum(size: tuple[int, int]) -> None:
     app, cluster = scripted()
 
     async def watch() -> list[str]:

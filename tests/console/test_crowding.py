@@ -113,7 +113,7 @@ def test_f_enlarges_the_cards(ui):
 
 
 @pytest.mark.slow
-def test_of_many_nodes_those_that_changed_are_in_sight_and_f_shows_all():
+def test_changed_nodes_stay_visible_among_many_and_f_shows_all():
     async def scene(app, cluster, pilot):
         def visible(screen: str) -> set[str]:
             return set(re.findall(r"[◆○□✗] (n\d+) +(?:LEADER|follower|worker|KILLED)", screen))

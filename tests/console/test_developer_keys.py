@@ -123,7 +123,7 @@ def test_output_wraps_and_keeps_its_position_when_not_following(ui):
     ui(scene)
 
 
-def test_nothing_moves_when_a_fault_begins_and_a_dead_log_fades(ui):
+def test_a_fault_keeps_the_layout_and_fades_the_log_of_the_dead_node(ui):
     async def scene(app, cluster, pilot):
         def is_faded():
             return any("-faded" in ink for line in app.main_screen.log_grid._lines for _, ink in line)
@@ -139,7 +139,7 @@ def test_nothing_moves_when_a_fault_begins_and_a_dead_log_fades(ui):
     ui(scene)
 
 
-def test_up_chooses_the_newest_event_though_the_pane_was_not_drawn_yet(ui):
+def test_the_up_arrow_selects_the_newest_event_before_the_pane_is_drawn(ui):
     async def scene(app, cluster, pilot):
         cluster.apply_command("kill", "n1")
         app.action_show_pane(5)

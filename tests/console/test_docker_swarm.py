@@ -72,7 +72,7 @@ def console(fake_swarm, tmp_path, monkeypatch):
 
 
 @pytest.mark.parametrize("size", [(80, 24), (160, 48)])
-def test_the_screen_has_dockers_facts_and_nothing_of_raft(console, fake_swarm, size):
+def test_the_screen_shows_dockers_state_and_no_raft_details(console, fake_swarm, size):
     async def scene(screen):
         text = await screen.shows("prod", "read-only", "n1 leads", "3 of 3", "4/4")
         assert not re.search(r"\bterm\b|Raft|commit", text)
@@ -170,7 +170,7 @@ def test_a_pending_promotion_and_a_managers_fallback_address_are_shown(console, 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("fault", "word"), [("lose_leader", "NO LEADER"), ("disconnect", "NO CONNECTION")])
-def test_the_last_picture_stays_and_keys_work_during_an_outage(console, fake_swarm, fault, word):
+def test_the_last_state_stays_on_screen_and_keys_work_during_an_outage(console, fake_swarm, fault, word):
     async def scene(screen):
         getattr(fake_swarm, fault)()
         text = await screen.shows(word, "solo", "4/4")
@@ -279,7 +279,7 @@ def test_three_real_managers_lose_their_leader_and_then_the_quorum(tmp_path):
 
 
 @pytest.mark.slow
-def test_a_rollback_is_told_with_the_exit_that_caused_it(console, fake_swarm):
+def test_a_rollback_is_reported_with_the_exit_that_caused_it(console, fake_swarm):
     async def scene(screen):
         with fake_swarm.changed:
             service = fake_swarm.find("services", "shop_web")

@@ -19,7 +19,7 @@ def text_of(lines: Sequence[Line]) -> list[str]:
     return ["".join(text for text, _ in line).rstrip() for line in lines]
 
 
-def test_cards_links_and_a_wall_can_be_read_without_colours() -> None:
+def test_cards_links_and_a_partition_can_be_read_without_colours() -> None:
     leader = Card("n1", CardStyle.LEADER, "◆ LEADER", 3, votes=(True, True, False), tasks=(("web", ""),))
     follower = Card("n2", CardStyle.FOLLOWER, "follower", 3, timer=0.6, follows="n1", link_label="voted for n1")
     dead = Card("n3", CardStyle.DEAD, "✗ KILLED", 2, is_selected=True)
@@ -33,7 +33,7 @@ def test_cards_links_and_a_wall_can_be_read_without_colours() -> None:
     ]
 
 
-def test_every_standing_has_a_border_of_its_own_in_ascii() -> None:
+def test_every_card_style_has_a_distinct_border_in_ascii() -> None:
     standings = (CardStyle.LEADER, CardStyle.FOLLOWER, CardStyle.CANDIDATE, CardStyle.DEAD)
     tops = {to_ascii(text_of(node_card(Card("n1", standing, "role"), 15))[0]) for standing in standings}
     assert len(tops) == len(standings)

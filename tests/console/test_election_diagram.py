@@ -150,7 +150,7 @@ def test_d_draws_an_election_from_an_old_recording():
     assert text.isascii()
 
 
-def test_like_pre_votes_share_a_row_and_repetitions_are_counted():
+def test_similar_pre_votes_share_a_row_and_repetitions_are_counted():
     attempt = [
         became("n2", Role.PRE_CANDIDATE),
         narrated("n1", "pre-vote granted", to="n2"),

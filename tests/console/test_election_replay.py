@@ -25,7 +25,7 @@ def in_order(*events: Event) -> list[Event]:
     return [attrs.evolve(event, time=100.0 + position) for position, event in enumerate(events)]
 
 
-def test_an_election_is_told_in_a_few_steps():
+def test_an_election_is_summarised_in_a_few_steps():
     events = in_order(
         became("n1", Role.LEADER, term=6),
         narrated("n4", "vote granted", term=6, to="n1"),  # too late for the election before
@@ -169,7 +169,7 @@ def test_a_leader_that_was_killed_earlier_is_not_said_to_lead():
     assert "n1 leads term 6" not in [step.text for step in steps]
 
 
-def test_a_node_that_notices_during_the_vote_gets_no_step():
+def test_a_node_that_notices_the_closed_port_during_the_vote_gets_no_step():
     events = [*failover("n3", "n4"), at(120.45, became("n5", Role.FOLLOWER, CLOSED, term=6))]
     assert [step.time for step in election_steps(events)] == [120, 120.1, 120.2, 120.3, 120.4, 120.5]
 
@@ -180,13 +180,13 @@ def test_a_late_refusal_belongs_to_the_election_before():
     assert [step.time for step in steps[:3]] == [119.999, 120, 120.1]
 
 
-def test_a_transfer_is_named():
+def test_a_leadership_transfer_is_named_as_the_reason():
     asked = Why("transfer-asked", by="n1")
     steps = election_steps(in_order(became("n2", Role.CANDIDATE, asked), became("n2", Role.LEADER, asked)))
     assert steps[0].text == "n2 started term 7 and asked for votes: n1 transferred leadership to it"
 
 
-def test_a_pre_vote_for_a_node_that_never_stood_gets_no_step():
+def test_a_pre_vote_for_a_node_that_never_became_a_candidate_gets_no_step():
     events = [*failover("n3", "n4"), at(120.25, narrated("n4", "pre-vote granted", term=6, to="n5"))]
     assert "n4 would vote for n5" not in [step.text for step in election_steps(events)]
 
@@ -216,7 +216,7 @@ def test_the_faults_of_one_command_share_a_step():
     assert election_steps([*kills, *election])[0].text == "kill n1, kill n2"
 
 
-def test_a_question_precedes_its_answer_although_it_was_reported_later():
+def test_a_request_precedes_its_answer_although_it_was_reported_later():
     kill, asked, granted, stood, voted, won = failover("n3", "n4")
     events = [kill, at(120.205, asked), granted, at(120.405, stood), voted, won]
     assert [step.text.split()[1] for step in election_steps(events)[1:]] == [

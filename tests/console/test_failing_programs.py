@@ -93,7 +93,7 @@ async def test_a_task_that_ends_without_a_quorum_waits_for_a_leader(world: World
 @pytest.mark.parametrize("order", ["stop-first", "start-first"])
 @pytest.mark.parametrize("runs_s", [0.05, 1.5])
 @simulated
-async def test_a_crash_loop_gives_a_steady_picture(world: World, order: str, runs_s: float):
+async def test_a_crash_loop_is_drawn_without_flicker(world: World, order: str, runs_s: float):
     async def fails_in_version_2(task) -> int:
         await trio.sleep(runs_s if task.environment["V"] == "2" else float("inf"))
         return 7

@@ -55,7 +55,7 @@ def test_80x24_shows_the_leader_the_tasks_the_log_and_the_first_key(ui) -> None:
 
 
 @pytest.mark.slow
-def test_a_partition_shows_a_wall_and_the_index_where_the_logs_diverge(ui) -> None:
+def test_a_partition_shows_a_divider_and_the_index_where_the_logs_diverge(ui) -> None:
     async def scene(app, cluster, pilot):
         cluster.apply_command("partition", "n1", "n4")
         lines = await lines_after(app, cluster, pilot, 40)
@@ -254,7 +254,7 @@ def test_a_global_service_names_every_dead_node(observed) -> None:
     assert observed.snapshot().service("agent").text == "lost with n1 n2 n3"
 
 
-def test_a_pre_vote_has_one_name_on_every_card_and_being_cut_off_is_a_note(observed) -> None:
+def test_a_pre_vote_has_the_same_label_on_every_card_with_cut_off_as_a_note(observed) -> None:
     observed.cluster.apply_command("partition", "n2")
     snapshot = observed.snapshot()
     node = attrs.evolve(snapshot.node("n2"), condition=NodeCondition.PRE_CANDIDATE)
@@ -275,7 +275,7 @@ def test_the_keys_always_offer_explain_and_no_drain_of_a_dead_node(ui) -> None:
     ui(scene)
 
 
-def test_the_rate_is_that_of_the_last_bar(ui) -> None:
+def test_the_write_rate_shown_is_that_of_the_last_bar(ui) -> None:
     async def scene(app, cluster, pilot):
         await lines_after(app, cluster, pilot, 3)
         for writes in (9, 2, 2):

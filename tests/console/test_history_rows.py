@@ -41,7 +41,7 @@ def what_happened(observed) -> str:
     return "\n".join("".join(text for text, _ in row) for row in WhatHappenedPane().draw(view, 100, 12))
 
 
-def test_a_report_that_was_in_flight_during_a_kill_is_no_restart_in_the_past() -> None:
+def test_history_does_not_take_a_report_in_flight_during_a_kill_for_a_restart() -> None:
     stream = stream_of([])
     now, before = stream[-1][0] + 5, next(seen.report for _, seen in stream if isinstance(seen, HostSeen))
     killed = FaultTable(("n1",)).add_power_fault(FaultKind.KILL, "n1", now).reports()
@@ -146,7 +146,7 @@ def test_the_row_of_a_rollback_stays_as_it_was_written(observed) -> None:
     assert observed.snapshot().earlier_banners == (row,)
 
 
-def test_the_last_words_of_a_killed_leader_do_not_revive_it(observed) -> None:
+def test_a_late_status_from_a_killed_leader_does_not_revive_it(observed) -> None:
     observed.cluster.step(1)
     cluster, last = observed.cluster, observed.model.nodes["n1"].mark
     cluster.nodes["n1"].power, cluster.nodes["n1"].power_since = Power.KILLED, observed.now
@@ -212,7 +212,7 @@ def test_a_partition_without_a_majority_needs_healing_and_stops_no_task(observed
         (("n1", "n4", "n5"), "1 manager must come back"),
     ],
 )
-def test_every_way_back_to_a_quorum_is_named(observed, killed, advice) -> None:
+def test_every_way_to_restore_the_quorum_is_named(observed, killed, advice) -> None:
     observed.cluster.apply_command("partition", "n4", "n5")
     observed.cluster.step(1)
     observed.cluster.apply_command("kill", *killed)

@@ -112,7 +112,7 @@ def test_a_timer_that_runs_down_is_drawn_on_every_tick():
         ({"refuses_writes": True}, False, True),
     ],
 )
-def test_a_status_is_news_only_if_more_than_its_times_has_changed(change, log_positions, anything_else):
+def test_a_status_causes_a_repaint_only_if_more_than_its_times_has_changed(change, log_positions, anything_else):
     mark = Mark("id", 1.0, "follower", 2, "leader", 5, 5, 5, 1, (), False, 0.5, 0.5)
     dirty = DirtyFlags()
     dirty.add(MarkSeen("n1", mark), 1.0)

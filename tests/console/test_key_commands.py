@@ -46,7 +46,7 @@ def test_a_typed_command_asks_while_its_effect_cannot_be_predicted(observed, has
     assert question is None or "have not been received" in question.lines[0]
 
 
-def test_the_way_back_names_the_node(observed) -> None:
+def test_the_undo_advice_names_the_node(observed) -> None:
     demotion, effect = Invocation(("node", "demote", "n5")), PredictedEffect("", loses_quorum=True)
     question = confirmation_for(demotion, effect, observed.snapshot(), undo="node promote NODE")
     assert question is not None
@@ -54,13 +54,13 @@ def test_the_way_back_names_the_node(observed) -> None:
 
 
 @pytest.mark.parametrize("line", ["kv watch a", "events --since 5m", "service logs -f web", "logs -f --tail 5"])
-async def test_a_command_that_never_ends_is_refused(tmp_path: Path, line: str) -> None:
+async def test_a_streaming_command_that_never_ends_is_refused(tmp_path: Path, line: str) -> None:
     answer = await run_captured(FakeCluster(tmp_path / ".swarmtui"), line.split())  # type: ignore[arg-type]
     assert answer.exit_code == 2
     assert "shell" in answer.error
 
 
 @pytest.mark.parametrize("line", ["events --no-follow", "events --until 1s", "logs --tail 5"])
-async def test_the_same_commands_run_if_they_end(tmp_path: Path, line: str) -> None:
+async def test_streaming_commands_run_with_options_that_make_them_end(tmp_path: Path, line: str) -> None:
     answer = await run_captured(FakeCluster(tmp_path / ".swarmtui"), line.split())  # type: ignore[arg-type]
     assert answer.exit_code == 0, answer.error

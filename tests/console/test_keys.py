@@ -153,7 +153,7 @@ def test_stopping_the_last_replica_asks_for_confirmation(ui) -> None:
     ui(scene)
 
 
-def test_a_question_that_changes_under_its_answer_is_repeated_with_the_reason(ui, monkeypatch) -> None:
+def test_a_question_that_changes_while_it_is_answered_is_repeated_with_the_reason(ui, monkeypatch) -> None:
     monkeypatch.setattr("swarmtui.console.modals.confirm.UPDATE_S", 3600)
 
     async def scene(app, cluster, pilot):

@@ -1,4 +1,4 @@
-"""Example-based tests of the log book, lanes, the event and output books, and the observation buffer."""
+"""Example-based tests of the log cache, role histories, the event and output buffers, and the observation buffer."""
 
 from __future__ import annotations
 
@@ -136,7 +136,7 @@ def test_an_entry_in_a_snapshot_is_shown_as_compacted() -> None:
     assert [cell.state for cell in book.rows(("n1", "n2"), ("n1", "n2"), "n1", 49, 1)[0].cells] == ["compacted", "held"]
 
 
-def test_a_copy_of_the_log_book_is_independent() -> None:
+def test_a_copy_of_the_log_cache_is_independent() -> None:
     book = diverged()
     copy = book.copy()
     book.update_bounds("n1", term=6, first=1, last=9, commit=9, truncated_from=9)
@@ -144,7 +144,7 @@ def test_a_copy_of_the_log_book_is_independent() -> None:
     assert copy.nodes["n1"].lines[9][0] == 5
 
 
-def test_a_lane_has_no_gap_while_the_console_connects() -> None:
+def test_a_role_history_has_no_gap_while_the_console_connects() -> None:
     role_history = RoleHistory()
     role_history.record(1030.0, NodeCondition.ASKING, 0)
     role_history.backfill(1001.0, NodeCondition.FOLLOWER, 7)
@@ -161,7 +161,7 @@ def test_a_death_before_the_console_opened_keeps_its_time() -> None:
     assert [position for position, cell in enumerate(cells) if cell.begins] == [10]
 
 
-def test_a_candidacy_of_80_ms_is_seen_in_a_lane_of_whole_seconds() -> None:
+def test_a_candidacy_of_80_ms_is_visible_in_cells_of_whole_seconds() -> None:
     role_history = RoleHistory()
     role_history.record(1000.0, NodeCondition.FOLLOWER, 7)
     role_history.record(1030.20, NodeCondition.CANDIDATE, 8)
@@ -173,7 +173,7 @@ def test_a_candidacy_of_80_ms_is_seen_in_a_lane_of_whole_seconds() -> None:
     assert cells[30].term == 8
 
 
-def test_a_lane_moves_by_whole_cells() -> None:
+def test_a_role_history_scrolls_by_whole_cells() -> None:
     role_history = RoleHistory()
     for second in range(0, 60, 7):
         role_history.record(1000.0 + second, NodeCondition.LEADER if second % 2 else NodeCondition.FOLLOWER, second)
@@ -182,7 +182,7 @@ def test_a_lane_moves_by_whole_cells() -> None:
     assert role_cells(role_history.changes, 1062.1, 30)[:-1] == before[1:]
 
 
-def test_a_lane_is_backfilled_only_before_the_first_observation() -> None:
+def test_a_role_history_is_backfilled_only_before_the_first_observation() -> None:
     role_history = RoleHistory()
     role_history.backfill(900.0, NodeCondition.LEADER, 1)  # ignored, because the node has not been observed yet
     role_history.record(1000.0, NodeCondition.FOLLOWER, 3)
@@ -192,7 +192,7 @@ def test_a_lane_is_backfilled_only_before_the_first_observation() -> None:
     assert [(moment, term) for moment, _, term in role_history.changes] == [(950.0, 2), (990.0, 3), (1000.0, 3)]
 
 
-def test_a_lane_drops_old_changes() -> None:
+def test_a_role_history_drops_old_changes() -> None:
     role_history = RoleHistory()
     for second in range(5000):
         role_history.record(float(second), NodeCondition.LEADER if second % 2 else NodeCondition.FOLLOWER, second)

@@ -128,7 +128,7 @@ def test_losing_the_quorum_says_what_is_needed_and_that_tasks_go_on(observed) ->
     assert snapshot.banner.ink == "bad"
 
 
-def test_healing_is_summed_up_too(observed) -> None:
+def test_healing_is_summed_up_in_the_banner(observed) -> None:
     observed.cluster.apply_command("kill", "n4")
     observed.cluster.step(2.0)
     observed.snapshot()
@@ -187,7 +187,7 @@ def test_a_node_that_is_heard_again_is_no_longer_called_killed(observed) -> None
     assert observed.snapshot().node("n4").condition is NodeCondition.FOLLOWER
 
 
-def test_the_picture_is_stale_when_all_nodes_are_silent(observed) -> None:
+def test_the_snapshot_is_stale_when_all_nodes_are_silent(observed) -> None:
     last_heard = observed.now
     observed.cluster.silent.update(observed.cluster.nodes)
     for _ in range(10):

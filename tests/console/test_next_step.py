@@ -95,7 +95,7 @@ def test_the_replay_is_suggested_once_after_the_tasks_have_moved(ui):
     ui(scene, (160, 48))
 
 
-def test_the_suggestion_never_displaces_why_the_leader_won(ui):
+def test_the_hint_never_displaces_the_reason_why_the_leader_won(ui):
     async def scene(app, cluster, pilot):
         cluster.apply_command("kill", "n1")
         await run_for(app, cluster, 12)
@@ -121,7 +121,7 @@ def test_no_key_changes_the_cluster_in_a_window_that_is_too_small(ui):
     ui(scene, toasts=True)
 
 
-def test_while_a_message_shows_esc_closes_only_that(ui):
+def test_esc_closes_only_the_notification_while_one_is_shown(ui):
     async def scene(app, cluster, pilot):
         await press(app, pilot, "5", "f", "slash", "x", "enter")
         app.notify("a message")

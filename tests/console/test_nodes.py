@@ -25,7 +25,7 @@ def test_a_node_that_joins_is_shown_and_one_that_leaves_is_not():
     model.apply_observation(NodeLost("n1", "a last word"), BEGAN)  # a late report about a removed node is ignored
 
 
-def test_what_is_known_of_a_node_survives_its_promotion_and_not_its_replacement():
+def test_a_node_keeps_its_state_when_promoted_but_not_when_replaced():
     model = Model(MANIFEST)
     worker = MANIFEST.nodes[3]
     model.nodes["n4"].pid = 77

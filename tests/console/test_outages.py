@@ -82,7 +82,7 @@ def test_the_graph_shows_an_outage_up_to_now_after_a_leader_came_and_went(observ
     assert not graph_seconds(observed.snapshot())[-1].is_outage
 
 
-def test_the_story_drops_whole_steps_and_truncates_none(observed):
+def test_a_banner_drops_whole_steps_and_truncates_none(observed):
     observed.cluster.apply_command("kill", "n1")
     observed.cluster.step(2.0)
     snapshot, model = observed.snapshot(), observed.model
@@ -96,7 +96,7 @@ def test_the_story_drops_whole_steps_and_truncates_none(observed):
     assert told.endswith("voted for it")
 
 
-def test_the_story_says_why_a_replacement_waits_for_a_volume(observed):
+def test_the_notice_says_why_a_replacement_waits_for_a_volume(observed):
     observed.cluster.apply_command("pause", "n3")
     observed.cluster.step(7)
     snapshot = observed.snapshot()

@@ -187,7 +187,7 @@ def test_a_restart_has_the_time_of_the_start_or_none(ui):
     ui(scene)
 
 
-def test_the_line_under_the_header_is_no_older_than_a_crash(ui):
+def test_the_notice_hides_a_banner_that_is_older_than_a_crash(ui):
     async def scene(app, cluster, pilot):
         data = {"signal": "resume", "task": "web.1"}
         cluster.emit(EventSeen(Event(cluster.now, "n1", 1, "fault", "", object="task0008", data=data)))

@@ -24,7 +24,9 @@ from tests.console.raft_rules import forbidden_statements, frame_of
         ("states", "committed 4/5", "committed 2/5", 1, "listed as committed on 2 of 5"),
     ],
 )
-def test_a_false_statement_is_found(observed, part: str, true: str, false: str, times: int, found: str) -> None:
+def test_the_checker_of_raft_rules_finds_a_false_statement(
+    observed, part: str, true: str, false: str, times: int, found: str
+) -> None:
     cluster, model = observed.cluster, observed.model
     cluster.apply_command("kill", "n1")
     cluster.step(0.1, writes=3)

@@ -32,7 +32,7 @@ def test_a_newer_or_unresolved_fault_keeps_the_banner():
         assert (prefer_rollback_banner(fault, [DONE], 13) is fault) is stays
 
 
-def test_only_the_entry_that_completes_a_rollback_says_so():
+def test_only_the_entry_that_completes_a_rollback_is_described_as_completing_it():
     records = (STARTED, DONE, attrs.evolve(DONE, updated_at=12))
     assert [describe(Transaction((Update(record, version=1),))) for record in records] == [
         "service web rolling back, replicas 1",

@@ -42,7 +42,7 @@ def steady(count: int, service: str = "web") -> tuple[TaskBox, ...]:
         (500, ["● db.1", "from n2", "● web×500"]),
     ],
 )
-def test_names_give_way_to_cells_and_counts_but_a_move_stays(count, rows) -> None:
+def test_crowded_tasks_become_cells_and_counts_but_a_moved_task_keeps_its_name(count, rows) -> None:
     assert list(map(row_text, boxes_on_card((*steady(count), ARRIVED), 11, 3))) == rows
 
 
@@ -60,7 +60,7 @@ def test_every_task_is_drawn_or_counted_and_the_selected_one_is_marked(count, wi
     assert any(piece.task_id == str(count) and "▸" in piece.text for piece in pieces)
 
 
-def test_one_row_leads_to_every_destination() -> None:
+def test_one_arrow_row_points_to_every_destination() -> None:
     arrow = Arrow((0, 12, 16, 28), ("db.1, web.2, web.3", "3 tasks"), "")
     assert text_of([arrow_row(arrow, 30)]) == ["┏━ 3 tasks ━┳━━━┳━━━━━━━━━━━┓"]
 
@@ -138,7 +138,7 @@ def test_a_node_that_is_only_cut_off_is_not_said_to_be_down(observed) -> None:
     assert [why_moved(move, snapshot) for move in snapshot.moves] == ["n2 is cut off"]
 
 
-def test_tasks_does_not_scroll_away_when_the_selected_task_ends(observed) -> None:
+def test_the_task_list_does_not_scroll_when_the_selected_task_ends(observed) -> None:
     def rows() -> list[tuple[str, str]]:
         view = pane.view = View(observed.snapshot(), observed.model.log, (), observed.model.output, observed.now)
         return re.findall(r"(▸?agent.n\d) +n\d +. (\w+)", "\n".join(text_of(pane.draw(view, 100, 6))))
@@ -207,7 +207,7 @@ def test_the_tasks_of_a_line_or_table_and_waiting_ones_can_be_selected(managers,
 
 
 @pytest.mark.slow
-def test_tasks_opens_at_the_latest_change_or_the_service_with_running_tasks_first(ui) -> None:
+def test_the_task_list_opens_at_the_latest_change_or_the_selected_service(ui) -> None:
     async def scene(app, cluster, pilot):
         for slot in (1, 1, 2, 2, 3, 3):
             cluster.place("web", slot, f"n{slot}", cluster.now, TaskState.FAILED)

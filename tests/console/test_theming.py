@@ -222,7 +222,7 @@ def test_no_term_has_the_hue_of_a_failure(name: str) -> None:
         assert math.hypot(term.a, term.b) < 15 or 50 <= angle <= 310, number
 
 
-def test_a_dark_grey_ground_stays_grey_in_256_colours() -> None:
+def test_a_dark_grey_background_stays_grey_in_256_colours() -> None:
     assert in_256_colours(load_themes().themes[0]).panel == "#1C1C1C"
 
 

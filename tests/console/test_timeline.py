@@ -95,7 +95,7 @@ def test_seeking_in_any_order_gives_the_state_folded_from_the_start(acts, chunk_
 @settings(max_examples=10, deadline=None)
 @given(ACTS)
 @example([("partition", "n1", 3.0), ("heal", "n1", 0.7), ("silence", "n2", 40.0)])
-def test_taking_pictures_does_not_change_the_model(acts) -> None:
+def test_taking_snapshots_does_not_change_the_model(acts) -> None:
     stream, watched = stream_of(acts), Model(MANIFEST)
     for now, observation in stream:
         watched.snapshot(now)
@@ -147,7 +147,7 @@ def test_typed_times_resolve_to_the_nearest_moment(text: str, seconds: float | N
     assert parse_time_offset(text, 10 * 86_400 + 60, utc=True) == seconds
 
 
-def test_a_picture_is_incomplete_while_a_follower_is_ahead_of_its_leader() -> None:
+def test_the_history_is_incomplete_while_a_follower_is_ahead_of_its_leader() -> None:
     stream = stream_of([])
     model, now = folded(stream), stream[-1][0]
     for name, is_complete in (("n2", False), ("n1", True)):

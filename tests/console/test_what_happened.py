@@ -54,7 +54,7 @@ def places(console: VirtualConsole) -> dict[str, str]:
 
 
 @simulated
-async def test_each_move_is_told_once_with_its_cause(world: World):
+async def test_each_move_is_reported_once_with_its_cause(world: World):
     await start(world)
     async with watching(world) as console:
         for commands, pattern in (
@@ -73,7 +73,7 @@ async def test_each_move_is_told_once_with_its_cause(world: World):
 
 
 @simulated
-async def test_scaling_and_updates_are_told_with_their_outcome(world: World):
+async def test_scaling_and_updates_are_reported_with_their_outcome(world: World):
     await start(world, managers=1)
     async with watching(world) as console:
         await world.must("service scale web=5")
@@ -95,7 +95,7 @@ async def test_scaling_and_updates_are_told_with_their_outcome(world: World):
 
 
 @simulated
-async def test_a_change_of_members_is_told_with_the_new_quorum(world: World):
+async def test_a_change_of_members_is_reported_with_the_new_quorum(world: World):
     await start(world)
     async with watching(world) as console:
         for command, pattern in (
@@ -112,7 +112,7 @@ async def test_a_change_of_members_is_told_with_the_new_quorum(world: World):
 
 
 @simulated
-async def test_a_node_that_goes_down_without_a_fault_of_its_own_is_told(world: World):
+async def test_a_node_that_goes_down_without_an_injected_fault_gets_a_row(world: World):
     await start(world, managers=1)
     async with watching(world) as console:
         await world.must("cut -y n1 n2")
@@ -122,7 +122,7 @@ async def test_a_node_that_goes_down_without_a_fault_of_its_own_is_told(world: W
 
 
 @simulated
-async def test_catching_up_is_told_by_log_by_snapshot_and_with_what_was_overwritten(world: World):
+async def test_a_catch_up_names_the_log_or_snapshot_and_the_overwritten_entries(world: World):
     await start(world)
     async with watching(world) as console:
         for way, command in (("log", "status"), ("snapshot", "raft snapshot")):
@@ -169,7 +169,7 @@ async def test_a_replay_shows_the_timer_run_out_and_agrees_with_the_cards(world:
 
 
 @simulated
-async def test_creating_and_removing_a_service_are_told(world: World):
+async def test_creating_and_removing_a_service_get_rows(world: World):
     await start(world)
     async with watching(world) as console:
         await world.must("service create --name api -- sleep infinity")

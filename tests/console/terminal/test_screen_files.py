@@ -5,7 +5,7 @@ from xml.etree import ElementTree
 from swarmtui.console.terminal.screen_files import unused_paths
 
 
-def test_a_key_saves_picture_and_text_and_overwrites_nothing(ui, tmp_path, monkeypatch):
+def test_a_key_saves_the_screen_as_svg_and_text_and_overwrites_nothing(ui, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     (tmp_path / "mine").write_text("kept")
 
