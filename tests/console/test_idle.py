@@ -104,7 +104,7 @@ def test_a_timer_that_runs_down_is_drawn_on_every_tick():
 
 
 @pytest.mark.parametrize(
-    ("change", "of_log_positions", "of_anything_else"),
+    ("change", "log_positions", "anything_else"),
     [
         ({"time": 2.0, "timer_left_s": 0.1, "timer_total_s": 0.9}, False, False),
         ({"last": 6, "commit": 6, "applied": 6}, True, False),
