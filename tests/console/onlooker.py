@@ -45,7 +45,7 @@ from swarmtui.raft.status import Status
 from swarmtui.sim.cluster import SimulatedCluster
 from swarmtui.sim.nodes.machine import StoreMachine
 from swarmtui.sim.nodes.node import SimulatedNode
-from swarmtui.sim.scheduling.state import WALL
+from swarmtui.sim.scheduling.state import WALL_TIME_AT_START
 from swarmtui.store import Resync, Watch
 from swarmtui.wire.host_calls import HostReport, NodePower, Power
 from swarmtui.wire.node_calls import LinkFault, Mark, NodeReport
@@ -179,7 +179,8 @@ class Connection:
             commit=mark.commit, applied=mark.applied, snapshot=0,
             voters=tuple((v.id, v.name) for v in status.configuration.voters),
             heard=mark.heard, holds_quorum=mark.holds_quorum, timer_left_s=mark.timer_left_s,
-            timer_total_s=mark.timer_total_s, leader_since=None, peers=(), started_at=WALL, election_timeout_s=0.5,
+            timer_total_s=mark.timer_total_s, leader_since=None, peers=(), started_at=WALL_TIME_AT_START,
+            election_timeout_s=0.5,
         )  # fmt: skip
 
 
@@ -190,7 +191,9 @@ class Onlooker:
         self.cluster = cluster
         self.has_host, self.late_s = has_host, late_s
         self.rng = random.Random(f"onlooker {cluster.seed}")
-        self.model = Model(Manifest(id="sim", name="sim", profile="fast", created_at=WALL, nodes=self._entries()))
+        self.model = Model(
+            Manifest(id="sim", name="sim", profile="fast", created_at=WALL_TIME_AT_START, nodes=self._entries())
+        )
         self.connections = {name: Connection(self, node) for name, node in cluster.nodes.items()}
         self.marks: dict[str, tuple[Mark, float]] = {}
         self.history: deque[Truth] = deque(maxlen=round(TASKS_S / BRIEF_S))
@@ -202,7 +205,7 @@ class Onlooker:
 
     @property
     def wall(self) -> float:
-        return WALL + self.cluster.now
+        return WALL_TIME_AT_START + self.cluster.now
 
     def begin(self) -> None:
         for connection in self.connections.values():
