@@ -20,14 +20,12 @@ from swarmtui.commands.framework.refusal import CommandRefusal
 from swarmtui.commands.framework.up_behind_console import RestOfUp
 from swarmtui.commands.loading.file_choice import load_with_chosen_files
 from swarmtui.commands.loading.project import LoadedProject
-from swarmtui.commands.machine.shutdown import shut_down
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.up.create import Deployment, prepare_cluster, provide_project_images
 from swarmtui.commands.up.facts import DataSurvey, read_up_facts
 from swarmtui.commands.up.file_options import with_up_options
-from swarmtui.commands.up.plan import UpPlan, plan_up, version_refusal
+from swarmtui.commands.up.plan import UpPlan, plan_up
 from swarmtui.engine.one_writer import warning_texts
-from swarmtui.version import __version__, rank
 from swarmtui.wire import codec
 from swarmtui.wire.node_calls import NodeReport, Propose, Proposed, Records
 
@@ -138,7 +136,9 @@ async def _start_or_upgrade_host(context: Context, deployment: Deployment, plan:
     await start_host(context, directory, timeout_s)
     context.interrupted = STILL_RUNNING
     if plan.may_upgrade:
-        await _upgrade_if_older(context, directory, deployment.manifest.name, timeout_s)
+        from swarmtui.commands.up.upgrade import upgrade_if_older
+
+        await upgrade_if_older(context, directory, deployment.manifest.name, timeout_s)
     if why_not := context.machine.register(directory):
         context.out.show(Note(why_not))
 
@@ -154,22 +154,3 @@ async def _preload_next_step() -> None:
     for name in ("swarmtui.commands.up.apply", "swarmtui.client.cluster"):
         import_module(name)
     codec.prepare(NodeReport, Records, Propose, Proposed)
-
-
-async def _upgrade_if_older(context: Context, directory: Path, name: str, timeout_s: float) -> None:
-    """Restart a cluster that runs an older version, unless the user declines. Raises CommandFailed if it is newer."""
-    async with context.machine.connect(directory) as cluster:
-        host_version = (await cluster.host.report()).version
-    if rank(host_version) == rank(__version__):
-        return
-    runs = f"{name} runs swarmtui {host_version}" if host_version else f"{name} runs an older swarmtui"
-    if refusal := version_refusal(name, host_version):  # the host had not answered when the plan was made
-        raise refusal.error
-    if context.confirm is not None and not context.confirm(
-        f"{runs}, and this is {__version__}. Restart it with its data? Its tasks stop for about 3 s."
-    ):
-        context.out.show(Note(f"{runs} and was not upgraded"))
-        return
-    context.out.show(Line(f"{runs}, and this is {__version__}: restarting it with its data"))
-    await shut_down(context, directory, name)
-    await context.machine.ensure_host(directory, timeout_s)

@@ -55,6 +55,17 @@ def test_up_takes_over_a_running_cluster_with_its_data(cluster, start_release, v
         assert (cluster.data / "volumes/data/starts").read_text().split() == ["start", "start"]
 
 
+@pytest.mark.soak
+def test_up_warns_that_a_paused_update_reaches_every_replica(cluster, start_release):
+    start_release(RELEASES["0.9.0"], FILE + "deploy = { replicas = 2 }\n")
+    cluster.run("service", "update", "--args", "false", "web", expect=1)
+    cluster.wait_running("web", 1)
+    upgrade = cluster.run("up", "-d", expect=1)
+    assert "the update of web is paused" in upgrade.stderr
+    cluster.run("service", "rollback", "web")
+    cluster.wait_running("web", 2)
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("commit", "version", "newer", "missing"),

@@ -18,8 +18,10 @@ from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.up.bring_up import bring_up
 from swarmtui.interpreter.grammar import parse, split_line
 from swarmtui.objects.operations import Update
-from swarmtui.objects.records import Cluster
+from swarmtui.objects.records import Cluster, Service, UpdateStatus
 from swarmtui.objects.run_state import RunState
+from swarmtui.objects.specs import ContainerSpec, Runtime, ServiceSpec, TaskSpec
+from swarmtui.objects.states import UpdateState
 from swarmtui.objects.updates import with_hold
 from swarmtui.version import __version__, rank
 from tests.commands.fake_answers import NOW
@@ -70,6 +72,43 @@ async def test_up_upgrades_an_older_cluster_unless_declined(up, host, autojump_c
         assert first == (f"{runs}, {again}" if restarted else f"{runs} and was not upgraded")
         assert ("shut down" in host().orders) is restarted
         assert last.startswith("dev is up")
+
+
+async def test_up_warns_of_containers_and_paused_updates_before_it_asks(up, host, machine, context, autojump_clock):
+    await up()
+    container = ServiceSpec(
+        "db", task_template=TaskSpec(container_spec=ContainerSpec(image="postgres"), runtime=Runtime.CONTAINER)
+    )
+    machine.cluster.add_service(Service(id="db", spec=container))
+    for name, state in {"api": UpdateState.PAUSED, "cache": UpdateState.UPDATING}.items():
+        machine.cluster.add_service(Service(id=name, spec=ServiceSpec(name), update_status=UpdateStatus(state, NOW)))
+    host().version = "0.0.9"
+    notes = []
+
+    def decline(question):
+        notes.extend(item.text for item in context.out.items if isinstance(item, Note))
+        raise CommandFailed("seen enough")
+
+    with pytest.raises(CommandFailed, match="seen enough"):
+        await up(decline)
+    assert notes == [
+        "an upgrade replaces the containers of db, and deletes their files outside volumes",
+        "the update of api is paused, and an upgrade gives all its replicas the failing version; "
+        "to return to the working one, run: swarmtui service rollback api",
+    ]
+
+
+async def test_up_upgrades_a_cluster_whose_managers_do_not_answer(up, host, machine, autojump_clock):
+    await up()
+    host().version = "0.0.9"
+
+    async def records_of_dead_managers(*tables, **options):
+        del machine.cluster.records  # the restarted managers answer again
+        raise NotReached("n1", "connection refused")
+
+    machine.cluster.records = records_of_dead_managers
+    assert (await up())[-1].startswith("dev is up")
+    assert "shut down" in host().orders
 
 
 async def test_up_refuses_to_change_a_newer_cluster(up, host, machine, tmp_path, autojump_clock):
