@@ -50,7 +50,7 @@ jobs:
       fail-fast: false
       matrix:
         os: [ubuntu-latest, macos-latest]
-        python: ["3.11", "3.14"]
+        python: ["3.11", "3.14", "3.15"]
         exclude:
           - { os: ubuntu-latest, python: "3.11" } # .ci/run runs the README's test command there
     runs-on: ${{ matrix.os }}

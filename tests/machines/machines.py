@@ -26,6 +26,7 @@ from tests.machines.controls import Controls, Skipped
 from tests.support.waiting import wait_for
 
 ROOT = Path(__file__).parents[2]
+PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
 SHIMS = Path(__file__).with_name("shims")
 OTHER_USER = 65534  # nobody
 LONG_NAME = "ein sehr langer Pfad mit Umlauten äöü und Leerzeichen "
@@ -173,10 +174,13 @@ def _again_in_a_mount_namespace(name: str, directory: Path) -> None:
 
 @machine("the lowest version of every library that it may be installed with")
 def lowest_versions(directory: Path) -> None:
-    project = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
-    lowest = [re.split(r"[;,]", text)[0].replace(">=", "==").strip() for text in project["dependencies"]]
-    with _installed(directory, sys.executable, lowest) as cluster:
+    with _installed(directory, sys.executable, lowest_requirements()) as cluster:
         day.live(cluster)
+
+
+def lowest_requirements() -> list[str]:
+    """Pin each dependency to the lowest version that `pyproject.toml` allows."""
+    return [re.split(r"[;,]", text)[0].replace(">=", "==").strip() for text in PROJECT["dependencies"]]
 
 
 def _pythons() -> Iterator[str]:
