@@ -33,7 +33,7 @@ def command_summaries(commands: Iterable[str], *, is_read_only: bool) -> dict[st
 
 
 class Completer(Suggester):
-    """Suggests completions for the `:` line. `console_commands` has the possible arguments of each such command."""
+    """Suggests completions for the `:` line. `console_commands` maps each console-only command to its arguments."""
 
     def __init__(
         self, backend: Backend, snapshot: ClusterSnapshot, console_commands: Mapping[str, Sequence[str]]

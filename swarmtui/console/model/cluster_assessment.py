@@ -343,16 +343,16 @@ class ClusterAssessment:
     @cached_property
     def connection(self) -> tuple[ConnectionState, float | None, str]:
         """The connection state, its start time and its reason. It is LIVE while any node responds."""
-        heard = [node.heard_at for node in self.nodes.values() if node.heard_at is not None]
+        heard_times = [node.heard_at for node in self.nodes.values() if node.heard_at is not None]
         reasons = [node.link_reason for node in self.nodes.values() if node.link_reason]
         if self.responding_nodes:
             return ConnectionState.LIVE, None, ""
         if self.is_down:
-            return ConnectionState.DOWN, max(heard, default=None), ""
+            return ConnectionState.DOWN, max(heard_times, default=None), ""
         for reason in reasons:
             if any(words in reason for words in VERSION_WORDS):
                 return ConnectionState.MISMATCH, None, reason
         first_reason = reasons[0] if reasons else ""
-        if not heard:
+        if not heard_times:
             return ConnectionState.CONNECTING, None, first_reason
-        return ConnectionState.STALE, max(heard), first_reason
+        return ConnectionState.STALE, max(heard_times), first_reason

@@ -91,8 +91,9 @@ class ConnectionHistory:
         for count in report.ports:
             other_ports = services.get(count.service, ConnectionTotals())
             services[count.service] = other_ports.combined_with(_connections_of(count, generations))
-        self.reports = {at: earlier for at, earlier in self.reports.items() if abs(second - at) <= GRAPH_SECONDS}
-        self.seconds = {**{at: self.seconds[at] for at in self.reports}, second: services}
+        recent_seconds = [other for other in self.reports if abs(second - other) <= GRAPH_SECONDS]
+        self.reports = {other: self.reports[other] for other in recent_seconds}
+        self.seconds = {other: self.seconds[other] for other in recent_seconds} | {second: services}
         self.reports[second] = report
 
     def closed_before(self, moment: float) -> frozenset[str]:

@@ -30,7 +30,7 @@ class WriteRate:
                 added = mark.commit - self._commit
             self._commit = mark.commit
         if second not in self.counts:
-            recent = {at: count for at, count in self.counts.items() if 0 < second - at <= GRAPH_SECONDS + 1}
+            recent = {past: count for past, count in self.counts.items() if 0 < second - past <= GRAPH_SECONDS + 1}
             self.counts = {**recent, second: added}
         elif added:
             self.counts = {**self.counts, second: self.counts[second] + added}

@@ -99,8 +99,8 @@ class LessonPanel(Vertical):
             return [(f" {one_line(self._player.doing)} … ", "quiet")]
         if not page.commands or page.plays is self._course.lesson.reset:
             return []
-        lead = "next" if self._course.is_at_newest else "ran"
-        return [(f" {lead}: ", "quiet"), (f"{one_line(page.commands)} ", "key")]
+        label = "next" if self._course.is_at_newest else "ran"
+        return [(f" {label}: ", "quiet"), (f"{one_line(page.commands)} ", "key")]
 
     def _key_hints(self) -> list[KeyHint]:
         course = self._course

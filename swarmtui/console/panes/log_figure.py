@@ -39,7 +39,7 @@ _NUMBER = re.compile(r"\d+")
 class LogFigure:
     """The log diagram. `newest` describes the newest entry; it is shown if no text fits beside the boxes."""
 
-    wanted: Sequence[int]  # the indexes to fetch
+    indexes_to_fetch: Sequence[int]
     indexes: Sequence[int]
     rows: Sequence[BoxRow]
     lines: list[Line]
@@ -62,10 +62,10 @@ def log_figure(view: View, width: int, height: int, previous_end: int = 0) -> Lo
     room = boxes_width - label_width - NOTE_WIDTH
     if text_width:
         room -= TEXT_GAP
-    wanted_indexes = shown_indexes(log_cache, managers, end, room, cell_width)
-    indexes = wanted_indexes
+    indexes_to_fetch = shown_indexes(log_cache, managers, end, room, cell_width)
+    indexes = indexes_to_fetch
     if view.held_at is not None:  # a recording cannot fetch the older entries that it lacks
-        indexes = [index for index in wanted_indexes if index > end - NEWEST_MIN or _is_reported(log_cache, index)]
+        indexes = [index for index in indexes_to_fetch if index > end - NEWEST_MIN or _is_reported(log_cache, index)]
     columns = _pale_where_uneventful([_boxes_at_index(log_cache, snapshot, index) for index in indexes])
     rows: list[BoxRow] = []
     for side in snapshot.sides:  # in the same order as the cards
@@ -78,13 +78,13 @@ def log_figure(view: View, width: int, height: int, previous_end: int = 0) -> Lo
     lines = log_boxes(indexes, rows, boxes_width, spaced=height >= 2 * len(rows))
     if not text_width:
         newest = _describe_newest_entries(log_cache, snapshot, end, width - 12, 1)
-        return LogFigure(wanted_indexes, indexes, rows, lines, newest[0] if newest else ())
+        return LogFigure(indexes_to_fetch, indexes, rows, lines, newest[0] if newest else ())
     text_lines = _describe_conflicts(log_cache, snapshot, text_width - 1, height - 2)
     text_lines.append((("newest entries", "quiet"),))
     text_lines += _describe_newest_entries(log_cache, snapshot, end, text_width - 1, height - len(text_lines))
     lines += [()] * (len(text_lines) - len(lines))
     beside = [(*padded(line, boxes_width), *text) for line, text in zip(lines, text_lines, strict=False)]
-    return LogFigure(wanted_indexes, indexes, rows, beside + lines[len(text_lines) :], ())
+    return LogFigure(indexes_to_fetch, indexes, rows, beside + lines[len(text_lines) :], ())
 
 
 def _text_width(width: int) -> int:

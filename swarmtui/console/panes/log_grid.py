@@ -86,7 +86,7 @@ class LogGrid(StreamPane):
         if self._figure is None or self._figure[0] != inputs:
             self._figure = inputs, log_figure(view, width - 4, height - 2, max(self._figure_indexes, default=0))
         figure = self._figure[1]
-        self._figure_indexes = figure.wanted
+        self._figure_indexes = figure.indexes_to_fetch
         self.window = 0
         rows = [((" ", ""), *line) for line in figure.lines]
         top, footer = _split_legend(figure, width - len(f"╭─ {self.title} <1> ──╮"))
