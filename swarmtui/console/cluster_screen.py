@@ -152,7 +152,7 @@ class ClusterScreen(Screen[None]):
         if is_new_service and current_pane is self.service_list and self.task_list.display:
             self._scrolled_to_service = self.what_happened.service
             self.task_list.scroll_to_service(self._scrolled_to_service)
-        self._arrange()
+        self._arrange_panes()
         for widget in (self.status, self.nodes, *self.panes.values(), self.writes, self.too_small, self.menu):
             widget.show(view)
         self.key_bar.offers_replay = self.shows_hint and view.held_at is None and has_fresh_election(snapshot)
@@ -243,10 +243,10 @@ class ClusterScreen(Screen[None]):
     def on_resize(self, event: events.Resize) -> None:
         self.is_too_small = event.size.width < WIDTH_MIN or event.size.height < HEIGHT_MIN
         self.set_class(self.is_too_small, "-tiny")
-        self._arrange()
+        self._arrange_panes()
         self._schedule_repaint()
 
-    def _arrange(self) -> None:
+    def _arrange_panes(self) -> None:
         """Place the panes again, if anything that their placement depends on has changed."""
         if self.active in (OUTPUT, EVENTS):
             self._lower = self.active
@@ -317,7 +317,7 @@ class ClusterScreen(Screen[None]):
             self.is_full = False
         if focus:
             self._wants_nodes = not number
-        self._arrange()
+        self._arrange_panes()
         self._placed[number].display = True  # even before the first view, so that it can take the focus
         if number and self._view is not None:
             self.panes[number].activate(self._view)
@@ -437,7 +437,7 @@ class ClusterScreen(Screen[None]):
         self._schedule_repaint()
 
     def on_body_resized(self) -> None:
-        self._arrange()
+        self._arrange_panes()
 
     def on_node_strip_chosen(self) -> None:
         self.show_again()
