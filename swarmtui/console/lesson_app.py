@@ -173,7 +173,7 @@ class LessonApp(ConsoleApp):
 
     @property
     def _expects_answer(self) -> bool:
-        return bool(self.course.page.asks) and not self.panel.is_automatic
+        return bool(self.course.page.prompt) and not self.panel.is_automatic
 
     async def _run_steps_and_turn_page(self, steps: list[LessonStep]) -> None:
         try:
@@ -206,7 +206,7 @@ class LessonApp(ConsoleApp):
         page = self.course.page
         answer = self.panel.answer
         answer.display = self._expects_answer and self.course.is_at_newest and not self.panel.is_busy
-        answer.placeholder = f"type {page.asks} here"
+        answer.placeholder = f"type {page.prompt} here"
         if answer.display and self.state.held_view is None and not self.main_screen.command_line.display:
             self.main_screen.set_focus(answer)
         elif self.main_screen.focused is answer:

@@ -95,11 +95,6 @@ class HeldView:
         self.snapshot = model.snapshot(now)
         self.log: LogCache = model.log.copy()
 
-    @property
-    def picture(self) -> ClusterSnapshot:
-        """An alias of `snapshot`, by which the cluster tests of release 0.9.0 read it."""
-        return self.snapshot
-
     def add_log_entries(self, node: str, answer: LogLines) -> None:
         """Add log entries that were fetched later. A view of the past skips those that were not yet committed then."""
         if (log := self.log.nodes.get(node)) is not None:

@@ -15,16 +15,16 @@ from swarmtui.lessons.variables import NONE, Variables, fill_placeholders
 class Page:
     """One page of a lesson.
 
-    `asks` is the input prompt, and `verdict` is feedback such as "Right: 3.". `plays` is the step that runs when the
-    page is turned. The requirements of `next_step` are checked once `plays` has run.
+    `prompt` labels the input field, and `verdict` is feedback such as "Right: 3.". `step` is the step that runs when the
+    page is turned. The requirements of `next_step` are checked once `step` has run.
     """
 
     place: str
     text: str
     notes: str = ""
     pane: str = ""
-    asks: str = ""
-    plays: LessonStep | None = None
+    prompt: str = ""
+    step: LessonStep | None = None
     verdict: str = ""
     is_good: bool = True
     is_last: bool = False
@@ -39,7 +39,7 @@ class Page:
     @property
     def steps(self) -> list[LessonStep]:
         """The steps that must succeed before the next page is shown."""
-        steps = [] if self.plays is None else [self.plays]
+        steps = [] if self.step is None else [self.step]
         if self.next_step is not None and self.next_step.requires:
             steps.append(LessonStep(requires=self.next_step.requires, line=self.next_step.line))
         return steps
@@ -92,7 +92,7 @@ class Course:
         text = fill_placeholders(page.text, self._variables)
         notes = fill_placeholders(page.notes, self._variables)
         words = fill_placeholders(page.filter, self._variables)
-        step = page.plays or LessonStep()
+        step = page.step or LessonStep()
         remembered = {name: self._variables.get(variable, NONE) for name, variable in step.remember}
         commands = fill_placeholders("; ".join(step.run), {**self._variables, **remembered})
         return attrs.evolve(page, text=text, notes=notes, filter=words, commands=commands)
@@ -102,7 +102,7 @@ class Course:
         lesson = self.lesson
         prediction = self.lesson.prediction
         yield Page("start", lesson.goal, lesson.notes, lesson.steps[0].pane)
-        turn = yield Page("predict", prediction.question, asks="your prediction", next_step=lesson.steps[0])
+        turn = yield Page("predict", prediction.question, prompt="your prediction", next_step=lesson.steps[0])
         predicted = turn.typed
         for number, (step, next_step) in enumerate(zip_longest(lesson.steps, lesson.steps[1:]), 1):
             place = f"step {number}/{len(lesson.steps)}"
@@ -116,7 +116,7 @@ class Course:
                 yield _with_verdict(result, turn.typed, actual, turn.typed == actual)
             elif step.then:
                 yield result
-        answer = Page("your prediction", prediction.because, plays=lesson.reset)
+        answer = Page("your prediction", prediction.because, step=lesson.reset)
         yield _with_verdict(answer, predicted, prediction.answers[0], prediction.is_right(predicted))
         closing_text = (
             f"That was the {lesson.noun}. Now experiment: ← and → select a node, K kills it, X partitions the "

@@ -274,8 +274,8 @@ def test_the_focus_is_restored_after_a_typed_command_unless_it_opened_a_pane(ui)
 def test_a_confirmation_about_many_services_keeps_its_buttons_visible(ui, size) -> None:
     async def scene(app, cluster, pilot):
         snapshot = app.state.live_snapshot()
-        endings = tuple(ServiceOutage(f"service-{number}", 1, 1) for number in range(12))
-        effect = PredictedEffect("", loses_quorum=True, endings=endings, voters=Voters(3, 2, 5, 3))
+        outages = tuple(ServiceOutage(f"service-{number}", 1, 1) for number in range(12))
+        effect = PredictedEffect("", loses_quorum=True, outages=outages, voters=Voters(3, 2, 5, 3))
         question = confirmation_for(Invocation(("kill", "n1")), effect, snapshot)
         assert "8 more services lose their last replica too." in question.lines
         app.push_screen(Confirm(question))

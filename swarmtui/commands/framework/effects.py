@@ -77,14 +77,14 @@ class PredictedEffect:
 
     text: str = ""
     loses_quorum: bool = False
-    endings: tuple[ServiceOutage, ...] = ()
+    outages: tuple[ServiceOutage, ...] = ()
     voters: Voters | None = None
     may_stop_writes: bool = False  # a majority is left, but cut links may keep it from electing a leader
 
     @property
     def last_replicas(self) -> tuple[str, ...]:
         """The names of the services that would lose their last running task."""
-        return tuple(outage.service for outage in self.endings)
+        return tuple(outage.service for outage in self.outages)
 
     @property
     def needs_confirmation(self) -> bool:
@@ -189,7 +189,7 @@ def predict_service_stop(
     task_ids = {task.id for task in view.tasks if task.service_id in ids}
     outages = tuple(attrs.evolve(outage, comes_back=False) for outage in _predict_outages(view, (), task_ids, "stop"))
     text = "; ".join(f"{outage.service}: {_describe_ended_tasks(outage.running)} {duration_text}" for outage in outages)
-    return PredictedEffect(text, endings=outages)
+    return PredictedEffect(text, outages=outages)
 
 
 def _describe_ended_tasks(count: int) -> str:
@@ -230,7 +230,7 @@ def predict_node_removal(view: TargetView, names: Collection[str]) -> PredictedE
     effect = predict_demotion(view, names)
     outages = _predict_outages(view, names)
     text = "; ".join(filter(None, [effect.text, _describe_last_task_losses(outages)]))
-    return attrs.evolve(effect, text=text, endings=outages)
+    return attrs.evolve(effect, text=text, outages=outages)
 
 
 def predict_partition(view: TargetView, groups: Sequence[Collection[str]]) -> PredictedEffect:
@@ -291,7 +291,7 @@ def predict_drain(view: TargetView, names: Collection[str], *, stops_first: bool
     sentences += [
         f"{outage.service} will stay down: {outage.why}" for outage in outages if outage.service not in stranded
     ]
-    return PredictedEffect("; ".join(filter(None, sentences)), endings=outages)
+    return PredictedEffect("; ".join(filter(None, sentences)), outages=outages)
 
 
 def describe_quorum(view: TargetView) -> str:

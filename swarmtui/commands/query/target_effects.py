@@ -89,10 +89,10 @@ def stop_effect(view: TargetView, arguments: Arguments) -> PredictedEffect:
     )
     other_effect = restart_effect(view, arguments, "stop")
     other_outages = tuple(
-        outage for outage in other_effect.endings if outage.service not in services_effect.last_replicas
+        outage for outage in other_effect.outages if outage.service not in services_effect.last_replicas
     )
     text = "; ".join(filter(None, (other_effect.text, services_effect.text)))
-    return attrs.evolve(other_effect, text=text, endings=services_effect.endings + other_outages)
+    return attrs.evolve(other_effect, text=text, outages=services_effect.outages + other_outages)
 
 
 def removal_effect(view: TargetView, arguments: Arguments) -> PredictedEffect:

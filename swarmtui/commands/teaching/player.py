@@ -26,11 +26,11 @@ RunCommand = Callable[[Cluster, Sequence[str], RequestLog], Awaitable[str]]
 
 
 class Player:
-    """Plays lesson steps. `variables` holds the latest values, and `doing` describes the current activity."""
+    """Plays lesson steps. `variables` holds the latest values, and `activity` says what it is doing now."""
 
     def __init__(self, run_command: RunCommand) -> None:
         self.variables: Variables = {}
-        self.doing = ""
+        self.activity = ""
         self.request_log = RequestLog()
         self.values = NodeValues(self.request_log)
         self._run_command = run_command
@@ -62,7 +62,7 @@ class Player:
 
     async def play(self, step: LessonStep, cluster: Cluster) -> None:
         """Play one step. Its time limit is extended when the cluster runs in slow motion. Raises CommandFailed."""
-        self.doing = "checking the cluster"
+        self.activity = "checking the cluster"
         try:
             with cluster.clock.move_on_after(step.within_s):
                 variables = await self._assert_conditions(step.requires, cluster)
@@ -71,15 +71,15 @@ class Player:
                     words = [
                         fill_placeholders(word, {**variables, **self._remembered}) for word in shlex.split(command)
                     ]
-                    self.doing = f"running {shlex.join(words)}"
+                    self.activity = f"running {shlex.join(words)}"
                     if error_text := await self._run_command(cluster, words, self.request_log):
                         raise CommandFailed(error_text)
                 if step.run or step.until:
                     await self._wait_for_conditions(step, cluster)
                 return
         except (ClientError, CommandFailed) as error:
-            raise CommandFailed(f"{self.doing}: {error}") from None
-        raise CommandFailed(f"timed out after {step.within_s:g} s {self.doing}")
+            raise CommandFailed(f"{self.activity}: {error}") from None
+        raise CommandFailed(f"timed out after {step.within_s:g} s {self.activity}")
 
     async def _wait_for_conditions(self, step: LessonStep, cluster: Cluster) -> None:
         while True:
@@ -87,7 +87,7 @@ class Player:
             unmet = next((condition for condition in step.until if not condition.holds(variables)), None)
             if unmet is None:
                 return
-            self.doing = f"waiting for {unmet.describe(variables)}"
+            self.activity = f"waiting for {unmet.describe(variables)}"
             await trio.sleep(POLL_INTERVAL_S)
 
     async def _assert_conditions(self, conditions: Sequence[LessonCondition], cluster: Cluster) -> Variables:

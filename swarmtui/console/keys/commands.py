@@ -277,17 +277,17 @@ def _describe_undo(
 
 
 def _describe_last_replica_losses(effect: PredictedEffect) -> Iterator[str]:
-    endings = effect.endings
-    for ending in endings[:LAST_REPLICAS_LISTED_MAX]:
+    outages = effect.outages
+    for ending in outages[:LAST_REPLICAS_LISTED_MAX]:
         yield f"{ending.service}: {ending.running} of {ending.wanted} running becomes 0."
-    more = len(endings) - LAST_REPLICAS_LISTED_MAX
+    more = len(outages) - LAST_REPLICAS_LISTED_MAX
     if more == 1:
         yield "1 more service loses its last replica too."
     elif more > 1:
         yield f"{more} more services lose their last replica too."
     writes_continue = not (effect.loses_quorum or effect.may_stop_writes)
-    if endings and writes_continue and all(ending.comes_back for ending in endings):
-        if len(endings) > 1:
+    if outages and writes_continue and all(ending.comes_back for ending in outages):
+        if len(outages) > 1:
             yield "They restart as soon as they are rescheduled."
         else:
             yield "It restarts as soon as it is rescheduled."

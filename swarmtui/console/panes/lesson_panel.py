@@ -79,7 +79,7 @@ class LessonPanel(Vertical):
     def _caption(self, width: int) -> list[Line]:
         lesson = self._course.lesson
         page = self._course.page
-        ink = "strong" if page.asks else ""
+        ink = "strong" if page.prompt else ""
         rows = wrap_paragraph(page.text, width, ink, (page.verdict, "good" if page.is_good else "warn"))
         footer = self._footer()
         if line_width(footer) + FOOTER_MARGIN > width and not self.is_busy:
@@ -96,8 +96,8 @@ class LessonPanel(Vertical):
         """Return the footer: this page's commands or, while they run, their progress."""
         page = self._course.page
         if self.is_busy:
-            return [(f" {one_line(self._player.doing)} … ", "quiet")]
-        if not page.commands or page.plays is self._course.lesson.reset:
+            return [(f" {one_line(self._player.activity)} … ", "quiet")]
+        if not page.commands or page.step is self._course.lesson.reset:
             return []
         label = "next" if self._course.is_at_newest else "ran"
         return [(f" {label}: ", "quiet"), (f"{one_line(page.commands)} ", "key")]
@@ -117,7 +117,7 @@ class LessonPanel(Vertical):
             return [("K", "kill"), ("X", "partition"), ("H", "heal"), (":", "command"), ("PgUp", "back")]
         next_label = "answer" if self.answer.display else "next"
         if course.is_at_newest and page.commands:
-            next_label = "reset" if page.plays is course.lesson.reset else "run it"
+            next_label = "reset" if page.step is course.lesson.reset else "run it"
         return [("PgDn", next_label), ("PgUp", "back")]
 
     def _right_edge_hints(self) -> list[KeyHint]:

@@ -42,7 +42,7 @@ async def view(tmp_path: Path) -> TargetView:
 
 
 @pytest.mark.parametrize(
-    ("line", "endings"),
+    ("line", "outages"),
     [
         ("kill web.1", ()),
         ("kill web.1 web.2", (ServiceOutage("web", 2, 2),)),
@@ -63,13 +63,13 @@ async def view(tmp_path: Path) -> TargetView:
         ("service scale web=1", ()),
     ],
 )
-async def test_ending_the_last_task_of_a_service_is_predicted(view: TargetView, line: str, endings) -> None:
+async def test_ending_the_last_task_of_a_service_is_predicted(view: TargetView, line: str, outages) -> None:
     parsed = parse(split_line(line))
     assert parsed.command is not None
     effect: PredictedEffect = predict_effect(parsed.command, view, parsed.arguments)
-    assert effect.endings == endings
-    assert effect.needs_confirmation == bool(endings)
-    assert ("until it is replaced" in effect.text) == any(ending.comes_back for ending in endings)
+    assert effect.outages == outages
+    assert effect.needs_confirmation == bool(outages)
+    assert ("until it is replaced" in effect.text) == any(ending.comes_back for ending in outages)
 
 
 def effect_of(view: TargetView, line: str) -> PredictedEffect:
@@ -96,7 +96,7 @@ async def test_a_replacement_is_promised_only_if_it_is_certain(view: TargetView,
     spec = attrs.evolve(task.spec, restart_policy=RestartPolicy(RestartCondition(condition), max_attempts=2))
     view = attrs.evolve(view, tasks=(attrs.evolve(task, spec=spec, restarts=restarts),))
     effect = effect_of(view, line.replace("NODE", task.node_id))
-    assert effect.endings == (ServiceOutage("ticker", 1, 1, comes_back),)
+    assert effect.outages == (ServiceOutage("ticker", 1, 1, comes_back),)
     assert ("until it is replaced" in effect.text) == comes_back
 
 
@@ -124,13 +124,13 @@ def evolve_spec(service: Service, **fields) -> Service:
 @pytest.mark.parametrize("line", ["kill web once", "kill n1 n2", "drain n1 n2", "partition n1 n2"])
 async def test_a_service_stays_down_without_its_dependency(view: TargetView, line: str, has_failed: bool) -> None:
     effect = effect_of(with_web_on_a_failed_dependency(view, has_failed=has_failed), line)
-    assert ServiceOutage("web", 2, 2, comes_back=False) in effect.endings
+    assert ServiceOutage("web", 2, 2, comes_back=False) in effect.outages
     assert "until it is replaced" not in effect.text
 
 
 async def test_a_service_comes_back_while_its_dependency_runs(view: TargetView) -> None:
     view = with_web_on_a_failed_dependency(view, has_failed=False)
-    assert effect_of(view, "kill web").endings == (ServiceOutage("web", 2, 2),)
+    assert effect_of(view, "kill web").outages == (ServiceOutage("web", 2, 2),)
 
 
 @pytest.mark.parametrize(
@@ -159,7 +159,7 @@ async def test_a_service_that_fits_on_one_node_comes_back_only_with_it(
     (ticker,) = (one for one in view.services if one.name == "ticker")
     template = attrs.evolve(ticker.spec.task_template, placement=Placement(constraints=("node.hostname==n1",)))
     view = attrs.evolve(view, services=(evolve_spec(ticker, task_template=template),))
-    assert effect_of(view, line).endings == (ServiceOutage("ticker", 1, 1, comes_back),)
+    assert effect_of(view, line).outages == (ServiceOutage("ticker", 1, 1, comes_back),)
 
 
 async def test_an_unknown_target_does_not_hide_a_quorum_loss(view: TargetView) -> None:
@@ -175,4 +175,4 @@ async def test_an_unknown_target_does_not_hide_a_quorum_loss(view: TargetView) -
 async def test_no_replacement_is_promised_while_a_paused_task_has_a_volume(view: TargetView, action, args, comes_back):
     (task,) = (task for task in view.tasks if task.service_name == "ticker")
     view = attrs.evolve(view, tasks=(attrs.evolve(task, spec=TaskSpec(ContainerSpec(args=args))),))
-    assert effect_of(view, f"{action} {task.node_id}").endings == (ServiceOutage("ticker", 1, 1, comes_back),)
+    assert effect_of(view, f"{action} {task.node_id}").outages == (ServiceOutage("ticker", 1, 1, comes_back),)
