@@ -106,11 +106,6 @@ class ExitNotification:
         return str(self._frame["last"])
 
     @property
-    def survivor_count(self) -> int:
-        """How many of the task's processes were killed, but had not exited when the launcher stopped waiting."""
-        return int(self._frame["left"])
-
-    @property
     def reason(self) -> str:
         """Why the launcher killed the task, or which processes it could not kill, or ""."""
         return str(self._frame["reason"])
