@@ -27,12 +27,12 @@ class Process:
 
 
 class ProcessTable(dict[int, Process]):
-    """Processes by pid. `vanished` counts those that were listed but exited before they were read.
+    """Processes by pid. `vanished_count` counts those that were listed but exited before they were read.
 
     If any vanished, the table may lack a child that such a process forked just before it exited.
     """
 
-    vanished = 0
+    vanished_count = 0
 
 
 def with_descendants(roots: list[Process], table: ProcessTable) -> list[Process]:

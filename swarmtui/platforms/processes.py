@@ -31,12 +31,12 @@ def scan() -> ProcessTable:
     try:
         all_pids = pids()
     except OSError:  # out of file descriptors
-        table.vanished = 1
+        table.vanished_count = 1
         return table
     for pid in all_pids:
         process = read_process(pid)
         if process is not None:
             table[pid] = process
         else:
-            table.vanished += 1
+            table.vanished_count += 1
     return table

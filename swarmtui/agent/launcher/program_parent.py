@@ -145,7 +145,7 @@ class Supervisor:
             children += [process for process in table.values() if process.group == self._program.pid]
         descendants = with_descendants(children, table)
         live_processes = [process for process in descendants if process.session == session and not process.zombie]
-        return live_processes, not table.vanished
+        return live_processes, not table.vanished_count
 
     def _reap(self) -> int | None:
         """Reap all exited children. Return the program's exit code if it was among them."""

@@ -201,7 +201,7 @@ class LauncherTasks:
 
     def _has_no_processes(self, running: RunningTask, table: ProcessTable | None) -> bool:
         """Whether the task has no process left, according to one complete scan or several incomplete ones."""
-        is_complete = table is not None and not table.vanished
+        is_complete = table is not None and not table.vanished_count
         return running.empty_scans > 0 and (is_complete or running.empty_scans >= EMPTY_SCANS_MAX)
 
     def _finish_exited_tasks(self, now: float) -> None:

@@ -219,7 +219,7 @@ def kill_all(launcher: int, roots: Sequence[RootProcess] = ()) -> list[int]:
         unkillable = [process.pid for process in living if is_unkillable(process)]
         living = [process for process in living if process.pid not in unkillable]
         empty_scans = 0 if living else empty_scans + 1
-        if not living and (not table.vanished or empty_scans == EMPTY_SCANS_MAX):
+        if not living and (not table.vanished_count or empty_scans == EMPTY_SCANS_MAX):
             return unkillable
         kill(living, own_group)
         _reap_all()
