@@ -30,7 +30,7 @@ class _Builder:
 
     def is_at(self, directory: Path) -> bool:
         """Whether this is the directory, which may have been renamed since."""
-        is_same = self.id is not None and self.id.is_proof and self.id == directory_id(directory)
+        is_same = self.id is not None and self.id.is_unique and self.id == directory_id(directory)
         return is_same or self.path == str(directory.resolve())
 
 

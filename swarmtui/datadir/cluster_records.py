@@ -151,7 +151,7 @@ def former_clusters(project: Path) -> list[ClusterRecord]:
     remainder = read_remainder(project / DIRECTORY_NAME)
     records = _deleted_clusters() if has_manifest(project / DIRECTORY_NAME) else _read_records()
     project_records = []
-    if project_id is not None and project_id.is_proof:
+    if project_id is not None and project_id.is_unique:
         project_records = [record for record in records if record.project == project_id]
     if remainder is None:
         return project_records

@@ -20,7 +20,7 @@ class DirectoryId:
     born_ns: int  # 0 if the file system does not record it
 
     @property
-    def is_proof(self) -> bool:
+    def is_unique(self) -> bool:
         """Whether no other directory can have this ID. A new directory often gets the inode of a deleted one."""
         return bool(self.born_ns)
 

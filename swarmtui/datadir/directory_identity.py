@@ -161,7 +161,7 @@ def _project_survives(directory: Path, candidates: list[Path]) -> bool:
     home = read_home(directory)
     if home is None or home.project is None or home.project == directory_id(directory.parent):
         return False
-    return home.project.is_proof and any(directory_id(other.parent) == home.project for other in candidates)
+    return home.project.is_unique and any(directory_id(other.parent) == home.project for other in candidates)
 
 
 def is_writable_only_by_us(directory: Path) -> bool:

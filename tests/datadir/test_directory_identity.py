@@ -282,7 +282,7 @@ def test_a_directory_that_was_put_back_readable_is_private_again_at_its_start(pl
 def test_a_cluster_in_the_trash_counts_as_deleted_unless_it_has_started_there(tmp_path: Path) -> None:
     directories = Directories(tmp_path)
     directories.up("shop")
-    if not directory_id(tmp_path).is_proof:
+    if not directory_id(tmp_path).is_unique:
         pytest.skip("the file system does not record when a directory was created")
     manifest = read_manifest(directories["shop"])
     remember_cluster(directories["shop"], manifest)
