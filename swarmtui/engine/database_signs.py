@@ -16,7 +16,7 @@ from msgspec import Struct
 
 from swarmtui.engine.labels import normalize_target
 
-DATA_DIRECTORIES = (
+MOUNT_TARGET_PATTERNS = (
     "/data",
     "/data/db",  # MongoDB
     "/var/lib/*",
@@ -24,14 +24,14 @@ DATA_DIRECTORIES = (
     "/bitnami*",
     "/usr/share/*/data",  # Elasticsearch and OpenSearch
 )
-DIRECTORY_SIGNS = (  # files whose whole directory is one database
+DIRECTORY_MARKER_PATTERNS = (  # files whose whole directory is one database
     "PG_VERSION",
     "ibdata1",  # MySQL and MariaDB
     "WiredTiger",  # MongoDB
     "MANIFEST-[0-9]*",  # LevelDB, RocksDB and Pebble
     "*.aof.manifest",  # Redis 7
 )
-DATABASE_FILES = (
+DATABASE_FILE_PATTERNS = (
     "*.rdb",  # Redis
     "*.aof",
     "*.mdb",  # LMDB
@@ -49,13 +49,13 @@ class MountPoint(Struct, frozen=True):
     image_volumes: Collection[str] = ()
 
 
-def find_database_sign(points: Iterable[MountPoint], directory: Path | None) -> str:
+def find_database_sign(mount_points: Iterable[MountPoint], directory: Path | None) -> str:
     """Describe the first evidence, or return "". `directory` has the data's files, if this machine has them."""
-    for point in points:
-        target = normalize_target(point.target)
-        if target in point.image_volumes:
+    for mount_point in mount_points:
+        target = normalize_target(mount_point.target)
+        if target in mount_point.image_volumes:
             return f"the image declares {target} as a VOLUME"
-        if _matches(target, DATA_DIRECTORIES):
+        if _matches(target, MOUNT_TARGET_PATTERNS):
             return f"it is mounted at {target}"
     if directory is None:
         return ""
@@ -64,11 +64,11 @@ def find_database_sign(points: Iterable[MountPoint], directory: Path | None) -> 
 
 
 def is_database_file(name: str) -> bool:
-    return _matches(name, DATABASE_FILES)
+    return _matches(name, DATABASE_FILE_PATTERNS)
 
 
 def marks_database_directory(name: str) -> bool:
-    return _matches(name, DIRECTORY_SIGNS)
+    return _matches(name, DIRECTORY_MARKER_PATTERNS)
 
 
 def _database_files(directory: Path) -> Iterator[str]:

@@ -112,14 +112,14 @@ class PacketQueue:
     def __init__(self, address: str) -> None:
         family = socket.AF_INET6 if ":" in address else socket.AF_INET
         self.address = address
-        self.packed = socket.inet_pton(family, address)
+        self.packed_address = socket.inet_pton(family, address)
         self.delay_s = self.jitter_s = 0.0
         self.queue: deque[tuple[float, bytes]] = deque()
-        self.reported: set[tuple[int, int]] = set()
-        device, source = _find_route(family, self.packed)
+        self.reported_ports: set[tuple[int, int]] = set()
+        device, source = _find_route(family, self.packed_address)
         while socket.if_indextoname(device).startswith("delay"):  # the previous helper is about to end
             time.sleep(RETRY_S)
-            device, source = _find_route(family, self.packed)
+            device, source = _find_route(family, self.packed_address)
         self.source = socket.inet_ntop(family, source)
         name = socket.if_indextoname(device).encode()
         self.sender = socket.socket(family, socket.SOCK_RAW, socket.IPPROTO_RAW)
@@ -131,7 +131,7 @@ class PacketQueue:
         index = socket.if_nametoindex(created[:16].rstrip(b"\0").decode())
         settings = _attribute(IFLA_MTU, mtu) + _attribute(IFLA_TXQLEN, QUEUE_PACKETS_MAX)
         _ask_kernel(RTM_SETLINK, NLM_F_ACK, LINK.pack(0, 0, index, IFF_UP, IFF_UP) + settings)
-        route = _route_to(family, self.packed) + _attribute(RTA_OIF, index) + _attribute(RTA_PREFSRC, source)
+        route = _route_to(family, self.packed_address) + _attribute(RTA_OIF, index) + _attribute(RTA_PREFSRC, source)
         _ask_kernel(RTM_NEWROUTE, NLM_F_ACK | NLM_F_CREATE, route)
 
     def fileno(self) -> int:
@@ -142,14 +142,14 @@ class PacketQueue:
             for _ in range(READ_PACKETS_MAX):
                 packet = os.read(self.tun, 65536)
                 # The kernel also sends IPv6 multicasts to a new device.
-                if self.packed in (packet[16:20], packet[24:40]) and len(self.queue) < QUEUE_PACKETS_MAX:
+                if self.packed_address in (packet[16:20], packet[24:40]) and len(self.queue) < QUEUE_PACKETS_MAX:
                     delay_s = self.delay_s + random.uniform(-1, 1) * self.jitter_s
                     self.queue.append((time.monotonic() + delay_s, packet))
                     self._report(_tcp_ports(packet))
 
     def _report(self, ports: tuple[int, int] | None) -> None:
-        if ports is not None and ports not in self.reported and len(self.reported) < REPORTED_MAX:
-            self.reported.add(ports)
+        if ports is not None and ports not in self.reported_ports and len(self.reported_ports) < REPORTED_MAX:
+            self.reported_ports.add(ports)
             print(json.dumps([[self.source, ports[0]], [self.address, ports[1]]]), flush=True)
 
     def send_due(self, now: float) -> None:
@@ -171,7 +171,7 @@ def _set_delays(peers: dict[str, PacketQueue], delays: dict[str, list[float]]) -
         peer = peers[address] = peers.get(address) or PacketQueue(address)
         peer.delay_s = delay_s
         peer.jitter_s = jitter_s
-        peer.reported = set()
+        peer.reported_ports = set()
 
 
 def main() -> None:

@@ -90,7 +90,7 @@ class HostsFile:
         self.path = path
         self._directory = directory
         self._stack = stack
-        self._written: list[bytes] = []
+        self._written_lines: list[bytes] = []
 
     def make(self, extra_hosts: Sequence[str] = ()) -> None:
         """Create the file, including `extra_hosts` ("NAME:ADDRESS"), which the engine will not add. Raises OSError."""
@@ -123,7 +123,7 @@ class HostsFile:
             names = _read_names_file(self._directory, self._stack)[1:]
             names += [alias for name, alias in self._links if name in names]
             our_lines = [*self._own_lines, *(self._gateway.encode() + b"\t" + name + _LINE_MARKER for name in names)]
-            if our_lines == self._written:
+            if our_lines == self._written_lines:
                 return
             with self.path.open("r+b") as file:
                 current_lines = file.read(HOSTS_BYTES_MAX).splitlines()
@@ -133,4 +133,4 @@ class HostsFile:
                 file.seek(0)
                 file.write(b"\n".join(lines) + b"\n")
                 file.truncate()
-            self._written = our_lines
+            self._written_lines = our_lines
