@@ -30,7 +30,7 @@ class AssignmentFence:
     def __init__(self, path: Path) -> None:
         self._path = path
         self.term, self.index = _load(path)
-        self._written = (self.term, self.index)
+        self._written_position = (self.term, self.index)
         self._lock = trio.Lock()
         self.changed = trio.Event()
         """An event that is set when the term or index may need to be saved."""
@@ -56,11 +56,11 @@ class AssignmentFence:
         """Save the term and index. The lock keeps an older write from finishing after a newer one."""
         async with self._lock:
             position = get_position()
-            if position <= self._written:
+            if position <= self._written_position:
                 return
             with trio.CancelScope(shield=True):
                 await run_in_thread(_store, self._path, *position)
-            self._written = position
+            self._written_position = position
 
 
 def _load(path: Path) -> tuple[int, int]:

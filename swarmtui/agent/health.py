@@ -38,7 +38,7 @@ class TaskHealth:
         self._pause_s = FIRST_PAUSE_S
         self._start_deadline = now + timing.start_period_s + timing.retries * timing.interval_s
         self._slowest_probe_s = 0.0
-        self._failures = 0
+        self._failures_in_a_row = 0
 
     def record_probe(self, began: float, now: float, failure: str) -> None:
         """Record the result of a probe that ran from `began` to `now`. `failure` is the error, or "" if it passed."""
@@ -46,7 +46,7 @@ class TaskHealth:
             self.extend_start_period(now - began, now)
         elif not failure:
             self.state = HealthState.HEALTHY
-            self._failures = 0
+            self._failures_in_a_row = 0
             self.next_probe_at = now + self._timing.interval_s
         elif self.state is HealthState.STARTING:
             self.failure = failure
@@ -57,9 +57,9 @@ class TaskHealth:
                 self.state = HealthState.UNHEALTHY
         else:
             self.failure = failure
-            self._failures += 1
+            self._failures_in_a_row += 1
             self.next_probe_at = now + self._timing.interval_s
-            if self._failures >= self._timing.retries:
+            if self._failures_in_a_row >= self._timing.retries:
                 self.state = HealthState.UNHEALTHY
 
     def extend_start_period(self, paused_s: float, now: float) -> None:

@@ -104,14 +104,14 @@ class LeaderSession:
 
     async def run(self) -> None:
         """Open one session after another, until cancelled or `leave` is called."""
-        is_logged = False  # Log the lack of a session once, not at every retry.
+        is_loss_logged = False  # Log the lack of a session once, not at every retry.
         pause_s = RECONNECT_S_MIN
         while not self._leave_reason:
             was_open, reason = await self._run_session()
-            if (was_open or not is_logged) and not self._leave_reason:
+            if (was_open or not is_loss_logged) and not self._leave_reason:
                 text = f"{self._node.name} has no session with a leader: {reason}; its tasks keep running"
                 self._narrate("node", text, object=self._node.id)
-            is_logged = True
+            is_loss_logged = True
             pause_s = RECONNECT_S_MIN if was_open else min(pause_s * 2, RECONNECT_S_MAX)
             await trio.sleep(pause_s * random.uniform(0.5, 1.0))
         self._has_left.set()

@@ -30,12 +30,12 @@ class TaskSecrets:
     """The secrets of one node's tasks. The leader's responses to `request` must be passed to `on_response`."""
 
     def __init__(self, tasks: Path, request: Callable[[str, str], Awaitable[None]]) -> None:
-        self._tasks = tasks
+        self._tasks_directory = tasks
         self._request = request
         self._lock = trio.Lock()
-        self._deliver, self._responses = trio.open_memory_channel[ValueGiven](1)
+        self._response_sender, self._responses = trio.open_memory_channel[ValueGiven](1)
         self._requested_id = ""
-        self._lines: dict[str, list[str]] = {}  # the lines of each live task's secrets, for masking
+        self._secret_lines: dict[str, list[str]] = {}  # the lines of each live task's secrets, for masking
 
     async def install(self, task: Task) -> None:
         """Write the task's secrets and configs to disk, waiting for a leader if needed. Raises TaskRejected."""
@@ -46,8 +46,8 @@ class TaskSecrets:
         lines = {line.strip() for text in texts for line in text.splitlines()}
         lines |= {one_line(line).strip() for line in lines}  # as the launcher reports them
         try:
-            directory = TaskDirectory(self._tasks, task.id)
-            self._lines[task.id] = [line for line in lines if len(line) >= MASKED_LENGTH_MIN]
+            directory = TaskDirectory(self._tasks_directory, task.id)
+            self._secret_lines[task.id] = [line for line in lines if len(line) >= MASKED_LENGTH_MIN]
             await run_in_thread(directory.make)
             await run_in_thread(write_files, directory.path / SECRETS_NAME, files)
         except (OSError, ValueError) as error:
@@ -55,14 +55,16 @@ class TaskSecrets:
             raise TaskRejected(f"cannot write the task's secrets: {reason}") from None
 
     async def remove(self, task: Task) -> None:
-        if self._lines.pop(task.id, None) is not None:
-            await run_in_thread(partial(shutil.rmtree, self._tasks / task.id / SECRETS_NAME, ignore_errors=True))
+        if self._secret_lines.pop(task.id, None) is not None:
+            await run_in_thread(
+                partial(shutil.rmtree, self._tasks_directory / task.id / SECRETS_NAME, ignore_errors=True)
+            )
 
     def mask(self, task: Task, text: str) -> str:
         """Mask the task's secrets in a status text, because statuses may quote output and are replicated."""
         # Find all of them first: replacing one could break up another that overlaps it.
         hidden_indexes: set[int] = set()
-        for line in self._lines.get(task.id, ()):
+        for line in self._secret_lines.get(task.id, ()):
             hidden_indexes.update(*_find_secret(text, line))
         pieces = []
         for index, letter in enumerate(text):
@@ -74,7 +76,7 @@ class TaskSecrets:
 
     def on_response(self, response: ValueGiven) -> None:
         if response.id == self._requested_id and not self._responses.statistics().current_buffer_used:
-            self._deliver.send_nowait(response)
+            self._response_sender.send_nowait(response)
 
     async def _fetch(self, task: Task, id: str) -> bytes:
         while True:

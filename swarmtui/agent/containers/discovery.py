@@ -73,7 +73,7 @@ class Discovery:
         self._should_have_names = starts_with_names(plan)
         self._is_settled = True  # whether the engine is known to agree with `_should_have_names`
         self._was_reconnected = False
-        self._has_left = False
+        self._has_left_service = False
         self._lock = trio.StrictFIFOLock()
 
     async def start(self, container: str) -> None:
@@ -91,7 +91,7 @@ class Discovery:
         """Add or remove the names, unless the task has left. Return why that failed, or ""."""
         try:
             async with self._lock:
-                if not self._has_left:
+                if not self._has_left_service:
                     await self._set_names(container, is_healthy)
         except (EngineAway, EngineRefused, OSError) as error:
             if is_healthy:
@@ -107,7 +107,7 @@ class Discovery:
         with trio.move_on_after(LEAVE_LIMIT_S), suppress(EngineAway, EngineRefused, OSError):  # It stops in any case.
             async with self._lock:
                 had_names = self._should_have_names
-                self._has_left = True
+                self._has_left_service = True
                 await self._set_names(container, False)
             labels = {CLUSTER: self._env.manifest.id, SERVICE: task.service_name}
             if had_names and len(await self._engine.list_containers(labels, status=["running"])) > 1:

@@ -45,7 +45,7 @@ class ContainerExecutor:
         self._launcher = launcher
         self._ports = ports
         self._run_id = secrets.token_hex(8)
-        self._tasks = env.directory / "tasks"
+        self._tasks_directory = env.directory / "tasks"
         self._engine: Engine | None = None
         self._stopped_containers = StoppedContainers(env)
 
@@ -54,7 +54,7 @@ class ContainerExecutor:
         check = self._expand_health_check(task)
         declared_spec = task.spec.container_spec
         task = with_expanded_mounts(task, self._env)
-        directory = TaskDirectory(self._tasks, task.id)
+        directory = TaskDirectory(self._tasks_directory, task.id)
         try:
             output = await run_in_thread(directory.make_with_output)
         except OSError as error:

@@ -38,13 +38,13 @@ class PostStart:
         self.is_due = True
         self.succeeded = trio.Event()
         self._failure = ""
-        self._running = trio.Lock()
+        self._run_lock = trio.Lock()
 
     async def run(self, container: str) -> str:
         """Run the hooks if they are due. Return why they failed, or ""."""
         due_hooks = self._hooks if self.is_due else ()
         run = partial(run_hooks, self._engine, container, "post_start", due_hooks)
-        async with self._running:
+        async with self._run_lock:
             try:
                 await retry_while_engine_down(self._engine, ignore_progress, run)  # The workload reports the outage.
             except EngineRefused as error:
@@ -57,5 +57,5 @@ class PostStart:
 
     async def wait_for_failure(self) -> str:
         """Wait until no hook runs. Return why the last run failed, or ""."""
-        async with self._running:
+        async with self._run_lock:
             return self._failure

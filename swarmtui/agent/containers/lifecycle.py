@@ -70,7 +70,7 @@ class ContainerWorkload:
         launcher: LauncherLink,
         env: TaskEnvironment,
         on_progress: OnProgress,
-        release: Callable[[], None],
+        release_ports: Callable[[], None],
         stopped: StoppedContainers,
     ) -> None:
         self._plan = plan
@@ -78,14 +78,14 @@ class ContainerWorkload:
         self._launcher = launcher
         self._env = env
         self._on_progress = on_progress
-        self._release = release
+        self._release_ports = release_ports
         self._stopped_containers = stopped
         self._reused: ReusedContainer | None = None
         self._id = ""
         self._recording: Child | None = None
         self._pipes: dict[int, trio.lowlevel.FdStream] = {}  # 1 is stdout and 2 is stderr, as in the engine
         self._output: ContainerOutput | None = None
-        self._signals: Signals | None = None
+        self._signal_events: Signals | None = None
         self._networking = Networking()
         self._discovery = Discovery(engine, env, plan, {})
         self._failure = ""  # why swarmtui stopped the container on its own initiative
@@ -96,7 +96,7 @@ class ContainerWorkload:
         self._is_interrupted = False  # whether the engine stopped the container because it was shutting down
         self._is_reported_stopped = False  # whether the task's status says that its container was stopped
         self._probe = make_container_probe(plan, engine, lambda: self._id, launcher)
-        self._probing = trio.Lock()
+        self._probe_lock = trio.Lock()
         self._post_start = PostStart(engine, plan.task.spec.container_spec.post_start)
 
     @property
@@ -177,7 +177,7 @@ class ContainerWorkload:
             return
         if state is None:
             self._id = await self._create()
-            self._discovery = Discovery(self._engine, self._env, self._plan, self._networking.named)
+            self._discovery = Discovery(self._engine, self._env, self._plan, self._networking.discovery_endpoints)
         self._output = await self._engine.output(self._id, is_terminal=self._plan.config["Tty"])
         await self._subscribe_to_signals()
         if state is None or not state.get("Running"):
@@ -197,14 +197,14 @@ class ContainerWorkload:
         """
         with contextlib.suppress(EngineRefused):
             if not await self._engine.is_podman():
-                self._signals = await self._engine.signals(self._id)
+                self._signal_events = await self._engine.signals(self._id)
 
     async def _note_interruption(self) -> None:
         """Check whether an engine that has become unreachable sent the stop signal first."""
         with contextlib.suppress(EngineAway):
             sent_signals = []
-            if self._signals is not None:
-                sent_signals = await self._signals.read(LAST_EVENTS_LIMIT_S)
+            if self._signal_events is not None:
+                sent_signals = await self._signal_events.read(LAST_EVENTS_LIMIT_S)
             self._is_interrupted |= signal_number(self._plan.config["StopSignal"]) in sent_signals
 
     async def _has_finished(self, state: dict[str, Any] | None) -> bool:
@@ -434,9 +434,9 @@ class ContainerWorkload:
         if self._output is not None:
             await self._output.aclose()
             self._output = None
-        if self._signals is not None:
-            await self._signals.aclose()
-            self._signals = None
+        if self._signal_events is not None:
+            await self._signal_events.aclose()
+            self._signal_events = None
 
     async def _finish_output(self) -> str:
         """Close the output pipes and return the last line of standard error."""
@@ -495,8 +495,8 @@ class ContainerWorkload:
                 case TaskAction.PAUSE:
                     # If runc is frozen while it starts a command, the container can be neither resumed nor removed.
                     with trio.move_on_after(PROBE_WAIT_S):
-                        await self._probing.acquire()
-                        self._probing.release()
+                        await self._probe_lock.acquire()
+                        self._probe_lock.release()
                     await self._engine.pause(self._id)
                 case TaskAction.RESUME:
                     await self._engine.unpause(self._id)
@@ -504,8 +504,8 @@ class ContainerWorkload:
             raise TaskFailed(str(error)) from None
 
     async def probe(self) -> str:
-        async with self._probing:
+        async with self._probe_lock:
             return await self._probe()
 
     def release(self) -> None:
-        self._release()
+        self._release_ports()

@@ -56,14 +56,14 @@ class NamespaceOwner(Struct, frozen=True):
 class Networking(Struct, frozen=True):
     """A container's network settings. `mode` is the engine's NetworkMode; `endpoints` is keyed by network name.
 
-    `named` has those of the endpoints on which the service's names follow the task's health.
+    `discovery_endpoints` has the endpoints on which the service's names follow the task's health.
     """
 
     mode: str = "default"
     endpoints: Mapping[str, Mapping[str, Any]] = {}
     hosts: HostsFile | None = None
     peer: NamespaceOwner | None = None
-    named: Mapping[str, NamedEndpoint] = {}
+    discovery_endpoints: Mapping[str, NamedEndpoint] = {}
 
     def add_to(self, config: Mapping[str, Any]) -> dict[str, Any]:
         """Return `config` with the first network added. Before Docker 25, creation accepts only one network."""
@@ -120,7 +120,7 @@ async def prepare_networking(
     if not cluster_runs:
         return await _external_networking(engine, plan)
     endpoints = {}
-    named = {}
+    discovery_endpoints = {}
     bridge = ""
     has_swarm_rules = not is_compose_container(plan.task.spec)
     async with cluster_lock(env):
@@ -134,7 +134,7 @@ async def prepare_networking(
                 endpoint = _service_endpoint(attachment, plan, env)
                 settings = endpoint.with_names()
                 if has_swarm_rules and await _can_reconnect(engine, network, attachment, plan):
-                    named[name] = endpoint
+                    discovery_endpoints[name] = endpoint
                     settings = settings if starts_with_names(plan) else endpoint.without_names(plan.name)
             endpoints[name] = settings
             # Do not expose process tasks on an external network, unless it is the project's default network.
@@ -145,7 +145,7 @@ async def prepare_networking(
     hosts = None
     if bridge:
         hosts = await _create_hosts_file(bridge, env, plan)
-    return Networking(next(iter(endpoints)), endpoints, hosts, named=named)
+    return Networking(next(iter(endpoints)), endpoints, hosts, discovery_endpoints=discovery_endpoints)
 
 
 async def _can_reconnect(

@@ -100,7 +100,7 @@ class _ContainerProbe:
         self._engine = engine
         self._container = container
         self._argv = argv
-        self._unfinished: dict[str, str] = {}  # the mark of each run that was cancelled, by exec ID
+        self._unfinished_runs: dict[str, str] = {}  # the mark of each run that was cancelled, by exec ID
 
     async def run(self) -> str:
         try:
@@ -109,9 +109,9 @@ class _ContainerProbe:
             return str(error)
         failure = f"{HUNG_CHECKS_MAX} earlier health checks still hang, and could not be killed"
         async with trio.open_nursery() as nursery:
-            if self._unfinished:
-                nursery.start_soon(self._kill, list(self._unfinished.values()))
-            if len(self._unfinished) < HUNG_CHECKS_MAX:
+            if self._unfinished_runs:
+                nursery.start_soon(self._kill, list(self._unfinished_runs.values()))
+            if len(self._unfinished_runs) < HUNG_CHECKS_MAX:
                 failure = await self._check()
         return failure
 
@@ -119,23 +119,23 @@ class _ContainerProbe:
         mark = f"{MARK_VARIABLE}={secrets.token_hex(8)}"
         try:
             id = await self._engine.create_exec(self._container(), self._argv, {"Env": [mark]})
-            self._unfinished[id] = mark
+            self._unfinished_runs[id] = mark
             last_line = await self._engine.run_exec(id)
             code = await self._engine.exec_exit_code(id)
         except (EngineAway, EngineRefused) as error:
             return str(error)
-        del self._unfinished[id]
+        del self._unfinished_runs[id]
         if code == 0:
             return ""
         return last_line or f"the health check exited with code {code}"
 
     async def _forget_finished_runs(self) -> None:
         still_running = {}
-        for id, mark in self._unfinished.items():
+        for id, mark in self._unfinished_runs.items():
             is_running = await self._is_running(id)
             if is_running:
                 still_running[id] = mark
-        self._unfinished = still_running
+        self._unfinished_runs = still_running
 
     async def _is_running(self, id: str) -> bool:
         try:

@@ -56,9 +56,9 @@ class StoppedContainers:
 
     def __init__(self, env: TaskEnvironment) -> None:
         self._env = env
-        self._links = env.directory / LINKS_NAME
-        self._started: dict[str, _StartedContainer] = {}  # keyed by the ID of each task that it was given to
-        shutil.rmtree(self._links, ignore_errors=True)
+        self._links_directory = env.directory / LINKS_NAME
+        self._containers_by_task: dict[str, _StartedContainer] = {}  # keyed by the ID of each task that it was given to
+        shutil.rmtree(self._links_directory, ignore_errors=True)
 
     async def take_over_slot(self, engine: Engine, plan: ContainerPlan) -> tuple[ContainerPlan, ReusedContainer | None]:
         """Return the plan to start, and the container to reuse, if any. Remove the slot's other stopped containers.
@@ -69,7 +69,7 @@ class StoppedContainers:
             return plan, None
         settings = self._reuse_settings(plan)
         containers = await self._list_slot_containers(engine, plan.task)
-        kept_by_id = {started.stopped_id: started for started in self._started.values()}
+        kept_by_id = {started.stopped_id: started for started in self._containers_by_task.values()}
         slot_container = kept_by_id.get(containers[0]["Id"]) if containers else None
         reused = None
         if slot_container and slot_container.settings == settings:
@@ -86,20 +86,22 @@ class StoppedContainers:
             slot_container.stopped_id = ""
         else:
             reused = None
-            slot_container = _StartedContainer(_mount_through_symlink(plan, self._links / plan.task.id), settings)
-        self._started[plan.task.id] = slot_container
+            slot_container = _StartedContainer(
+                _mount_through_symlink(plan, self._links_directory / plan.task.id), settings
+            )
+        self._containers_by_task[plan.task.id] = slot_container
         return slot_container.plan, reused
 
     def _is_still_kept(self, container: _StartedContainer) -> bool:
         """Whether no other task has taken or discarded the container while the engine was being asked about it."""
-        return bool(container.stopped_id) and container in self._started.values()
+        return bool(container.stopped_id) and container in self._containers_by_task.values()
 
     async def keep_or_remove(self, engine: Engine, plan: ContainerPlan, container: str, *, may_keep: bool) -> None:
         """Keep or remove the container of a finished task. Raises EngineAway and EngineRefused.
 
         The container is not kept while another one runs in its slot, as in a start-first update.
         """
-        started = self._started.get(plan.task.id)
+        started = self._containers_by_task.get(plan.task.id)
         in_slot = []
         if started:
             in_slot = await self._list_slot_containers(engine, plan.task)
@@ -114,8 +116,8 @@ class StoppedContainers:
 
     async def discard(self, engine: Engine, task_id: str) -> None:
         """Remove a kept container and its link once its last task is deleted. If the engine is away, `down` will."""
-        started = self._started.pop(task_id, None)
-        if started and started not in self._started.values():
+        started = self._containers_by_task.pop(task_id, None)
+        if started and started not in self._containers_by_task.values():
             with contextlib.suppress(EngineAway, EngineRefused, OSError):
                 shutil.rmtree(started.emptied_secrets, ignore_errors=True)
                 started.plan.directory.unlink(missing_ok=True)

@@ -46,7 +46,7 @@ class AttachedClient:
         self.path = path
         self.frames = frames.LauncherFrameReader()
         self.unsent = b""
-        self.read_at = time.monotonic()
+        self.last_read_at = time.monotonic()
         self.has_missed_output = False
         self.has_exited = False  # whether the task has exited; the connection closes once `unsent` is empty
 
@@ -122,12 +122,12 @@ class Attachments:
                 attachment.has_missed_output = True
                 self._send_frame(attachment, {"missed": True})
 
-    def should_throttle(self, task: str, now: float) -> bool:
+    def should_throttle(self, task_id: str, now: float) -> bool:
         """Whether to stop reading the task's output for now, so that a slow client can catch up."""
         return any(
-            attachment.running.task == task
+            attachment.running.task_id == task_id
             and len(attachment.unsent) > AHEAD_BYTES_MAX
-            and now - attachment.read_at < SLOW_CLIENT_S
+            and now - attachment.last_read_at < SLOW_CLIENT_S
             for attachment in self._attachments.values()
         )
 
@@ -180,7 +180,7 @@ class Attachments:
         with contextlib.suppress(BlockingIOError):
             while attachment.unsent:
                 attachment.unsent = attachment.unsent[attachment.stream.send(attachment.unsent) :]
-                attachment.read_at = time.monotonic()
+                attachment.last_read_at = time.monotonic()
         self._update_poll(attachment)
 
     def _update_poll(self, attachment: AttachedClient) -> None:
@@ -204,42 +204,42 @@ class Attachments:
             elif "eof" in frame:
                 self._end_input(attachment.running)
             elif isinstance(size, list) and len(size) == 2:
-                set_terminal_size(attachment.running.input, size[0], size[1])
+                set_terminal_size(attachment.running.input_fd, size[0], size[1])
 
     def _write_input(self, running: RunningTask, data: bytes) -> None:
         """Write to the task's standard input, buffering what does not fit."""
-        if running.input < 0:
+        if running.input_fd < 0:
             return
         running.pending_input += data
         try:
             while running.pending_input:
-                running.pending_input = running.pending_input[os.write(running.input, running.pending_input) :]
+                running.pending_input = running.pending_input[os.write(running.input_fd, running.pending_input) :]
         except BlockingIOError:
             pass
         except OSError:  # The task has closed its stdin, so the descriptor would poll as ready forever.
             running.pending_input = b""
-        if running.pending_input and running.input not in self._inputs:
-            self._inputs[running.input] = running
-            self._poll.register(running.input, select.POLLOUT)
-        elif not running.pending_input and running.input in self._inputs:
-            del self._inputs[running.input]
-            self._poll.unregister(running.input)
+        if running.pending_input and running.input_fd not in self._inputs:
+            self._inputs[running.input_fd] = running
+            self._poll.register(running.input_fd, select.POLLOUT)
+        elif not running.pending_input and running.input_fd in self._inputs:
+            del self._inputs[running.input_fd]
+            self._poll.unregister(running.input_fd)
         for attachment in self._clients_attached_to(running):
             self._update_poll(attachment)
-        if running.input_ends and not running.pending_input:
+        if running.should_close_input and not running.pending_input:
             self._close_input(running)
 
     def _end_input(self, running: RunningTask) -> None:
-        running.input_ends = not running.has_terminal
+        running.should_close_input = not running.has_terminal
         self._write_input(running, END_OF_INPUT if running.has_terminal else b"")
 
     def _close_input(self, running: RunningTask) -> None:
         running.pending_input = b""
-        if self._inputs.pop(running.input, None):
-            self._poll.unregister(running.input)
-        if running.input >= 0:
-            os.close(running.input)
-            running.input = -1
+        if self._inputs.pop(running.input_fd, None):
+            self._poll.unregister(running.input_fd)
+        if running.input_fd >= 0:
+            os.close(running.input_fd)
+            running.input_fd = -1
 
 
 def set_terminal_size(terminal: int, rows: int, columns: int) -> None:

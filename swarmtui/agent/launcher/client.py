@@ -40,7 +40,7 @@ REQUEST_LIMIT_S = 30.0  # The launcher normally responds within milliseconds.
 CLOSE_LIMIT_S = 5.0  # how long to wait for a closed launcher to kill its tasks and exit
 ADOPTED_LIMIT_S = 5.0
 ADOPTED_PAUSE_S = 0.002
-GONE_PAUSE_S = 0.01
+EXIT_POLL_S = 0.01
 RECEIVE_BYTES = 64 * 1024
 RESTART_PAUSE_S = 0.1
 RESTART_PAUSE_MAX_S = 5.0
@@ -161,7 +161,7 @@ class LauncherLink:
         self._process = process
         self._connection: socket.socket | None = connection
         self._stream: trio.SocketStream | None = None
-        self._numbers = itertools.count(1)
+        self._request_numbers = itertools.count(1)
         self._pending: dict[int, _PendingRequest] = {}
         self._children: dict[str, Child] = {}
         self._output_failures: dict[str, str] = {}  # why output could not be stored, keyed by task ID
@@ -217,7 +217,7 @@ class LauncherLink:
     async def _wait_for_exit(self) -> None:
         """Wait until the launcher has exited. This polls, because the system may be out of threads."""
         while self._process.poll() is None:  # noqa: ASYNC110  (the kernel sets no event)
-            await trio.sleep(GONE_PAUSE_S)
+            await trio.sleep(EXIT_POLL_S)
 
     async def _receive(self) -> None:
         """Handle frames from the launcher until the connection ends."""
@@ -387,7 +387,7 @@ class LauncherLink:
             await self._ready.wait()
         if self._stream is None:
             raise LauncherLost("the launcher exited and cannot be restarted")
-        number = next(self._numbers)
+        number = next(self._request_numbers)
         try:
             data = pack({**frame, "n": number})
         except BadLauncherFrame as error:

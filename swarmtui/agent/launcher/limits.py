@@ -53,7 +53,7 @@ class Limiter:
         self._limits = limits
         parents = find_parent_cgroups()
         self._cgroup = Cgroup(mark, parents)
-        self.polled = limits.keys() - parents.keys()
+        self.polled_resources = limits.keys() - parents.keys()
         self._budget = CpuBudget(limits.get(CPU, 0) / 1e9, now, os.cpu_count() or 1)
         self._polls_over_limit = 0
         self._is_throttled = False
@@ -69,7 +69,7 @@ class Limiter:
         self._after_exec()
 
     def _before_exec(self, pid: int) -> None:
-        for resource in self._limits.keys() - self.polled:
+        for resource in self._limits.keys() - self.polled_resources:
             try:
                 self._cgroup.add_process(resource, pid)
                 if resource != CPU:
@@ -86,10 +86,10 @@ class Limiter:
                 self._fall_back_to_polling(CPU, error)
 
     def _has_cgroup(self, resource: str) -> bool:
-        return resource in self._limits and resource not in self.polled
+        return resource in self._limits and resource not in self.polled_resources
 
     def _fall_back_to_polling(self, resource: str, error: OSError) -> None:
-        self.polled.add(resource)
+        self.polled_resources.add(resource)
         with contextlib.suppress(OSError):
             print(
                 f"launcher: no {resource} cgroup for {self._mark}, polling its usage instead: {error}", file=sys.stderr
@@ -102,15 +102,15 @@ class Limiter:
 
     def exceeded_limit(self, processes: list[Process]) -> str:
         """Return a message about the limit that the task has exceeded, or "" if it is within its limits."""
-        if PIDS in self.polled and sum(process.threads for process in processes) > self._limits[PIDS]:
+        if PIDS in self.polled_resources and sum(process.threads for process in processes) > self._limits[PIDS]:
             return f"too many processes and threads (limit {self._limits[PIDS]})"
-        is_over = MEMORY in self.polled and usage.exceeds_memory(processes, self._limits[MEMORY])
+        is_over = MEMORY in self.polled_resources and usage.exceeds_memory(processes, self._limits[MEMORY])
         self._polls_over_limit = self._polls_over_limit + 1 if is_over else 0
         is_over_limit = self._polls_over_limit >= POLLS_OVER_LIMIT_MAX
         return out_of_memory_text(self._limits[MEMORY]) if is_over_limit else self.oom_kill_reason()
 
     def throttle(self, processes: list[Process], table: ProcessTable, now: float) -> None:
-        if CPU in self.polled and self._budget.is_exceeded(usage.cpu_s(processes, table), now):
+        if CPU in self.polled_resources and self._budget.is_exceeded(usage.cpu_s(processes, table), now):
             self._is_throttled = True
             send_signal(processes, signal.SIGSTOP)  # Repeat at each poll: processes may have been started or resumed.
         else:

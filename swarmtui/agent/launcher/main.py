@@ -132,10 +132,10 @@ class LauncherRequest:
 class Recording:
     """The output of a container task, which has no process under the launcher."""
 
-    def __init__(self, task: str, recorder: OutputRecorder) -> None:
-        self.task = task
+    def __init__(self, task_id: str, recorder: OutputRecorder) -> None:
+        self.task_id = task_id
         self.recorder = recorder
-        self.output_lost = False
+        self.is_output_loss_reported = False
 
 
 class Launcher:
@@ -149,7 +149,7 @@ class Launcher:
         self._received_fds: list[int] = []  # descriptors received for requests that are not handled yet
         self._cleanup_argv: list[str] = []
         self._poll = select.poll()
-        self._polled: set[int] = set()
+        self._polled_fds: set[int] = set()
         self._wakeup_fd, wakeup_write_fd = nonblocking_pipe()
         signal.signal(signal.SIGCHLD, lambda *_: None)
         signal.set_wakeup_fd(wakeup_write_fd, warn_on_full_buffer=False)
@@ -189,7 +189,7 @@ class Launcher:
                 self._send_exit(running, 0, 0)
         for descriptor, running in self._pipes.items():
             # Skip a throttled pipe: the rest of the line may be waiting in it.
-            if running.recorder.flush_at and descriptor in self._polled:
+            if running.recorder.flush_at and descriptor in self._polled_fds:
                 running.recorder.flush(now)
                 self._report_lost_output(running)
         self._attachments.serve(ready)
@@ -197,16 +197,17 @@ class Launcher:
         return True
 
     def _report_lost_output(self, running: RunningTask | Recording) -> None:
-        if running.recorder.failure and not running.output_lost:
-            running.output_lost = True  # Report only once: writes to a nearly full disk fail intermittently.
+        if running.recorder.failure and not running.is_output_loss_reported:
+            # Report only once: writes to a nearly full disk fail intermittently.
+            running.is_output_loss_reported = True
             with contextlib.suppress(OSError):
-                self._send({"lost": running.task, "reason": running.recorder.failure})
+                self._send({"lost": running.task_id, "reason": running.recorder.failure})
 
     def _poll_timeout_ms(self, now: float, is_any_throttled: bool) -> float | None:
         """Return the time until the next check or flush is due, or None if there is none."""
         check_at = self._tasks.next_check_at()
         waits = [] if check_at is None else [check_at - now]
-        for descriptor in self._polled & self._pipes.keys():
+        for descriptor in self._polled_fds & self._pipes.keys():
             waits += [due - now for due in self._pipes[descriptor].recorder.flush_at.values()]
         if is_any_throttled:
             waits.append(THROTTLE_PAUSE_S)
@@ -218,7 +219,7 @@ class Launcher:
         """Poll only the pipes of tasks that are not throttled. Return True if any task is throttled."""
         is_any_throttled = False
         for descriptor, running in self._pipes.items():
-            if running.recorder.is_throttled(now) or self._attachments.should_throttle(running.task, now):
+            if running.recorder.is_throttled(now) or self._attachments.should_throttle(running.task_id, now):
                 is_any_throttled = True
                 self._unwatch(descriptor)
             else:
@@ -226,13 +227,13 @@ class Launcher:
         return is_any_throttled
 
     def _watch(self, descriptor: int) -> None:
-        if descriptor not in self._polled:
-            self._polled.add(descriptor)
+        if descriptor not in self._polled_fds:
+            self._polled_fds.add(descriptor)
             self._poll.register(descriptor, select.POLLIN)
 
     def _unwatch(self, descriptor: int) -> None:
-        if descriptor in self._polled:
-            self._polled.discard(descriptor)
+        if descriptor in self._polled_fds:
+            self._polled_fds.discard(descriptor)
             self._poll.unregister(descriptor)
 
     def _forget_pipe(self, descriptor: int) -> None:
@@ -302,40 +303,40 @@ class Launcher:
             return {"n": number, "error": str(error)}
         return {"n": number}
 
-    def _take_unstored_output(self, task: str) -> str:
-        recorders = {running.recorder for running in self._pipes.values() if running.task == task}
+    def _take_unstored_output(self, task_id: str) -> str:
+        recorders = {running.recorder for running in self._pipes.values() if running.task_id == task_id}
         return "".join(recorder.take_unstored() for recorder in recorders)
 
     def _enter(self, request: LauncherRequest) -> Frame:
         """Return what a client needs to run a command in the task or, if it asks for a socket, to attach to it."""
         running = self._find_task(request)
-        response = dict(running.context)
+        response = dict(running.env_and_cwd)
         if request.wants_attach_socket:
             response["socket"] = self._attachments.open_socket(running)
         response["terminal"] = running.has_terminal
-        response["reads"] = running.input >= 0
+        response["reads"] = running.input_fd >= 0
         return response
 
     def _find_task(self, request: LauncherRequest, *, allow_exited: bool = False) -> RunningTask:
         """Return the task that the request names. With `allow_exited`, its main process may have exited."""
-        task = request.task_id
-        running = self._tasks.by_name.get(task)
+        task_id = request.task_id
+        running = self._tasks.by_task_id.get(task_id)
         if running is None or (running.status is not None and not allow_exited):
-            raise BadRequest(f"task {task} is not running")
+            raise BadRequest(f"task {task_id} is not running")
         return running
 
     def _spawn(self, request: LauncherRequest) -> int:
         """Validate a spawn request, start the task's process and begin recording its output. Return the PID."""
-        task = request.task_id
+        task_id = request.task_id
         output = request.output_directory
         cwd = request.working_directory
         argv = request.argv
         env = request.environment
         texts = [*argv, *env, *env.values()]
         mark = env.get(trees.MARK, "")
-        if task in self._tasks.by_name:
-            raise BadRequest(f"task {task} is already running")
-        if len(self._tasks.by_name) >= TASKS_MAX:
+        if task_id in self._tasks.by_task_id:
+            raise BadRequest(f"task {task_id} is already running")
+        if len(self._tasks.by_task_id) >= TASKS_MAX:
             raise BadRequest(f"too many tasks on this node (limit {TASKS_MAX})")
         if not argv or not all(isinstance(text, str) for text in texts):
             raise BadRequest("argv and env must contain strings, and argv must not be empty")
@@ -359,19 +360,19 @@ class Launcher:
         process = read_process(pid)
         root = trees.RootProcess(pid, mark, process.start if process else 0)
         recorder = OutputRecorder(os.fsdecode(to_bytes(output)), output_streams, is_terminal=streams.is_terminal)
-        running = RunningTask(task, root, recorder, {"env": env, "cwd": cwd}, stdin, limiter)
+        running = RunningTask(task_id, root, recorder, {"env": env, "cwd": cwd}, stdin, limiter)
         recorder.on_output = partial(self._attachments.send_output, running)
         self._tasks.add(running)
         for descriptor in output_streams:
             self._pipes[descriptor] = running
         return pid
 
-    def _record_output(self, task: str, output: str) -> None:
+    def _record_output(self, task_id: str, output: str) -> None:
         """Start recording a container's output from the next two descriptors that the node has sent."""
         out_read, err_read = self._received_fds[:FDS_PER_REQUEST_MAX]
         del self._received_fds[:FDS_PER_REQUEST_MAX]
         streams = {out_read: "stdout", err_read: "stderr"}
-        recording = Recording(task, OutputRecorder(os.fsdecode(to_bytes(output)), streams))
+        recording = Recording(task_id, OutputRecorder(os.fsdecode(to_bytes(output)), streams))
         for descriptor in (out_read, err_read):
             os.set_blocking(descriptor, False)
             self._pipes[descriptor] = recording
@@ -401,7 +402,7 @@ class Launcher:
         running.recorder.finish()
         self._report_lost_output(running)
         last_error_line = running.recorder.last_error_line
-        frame = frames.exit_frame(running.task, status, last_error_line, survivor_count, reason, exceeded_limit)
+        frame = frames.exit_frame(running.task_id, status, last_error_line, survivor_count, reason, exceeded_limit)
         with contextlib.suppress(OSError):  # The node has just died, which the next iteration detects.
             self._send(frame)
 

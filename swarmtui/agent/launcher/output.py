@@ -64,8 +64,8 @@ class OutputRecorder:
         self._unstored = b""
         self._path = directory and os.path.join(directory, OUTPUT_NAME)
         self._file_bytes_max = file_bytes_max
-        self._partial = dict.fromkeys(streams.values(), b"")
-        self._flushed = dict.fromkeys(streams.values(), 0)  # bytes of `_partial` that are already stored
+        self._unfinished_lines = dict.fromkeys(streams.values(), b"")
+        self._flushed_bytes = dict.fromkeys(streams.values(), 0)  # bytes of `_unfinished_lines` that are already stored
         self.flush_at: dict[str, float] = {}  # when `flush` is due, keyed by stream name
         self._error_lines: list[str] = []
         self._is_inside_line = False  # whether the last piece of stderr was partial
@@ -73,7 +73,7 @@ class OutputRecorder:
         self._file = -1
         self._size = 0
         self._has_torn_line = False  # whether the file ends with an incomplete line because the disk was full
-        self._allowance = float(OUTPUT_BURST_BYTES)
+        self._allowance_bytes = float(OUTPUT_BURST_BYTES)
         self._refilled_at = time.monotonic()
 
     @property
@@ -83,7 +83,7 @@ class OutputRecorder:
     @property
     def unfinished_line(self) -> bytes:
         """The output since the last newline."""
-        return b"".join(self._partial.values())
+        return b"".join(self._unfinished_lines.values())
 
     def take_unstored(self) -> str:
         """Return the first lines that could not be stored since the last call, as they would be in the file."""
@@ -93,9 +93,11 @@ class OutputRecorder:
 
     def is_throttled(self, now: float) -> bool:
         """Return whether the task has exceeded its output rate, in which case its pipes must not be read."""
-        self._allowance = min(OUTPUT_BURST_BYTES, self._allowance + (now - self._refilled_at) * OUTPUT_BYTES_PER_S)
+        self._allowance_bytes = min(
+            OUTPUT_BURST_BYTES, self._allowance_bytes + (now - self._refilled_at) * OUTPUT_BYTES_PER_S
+        )
         self._refilled_at = now
-        return self._allowance <= 0
+        return self._allowance_bytes <= 0
 
     def read(self, descriptor: int) -> bool:
         """Read once from a pipe and store the complete lines. At end-of-file, close the pipe and return False."""
@@ -112,16 +114,16 @@ class OutputRecorder:
         self._read_bytes += len(data)
         if self.on_output is not None:
             self.on_output(data)
-        *whole_lines, rest = (self._partial[name] + data).split(b"\n")
+        *whole_lines, rest = (self._unfinished_lines[name] + data).split(b"\n")
         if self.is_terminal:
             whole_lines = [line.removesuffix(b"\r") for line in whole_lines]
         lines = [piece for line in whole_lines for piece in _split_long_line(line)]
         rest_pieces = _split_long_line(rest)
         full_pieces = rest_pieces[:-1]
-        self._partial[name] = rest_pieces[-1][0]
+        self._unfinished_lines[name] = rest_pieces[-1][0]
         if lines or full_pieces:
             self._write(name, lines + full_pieces)
-        if self._partial[name]:
+        if self._unfinished_lines[name]:
             self.flush_at.setdefault(name, time.monotonic() + FLUSH_AFTER_S)
         return True
 
@@ -129,8 +131,8 @@ class OutputRecorder:
         """Store text that has waited too long for its newline."""
         for name in [name for name, due in self.flush_at.items() if due <= now]:
             del self.flush_at[name]
-            if piece := _strip_incomplete_end(self._partial[name][self._flushed[name] :]):
-                self._flushed[name] += len(piece)
+            if piece := _strip_incomplete_end(self._unfinished_lines[name][self._flushed_bytes[name] :]):
+                self._flushed_bytes[name] += len(piece)
                 self._store(name, [(piece, True)])
 
     def finish(self) -> None:
@@ -149,17 +151,17 @@ class OutputRecorder:
     def _close(self, descriptor: int) -> None:
         name = self.streams.pop(descriptor)
         os.close(descriptor)
-        if self._partial[name]:
-            self._write(name, [(self._partial[name], False)])
-            self._partial[name] = b""
+        if self._unfinished_lines[name]:
+            self._write(name, [(self._unfinished_lines[name], False)])
+            self._unfinished_lines[name] = b""
 
     def _write(self, name: str, lines: list[tuple[bytes, bool]]) -> None:
         """Store lines, omitting the part that `flush` already stored, and remember the last lines of stderr."""
         if name == "stderr" or self.is_terminal:
             self._remember_error_lines(lines)
         first, is_partial = lines[0]
-        flushed = self._flushed[name]
-        self._flushed[name] = max(0, flushed - len(first))
+        flushed = self._flushed_bytes[name]
+        self._flushed_bytes[name] = max(0, flushed - len(first))
         self.flush_at.pop(name, None)
         self._store(name, [(first[flushed:], is_partial), *lines[1:]])
 
@@ -180,7 +182,7 @@ class OutputRecorder:
         head = f'{{"time":{time.time():.3f},"stream":"{name}","text":'
         fields = [(*_decode_line(line), PARTIAL if is_partial else "") for line, is_partial in lines]
         data = "".join([f"{head}{quote(text)}{raw}{partial}}}\n" for text, raw, partial in fields]).encode()
-        self._allowance -= len(data)
+        self._allowance_bytes -= len(data)
         if not self._path:
             return
         try:

@@ -24,22 +24,22 @@ class Shortage:
 
     def __init__(self) -> None:
         self.check_at = 0.0
-        self._since: float | None = None
+        self._failing_since: float | None = None
 
     def check(self, now: float) -> float:
         """Try to fork. Return for how many seconds that has been failing, or 0 on success."""
         if _can_fork():
-            self._since = None
+            self._failing_since = None
             self.check_at = now + POLL_INTERVAL_S
             return 0.0
-        if self._since is None:
-            self._since = now
+        if self._failing_since is None:
+            self._failing_since = now
         self.check_at = now + RETRY_INTERVAL_S
-        return now - self._since
+        return now - self._failing_since
 
     def reset(self) -> None:
         """Restart the timer after a task was killed, to see whether that helped."""
-        self._since = None
+        self._failing_since = None
 
 
 def is_fork_bomb(threads: int, lasted_s: float) -> bool:

@@ -31,26 +31,26 @@ class RunningTask:
 
     def __init__(
         self,
-        task: str,
+        task_id: str,
         root: trees.RootProcess,
         recorder: OutputRecorder,
-        context: frames.Frame | None = None,
+        env_and_cwd: frames.Frame | None = None,
         stdin: int = -1,
         limiter: limits.Limiter | None = None,
     ) -> None:
-        self.task = task
+        self.task_id = task_id
         self.root = root
         self.recorder = recorder
         self.limiter = limiter
         self.exceeded_limit = ""  # message about the limit that the task exceeded
         self.is_frozen = False
-        self.context = context or {}  # the `env` and `cwd` that the task was started with
-        self.input = stdin  # write end of the task's stdin, or -1
+        self.env_and_cwd = env_and_cwd or {}  # the `env` and `cwd` that the task was started with
+        self.input_fd = stdin  # write end of the task's stdin, or -1
         self.has_terminal = recorder.is_terminal
-        self.input_ends = False  # whether to close stdin once the pending input is written
+        self.should_close_input = False  # whether to close stdin once the pending input is written
         self.pending_input = b""  # input that is not written yet
         self.status: int | None = None
-        self.output_lost = False
+        self.is_output_loss_reported = False
         self.reason = ""  # why the launcher killed the task, or what it could not kill
         self.ended_at = 0.0
         self.check_at = 0.0
@@ -58,7 +58,7 @@ class RunningTask:
         self.empty_scans = 0
         self.stop_signal = 0  # the last signal that the node requested
         self.grace_deadline = 0.0
-        self.orphans: set[int] = set()  # orphans to which the stop signal was forwarded
+        self.signalled_orphan_pids: set[int] = set()  # orphans to which the stop signal was forwarded
 
     def record_exit(self, status: int, now: float) -> None:
         self.status = status
@@ -83,45 +83,45 @@ class LauncherTasks:
     """All tasks of the launcher. `on_exit` is called with each finished task and its count of survivors."""
 
     def __init__(self, on_exit: Callable[[RunningTask, int], None]) -> None:
-        self.by_name: dict[str, RunningTask] = {}
+        self.by_task_id: dict[str, RunningTask] = {}
         self._on_exit = on_exit
         self._pid = os.getpid()
         self._group = os.getpgrp()
         self._by_pid: dict[int, RunningTask] = {}
         self._abandoned_pids: set[int] = set()  # processes of finished tasks that could not be killed
         self._shortage = shortage.Shortage()
-        self._limits_at = float("inf")
+        self._limits_check_at = float("inf")
 
     def add(self, running: RunningTask) -> None:
-        self.by_name[running.task] = self._by_pid[running.root.pid] = running
+        self.by_task_id[running.task_id] = self._by_pid[running.root.pid] = running
         if running.limiter is not None:
-            self._limits_at = min(self._limits_at, time.monotonic() + limits.POLL_INTERVAL_S)
+            self._limits_check_at = min(self._limits_check_at, time.monotonic() + limits.POLL_INTERVAL_S)
 
     def next_check_at(self) -> float | None:
         """Return when `run_checks` is next due, or None if there are no tasks."""
-        if not self.by_name:
+        if not self.by_task_id:
             return None
-        exit_checks = [running.check_at for running in self.by_name.values() if running.status is not None]
-        return min([self._shortage.check_at, self._limits_at, *exit_checks])
+        exit_checks = [running.check_at for running in self.by_task_id.values() if running.status is not None]
+        return min([self._shortage.check_at, self._limits_check_at, *exit_checks])
 
     def run_checks(self) -> None:
         """Run the periodic checks that are due: limits, exiting tasks, and process shortage."""
-        if time.monotonic() >= self._limits_at:
+        if time.monotonic() >= self._limits_check_at:
             self._enforce_limits()
         self._finish_exited_tasks(time.monotonic())
-        if self.by_name and time.monotonic() >= self._shortage.check_at:
+        if self.by_task_id and time.monotonic() >= self._shortage.check_at:
             self._kill_fork_bomb()
 
     def _enforce_limits(self) -> None:
         began_s = time.process_time()
         now = time.monotonic()
-        limiters = {running: running.limiter for running in self.by_name.values() if running.limiter is not None}
-        polled_pids = {running.root.pid for running, limiter in limiters.items() if limiter.polled}
+        limiters = {running: running.limiter for running in self.by_task_id.values() if running.limiter is not None}
+        polled_pids = {running.root.pid for running, limiter in limiters.items() if limiter.polled_resources}
         table = ProcessTable()
         if polled_pids:
             table = usage.scan_descendants(self._pid, self._by_pid.keys() - polled_pids)
         for running, limiter in limiters.items():
-            processes = self._find_processes(running, table) if limiter.polled else []
+            processes = self._find_processes(running, table) if limiter.polled_resources else []
             if exceeded_limit := limiter.exceeded_limit(processes):
                 running.exceeded_limit = exceeded_limit
                 self.kill(running)  # The OOM killer kills only one process, so kill the task's others too.
@@ -132,7 +132,7 @@ class LauncherTasks:
             else:
                 limiter.throttle(processes, table, now)
         pause_s = max(limits.POLL_INTERVAL_S, (time.process_time() - began_s) / limits.POLL_CPU_SHARE_MAX)
-        self._limits_at = now + pause_s if limiters else float("inf")
+        self._limits_check_at = now + pause_s if limiters else float("inf")
 
     # ---- signals ----
 
@@ -160,13 +160,13 @@ class LauncherTasks:
 
     def kill_all(self) -> str:
         """Kill all descendants of the launcher. Return a message about any that could not be killed, or ""."""
-        unkillable = trees.kill_all(self._pid, [running.root for running in self.by_name.values()])
-        for running in self.by_name.values():
+        unkillable = trees.kill_all(self._pid, [running.root for running in self.by_task_id.values()])
+        for running in self.by_task_id.values():
             running.release_limits()
         return _unkillable_text(unkillable) if unkillable else ""
 
     def _roots_of_other_tasks(self, running: RunningTask) -> list[trees.RootProcess]:
-        return [other.root for other in self.by_name.values() if other is not running]
+        return [other.root for other in self.by_task_id.values() if other is not running]
 
     def _find_processes(self, running: RunningTask, table: ProcessTable | None = None) -> list[Process]:
         return trees.task_processes(running.root, self._roots_of_other_tasks(running), self._pid, table)
@@ -207,7 +207,7 @@ class LauncherTasks:
     def _finish_exited_tasks(self, now: float) -> None:
         """Kill the remaining processes of exited tasks, and report each task that has no killable process left."""
         due_tasks = [
-            running for running in self.by_name.values() if running.status is not None and running.check_at <= now
+            running for running in self.by_task_id.values() if running.status is not None and running.check_at <= now
         ]
         table = scan() if due_tasks else None
         for running in due_tasks:
@@ -228,7 +228,7 @@ class LauncherTasks:
                 continue
             running.release_limits()
             self._abandon_processes(running, unkillable, [process.pid for process in survivors])
-            del self.by_name[running.task]
+            del self.by_task_id[running.task_id]
             self._on_exit(running, len(survivors))
 
     def _add_daemon_hint(self, running: RunningTask, survivors: list[Process]) -> None:
@@ -251,10 +251,12 @@ class LauncherTasks:
     def _forward_stop_signal(self, running: RunningTask, survivors: list[Process], now: float) -> None:
         """Forward the stop signal to the main process's orphaned children, so that they can stop their own children."""
         orphans = [
-            process for process in survivors if process.parent in (1, self._pid) and process.pid not in running.orphans
+            process
+            for process in survivors
+            if process.parent in (1, self._pid) and process.pid not in running.signalled_orphan_pids
         ]
         trees.send_signal(orphans, running.stop_signal)
-        running.orphans.update(process.pid for process in orphans)
+        running.signalled_orphan_pids.update(process.pid for process in orphans)
         running.check_at = min(now + running.pause_s, running.grace_deadline)
         running.pause_s = min(running.pause_s * 2, ENDING_PAUSE_MAX_S)
         running.ended_at = now
@@ -262,7 +264,7 @@ class LauncherTasks:
     def _kill_fork_bomb(self) -> None:
         """If the system is out of processes, kill the task that recently started the most processes and threads."""
         lasted_s = self._shortage.check(time.monotonic())
-        live_tasks = [task for task in self.by_name.values() if task.status is None]
+        live_tasks = [task for task in self.by_task_id.values() if task.status is None]
         if not lasted_s or not live_tasks:
             return
         new_threads = trees.count_new_threads([task.root for task in live_tasks], self._pid, shortage.NEW_S)

@@ -30,7 +30,7 @@ from swarmtui.platforms.processes import child_pids, pids, read_process, read_va
 
 MARK = "SWARMTUI_TASK"
 FREEZE_PASSES_MAX = 20
-MANY_THREADS = 50
+INSPECTED_THREADS_MIN = 50
 KILL_ALL_PAUSE_MAX_S = 0.05
 STUCK_AFTER_S = 10.0  # A process that survives SIGKILL for this long is blocked on disk or network I/O.
 STUCK_PAUSE_S = 1.0
@@ -55,7 +55,7 @@ class RootProcess:
         self.start = start
         self.label = label_for(mark)
 
-    def is_marked(self, *processes: Process) -> bool | None:
+    def is_task_of(self, *processes: Process) -> bool | None:
         """Whether these processes belong to this task, judging by SWARMTUI_TASK or else the label. None if unknown."""
         for process in processes:
             if mark := read_mark(process.pid):
@@ -67,31 +67,31 @@ class RootProcess:
 
 
 def task_processes(
-    root: RootProcess, others: list[RootProcess], launcher: int, table: ProcessTable | None = None
+    root: RootProcess, other_roots: list[RootProcess], launcher_pid: int, table: ProcessTable | None = None
 ) -> list[Process]:
-    """Return the live processes of a task. `others` are the other live tasks; `table` is a fresh scan, if available."""
+    """Return the live processes of a task. `table` is a fresh scan, if available."""
     table = scan() if table is None else table
-    other_root_pids = {other.pid for other in others}
+    other_root_pids = {other.pid for other in other_roots}
     processes = []
     for process in table.values():
-        if process.zombie or process.pid == launcher:
+        if process.zombie or process.pid == launcher_pid:
             continue
-        top = _top_ancestor(process, table, launcher)
+        top = _top_ancestor(process, table, launcher_pid)
         if top is None or top.pid in other_root_pids:
             continue
         if top.pid == root.pid or root.pid in (top.session, process.session):
             processes.append(process)
         elif top.session not in other_root_pids:
-            is_marked = root.is_marked(top, process)
-            is_only_older_task = top.start >= root.start and all(other.start > top.start for other in others)
-            if is_marked or (is_marked is None and is_only_older_task):
+            has_task_mark = root.is_task_of(top, process)
+            is_only_older_task = top.start >= root.start and all(other.start > top.start for other in other_roots)
+            if has_task_mark or (has_task_mark is None and is_only_older_task):
                 processes.append(process)
     processes += _find_orphans(table, {root.pid}, lambda mark: mark == root.mark)
     return list(dict.fromkeys(processes))
 
 
-def _find_orphans(table: ProcessTable, sessions: Container[int], is_ours: Callable[[str], bool]) -> list[Process]:
-    """Return the orphans under PID 1 that match `sessions` or `is_ours`, along with their descendants."""
+def _find_orphans(table: ProcessTable, sessions: Container[int], is_task_mark: Callable[[str], bool]) -> list[Process]:
+    """Return the orphans under PID 1 that match `sessions` or `is_task_mark`, along with their descendants."""
     if ADOPTS_ORPHANS:
         return []
 
@@ -99,17 +99,17 @@ def _find_orphans(table: ProcessTable, sessions: Container[int], is_ours: Callab
         if orphan.session in sessions:
             return True
         mark = read_mark(orphan.pid)
-        return bool(mark) and is_ours(mark)
+        return bool(mark) and is_task_mark(mark)
 
     orphans = [process for process in table.values() if process.parent == 1 and process.pid != os.getpid()]
     matching_orphans = [orphan for orphan in orphans if matches(orphan)]
     return [process for process in with_descendants(matching_orphans, table) if not process.zombie]
 
 
-def _top_ancestor(process: Process, table: ProcessTable, launcher: int) -> Process | None:
+def _top_ancestor(process: Process, table: ProcessTable, launcher_pid: int) -> Process | None:
     """Return the process's ancestor (or itself) that is a direct child of the launcher, or None."""
     for _ in range(len(table)):
-        if process.parent == launcher:
+        if process.parent == launcher_pid:
             return process
         parent = table.get(process.parent)
         if parent is None:
@@ -118,7 +118,7 @@ def _top_ancestor(process: Process, table: ProcessTable, launcher: int) -> Proce
     return None
 
 
-def count_new_threads(roots: list[RootProcess], launcher: int, within_s: float) -> dict[int, int]:
+def count_new_threads(roots: list[RootProcess], launcher_pid: int, within_s: float) -> dict[int, int]:
     """Count each task's new processes and threads, keyed by the PID of its main process.
 
     "New" means at most `within_s` older than the system's newest process.
@@ -127,12 +127,12 @@ def count_new_threads(roots: list[RootProcess], launcher: int, within_s: float) 
     since = max((process.start for process in table.values()), default=0) - int(within_s * TICKS)
     counts = {root.pid: 0 for root in roots}
     for process in table.values():
-        top = None if process.zombie else _top_ancestor(process, table, launcher)
+        top = None if process.zombie else _top_ancestor(process, table, launcher_pid)
         if top is None:
             continue
         owner = next((pid for pid in (top.pid, top.session, process.session) if pid in counts), None)
         if owner is None:
-            owner = next((root.pid for root in roots if root.is_marked(top)), None)
+            owner = next((root.pid for root in roots if root.is_task_of(top)), None)
         if owner is not None:
             counts[owner] += _count_threads_since(process, since)
     return counts
@@ -142,7 +142,7 @@ def _count_threads_since(process: Process, since: int) -> int:
     """Count the process's threads that started at or after `since`. An old process with few threads counts as 0."""
     if process.start >= since:
         return process.threads
-    if process.threads < MANY_THREADS:
+    if process.threads < INSPECTED_THREADS_MIN:
         return 0
     return sum(start >= since for start in thread_start_times(process.pid))
 
@@ -180,28 +180,30 @@ def _is_same_process(process: Process) -> bool:
     return current is not None and (current.start, current.group) == (process.start, process.group)
 
 
-def freeze(root: RootProcess, others: list[RootProcess], launcher: int) -> None:
+def freeze(root: RootProcess, other_roots: list[RootProcess], launcher_pid: int) -> None:
     """Send SIGSTOP to all processes of a task, rescanning until no new one appears."""
     stopped: set[int] = set()
     for _ in range(FREEZE_PASSES_MAX):
-        new_processes = [process for process in task_processes(root, others, launcher) if process.pid not in stopped]
+        new_processes = [
+            process for process in task_processes(root, other_roots, launcher_pid) if process.pid not in stopped
+        ]
         if not new_processes:
             return
         send_signal(new_processes, signal.SIGSTOP)
         stopped.update(process.pid for process in new_processes)
 
 
-def thaw(root: RootProcess, others: list[RootProcess], launcher: int) -> None:
-    send_signal(task_processes(root, others, launcher), signal.SIGCONT)
+def thaw(root: RootProcess, other_roots: list[RootProcess], launcher_pid: int) -> None:
+    send_signal(task_processes(root, other_roots, launcher_pid), signal.SIGCONT)
 
 
-def kill_all(launcher: int, roots: Sequence[RootProcess] = ()) -> list[int]:
+def kill_all(launcher_pid: int, roots: Sequence[RootProcess] = ()) -> list[int]:
     """Kill all descendants of the launcher. Return the PIDs that belong to another user and cannot be killed.
 
     This waits as long as it takes, because surviving orphans could not be found after the launcher has exited.
     """
     own_group = os.getpgrp()
-    if ADOPTS_ORPHANS and _kill_children(launcher, own_group):
+    if ADOPTS_ORPHANS and _kill_children(launcher_pid, own_group):
         return []
     sessions = {root.pid for root in roots}
     marks = {root.mark for root in roots}
@@ -210,10 +212,10 @@ def kill_all(launcher: int, roots: Sequence[RootProcess] = ()) -> list[int]:
     empty_scans = 0
     while True:
         if ADOPTS_ORPHANS:
-            _kill_newest_first(launcher)
+            _kill_newest_first(launcher_pid)
         table = scan()
         living = [
-            process for process in table.values() if not process.zombie and _top_ancestor(process, table, launcher)
+            process for process in table.values() if not process.zombie and _top_ancestor(process, table, launcher_pid)
         ]
         living += _find_orphans(table, sessions, lambda mark: mark in marks)
         unkillable = [process.pid for process in living if is_unkillable(process)]
@@ -228,7 +230,7 @@ def kill_all(launcher: int, roots: Sequence[RootProcess] = ()) -> list[int]:
         pause_s = STUCK_PAUSE_S if is_stuck else min(pause_s * 2, KILL_ALL_PAUSE_MAX_S)
 
 
-def _kill_children(launcher: int, own_group: int) -> bool:
+def _kill_children(launcher_pid: int, own_group: int) -> bool:
     """Kill the launcher's children and their groups until none is left. Return False if that does not work in time.
 
     This nearly always kills all descendants, because the launcher adopts every orphan. Scanning the process table would
@@ -238,21 +240,21 @@ def _kill_children(launcher: int, own_group: int) -> bool:
     while time.monotonic() < stop_at:
         if _reap_all():
             return True
-        if (children := child_pids(launcher)) is None:
+        if (children := child_pids(launcher_pid)) is None:
             return False
         kill([child for child in map(read_process, children) if child and not child.zombie], own_group)
         time.sleep(KILL_CHILDREN_PAUSE_S)
     return False
 
 
-def _kill_newest_first(launcher: int) -> None:
+def _kill_newest_first(launcher_pid: int) -> None:
     """Kill each child of the launcher as soon as it is seen, without finishing the scan first.
 
     A process that repeatedly forks, exits and calls setsid has a new PID by the time a full scan is done.
     """
     for pid in pids():
         process = read_process(pid)
-        if process is not None and process.parent == launcher and not process.zombie:
+        if process is not None and process.parent == launcher_pid and not process.zombie:
             send_signal([process], signal.SIGKILL)
 
 

@@ -41,7 +41,7 @@ class ProcessExecutor:
         self._env = env
         self._launcher = launcher
         self._ports = ports or Ports(*env.manifest.task_ports)
-        self._tasks = env.directory / "tasks"
+        self._tasks_directory = env.directory / "tasks"
 
     async def prepare(
         self, task: Task, addresses: Mapping[str, str], on_progress: OnProgress = ignore_progress
@@ -54,7 +54,7 @@ class ProcessExecutor:
     def _prepare(self, task: Task, addresses: Mapping[str, str]) -> ProcessWorkload:
         """Create the task's directory, allocate its port, and build its command line and environment. Blocking."""
         try:
-            directory = TaskDirectory(self._tasks, task.id)
+            directory = TaskDirectory(self._tasks_directory, task.id)
             output = directory.make_with_output()
             make_task_credentials(self._env, directory.private, task.spec.container_spec.user)
             stop_signal = signals.Signals[check_signal(task.spec.container_spec.stop_signal)]
@@ -88,7 +88,7 @@ class ProcessExecutor:
 
     async def remove(self, task_id: str) -> None:
         try:
-            directory = TaskDirectory(self._tasks, task_id)
+            directory = TaskDirectory(self._tasks_directory, task_id)
         except ValueError:
             return
         await run_in_thread(directory.remove)

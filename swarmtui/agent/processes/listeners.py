@@ -41,7 +41,7 @@ class TaskListeners:
     def search(self, port: int) -> set[str]:
         """Return the addresses on which the task listens on `port`, scanning the whole process table."""
         table = scan()
-        members = [row for row in table.values() if self._is_in_session(row.pid) or self._root.is_marked(row)]
+        members = [row for row in table.values() if self._is_in_session(row.pid) or self._root.is_task_of(row)]
         return self._find_among((row.pid for row in with_descendants(members, table)), port)
 
     def _is_in_session(self, pid: int) -> bool:

@@ -98,9 +98,9 @@ class OutputReader:
     def __init__(self, path: Path) -> None:
         self._path = path
         self._file: BinaryIO | None = None
-        self._newer: deque[BinaryIO] = deque()  # open files to read after `_file`
-        self._rest = b""
-        self._past_bytes = 0  # bytes that existed at `seek_tail` and are still unread
+        self._newer_files: deque[BinaryIO] = deque()  # open files to read after `_file`
+        self._unfinished_line = b""
+        self._backlog_bytes = 0  # bytes that existed at `seek_tail` and are still unread
 
     @property
     def exists(self) -> bool:
@@ -109,7 +109,7 @@ class OutputReader:
     @property
     def caught_up(self) -> bool:
         """Whether all output that existed at `seek_tail` has been read."""
-        return self._past_bytes <= 0
+        return self._backlog_bytes <= 0
 
     def seek_tail(self, count: int, since: float = 0.0) -> None:
         """Seek to the last `count` lines, skipping ahead to approximately the time `since`."""
@@ -117,10 +117,10 @@ class OutputReader:
         files = self._open_tail_files(max(0, count))
         if since:
             files = _skip_older_output(files, since)
-        self._newer.extend(files)
-        self._past_bytes = sum(os.fstat(file.fileno()).st_size - file.tell() for file in files)
-        if self._newer:
-            self._file = self._newer.popleft()
+        self._newer_files.extend(files)
+        self._backlog_bytes = sum(os.fstat(file.fileno()).st_size - file.tell() for file in files)
+        if self._newer_files:
+            self._file = self._newer_files.popleft()
 
     def _open_tail_files(self, count: int) -> list[BinaryIO]:
         """Open the files that hold the last `count` lines, oldest first, each positioned at its first such line."""
@@ -144,31 +144,31 @@ class OutputReader:
             if self._file is None:
                 self._file = self._open(0)
                 if self._file is None:
-                    self._past_bytes = 0
+                    self._backlog_bytes = 0
                     return [], ""
             # Check before reading: a file that was already rotated gets no more writes.
-            rotation = None if self._newer else self._rotation_number()
+            rotation = None if self._newer_files else self._rotation_number()
             lines = self._read()
             if lines or rotation == 0:
                 if not lines:  # The end was reached.
-                    self._past_bytes = 0
+                    self._backlog_bytes = 0
                 return lines, ""
             self._file.close()
-            self._rest = b""
-            if self._newer:
-                self._file = self._newer.popleft()
+            self._unfinished_line = b""
+            if self._newer_files:
+                self._file = self._newer_files.popleft()
                 continue
             self._file = self._open(OUTPUT_FILES_MAX - 1 if rotation is None else rotation - 1)
             if rotation is None:
                 return [], LOST_TO_ROTATION
 
     def close(self) -> None:
-        for file in (self._file, *self._newer):
+        for file in (self._file, *self._newer_files):
             if file is not None:
                 file.close()
         self._file = None
-        self._newer.clear()
-        self._rest = b""
+        self._newer_files.clear()
+        self._unfinished_line = b""
 
     def _open(self, number: int) -> BinaryIO | None:
         try:
@@ -200,8 +200,8 @@ class OutputReader:
             data = self._file.read(CHUNK_BYTES)
             if not data:
                 return []
-            self._past_bytes -= len(data)
-            *whole_lines, self._rest = (self._rest + data).split(b"\n")
+            self._backlog_bytes -= len(data)
+            *whole_lines, self._unfinished_line = (self._unfinished_line + data).split(b"\n")
             lines = [line for line in map(parse_line, whole_lines) if line is not None]
         return lines
 

@@ -92,7 +92,7 @@ class VolumeClaims:
         self._directory = directory
         self._node = node
         self._cluster_id = cluster_id
-        self._held: dict[str, IO[bytes]] = {}  # the locked files, keyed by task ID
+        self._locked_files: dict[str, IO[bytes]] = {}  # the locked files, keyed by task ID
 
     def try_claim(self, task: Task, volumes: Sequence[WritableVolume]) -> ClaimConflict | None:
         """Claim the volumes, or return the conflict that the task must wait for. Raises OSError."""
@@ -104,7 +104,7 @@ class VolumeClaims:
         return conflict
 
     def release(self, task: Task) -> None:
-        if (file := self._held.pop(task.id, None)) is not None:
+        if (file := self._locked_files.pop(task.id, None)) is not None:
             with file, suppress(OSError):
                 self._path(task).unlink()
 
@@ -120,7 +120,7 @@ class VolumeClaims:
         )
         path.parent.mkdir(mode=PRIVATE_DIRECTORY, exist_ok=True)
         draft = path.with_name(task.id)  # Lock the file before publishing it, or the claim would look stale.
-        file = self._held[task.id] = draft.open("wb", buffering=0)
+        file = self._locked_files[task.id] = draft.open("wb", buffering=0)
         fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
         file.write(encode_json(claim).encode())
         os.replace(draft, path)

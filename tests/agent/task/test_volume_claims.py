@@ -90,7 +90,7 @@ def leftovers(tmp_path: Path, holder: VolumeClaims) -> Iterator[dict[str, subpro
     }
     for process in processes.values():
         process.stdout.readline()
-    holder._held.pop("old").close()
+    holder._locked_files.pop("old").close()
     yield processes
     for process in processes.values():
         process.kill()
