@@ -48,7 +48,7 @@ TASKS_MAX = 1000  # live tasks per node
 WARNINGS_MAX = 1000  # the most distinct warnings that are logged between restarts of a node
 
 WRITE_BEHIND_S = 1.0  # delay before the last assignment's index is saved; a new term is saved at once
-HOLDS_TIMEOUT_S = 30.0
+HOLDS_TIMEOUT_S = 30.0  # after this, the node stops waiting for the host to hold the services, and registers
 HOLDS_POLL_S = 0.01
 LAST_REPORT_S = 1.0  # how long a stopping node, or a call that pauses a task, waits for its report to be stored
 LAST_REMOVAL_S = 1.0  # how long a stopping node waits for its containers to be removed
@@ -84,6 +84,7 @@ class Agent:
         self._node = node
         self._cluster_id = cluster_id
         self._directory = directory
+        self._state_directory = directory.parent.parent  # `directory` is .swarmtui/nodes/NAME
         self._tasks_directory = directory / "tasks"
         self._executor = executor
         self._launcher = launcher
@@ -172,6 +173,7 @@ class Agent:
 
     @property
     def has_unreported_statuses(self) -> bool:
+        """Whether the leader may lack a status: there is no session, or a report is not acknowledged yet."""
         return not (self._leader_session.is_open and self._reports.is_all_acknowledged)
 
     def output(
@@ -211,9 +213,13 @@ class Agent:
             await self._leader_session.run()
 
     async def _wait_for_holds(self) -> None:
-        """Report no lost task before the host has held the services for `up` (`markers.left_out`)."""
+        """Wait until a starting host has held the services, which keeps them from starting tasks.
+
+        After a crash, this node's first report says that its earlier tasks were lost. The leader would replace them at
+        once, before `up` has applied the project's files. See `markers.left_out`.
+        """
         with trio.move_on_after(HOLDS_TIMEOUT_S):
-            while are_holds_pending(self._directory.parent.parent):  # noqa: ASYNC110  (another process deletes the file)
+            while are_holds_pending(self._state_directory):  # noqa: ASYNC110  (another process deletes the file)
                 await trio.sleep(HOLDS_POLL_S)
 
     async def stop(self) -> None:
@@ -232,13 +238,13 @@ class Agent:
     async def _remove_containers(self) -> None:
         """Remove this node's containers now. Leaving that to the launcher's cleanup program would be slower."""
         with trio.move_on_after(LAST_REMOVAL_S), contextlib.suppress(LauncherLost, LauncherRefused):
-            is_done = keeps_stopped_containers(self._directory.parent.parent)
+            is_done = keeps_stopped_containers(self._state_directory)
             if not is_done:
                 is_done = await remove_node_containers(
                     self._directory, self._cluster_id, self._node.id, lambda text: None
                 )
             if is_done and self._launcher is not None:
-                await self._launcher.set_cleanup_command([])
+                await self._launcher.set_cleanup_command([])  # The launcher has nothing left to remove.
 
     async def _recover(self) -> None:
         """Clean up after an earlier run of this node, and report the tasks that it left unfinished as failed."""
@@ -326,7 +332,7 @@ class Agent:
         if runner is not None:
             runner.set_desired_state(task.desired_state)
         elif reported_status is not None:
-            if reported_status.state > task.status.state:
+            if reported_status.state > task.status.state:  # The leader's copy is out of date.
                 self._reports.resend(task.id)
         elif task.status.state.is_terminal or self._is_stopping:
             return

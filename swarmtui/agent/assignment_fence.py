@@ -53,7 +53,11 @@ class AssignmentFence:
         await self._write_if_newer(lambda: (self.term, self.index))
 
     async def _write_if_newer(self, get_position: Callable[[], tuple[int, int]]) -> None:
-        """Save the term and index. The lock keeps an older write from finishing after a newer one."""
+        """Save the (term, index) that `get_position` returns, unless the file has a position at least as high.
+
+        The lock keeps an older write from finishing after a newer one. The position may advance while this waits for
+        the lock, so it is read only afterwards.
+        """
         async with self._lock:
             position = get_position()
             if position <= self._written_position:

@@ -137,7 +137,7 @@ class LeaderSession:
             return False, str(error)
 
     def _is_session_urgent(self) -> bool:
-        """Whether the leader will have been silent for too long by the next attempt."""
+        """Whether the node risks being marked Down: by the next attempt, the leader will have been silent too long."""
         return NODE_CLOCK.now() + RECONNECT_S_MAX >= self._answered_at + self._silence_max_s
 
     async def _register(self, session: AgentSession, session_id: str) -> Registered:
@@ -165,6 +165,7 @@ class LeaderSession:
             nursery.cancel_scope.cancel()
 
         # The leader takes the first heartbeat to mean that it has heard of every task that ended before this session.
+        # So the reports go first.
         while (report := self._reports.next_report(NODE_CLOCK.now())) is not None:
             await session.send(StatusReport(session_id, *report))
         async with trio.open_nursery() as nursery:
@@ -198,7 +199,8 @@ class LeaderSession:
 
     async def _send_heartbeats(self, session: AgentSession, session_id: str, registered: Registered) -> str:
         pause_s = max(registered.heartbeat_s, HEARTBEAT_S_MIN)
-        # Half of the time between an unanswered heartbeat and the node timeout is left for reconnecting.
+        # The leader marks this node Down after `node_timeout_s` without a heartbeat. Give up on a silent session
+        # halfway between the next heartbeat and that timeout, which leaves the other half for reconnecting.
         self._silence_max_s = (pause_s + registered.node_timeout_s) / 2
         beat = Beat(session_id)
         while True:

@@ -36,8 +36,10 @@ class PortDrain:
     async def drain(self, task: Task) -> bool:
         """Have the host stop routing to the task, and wait up to CONNECTION_DRAIN_S for its connections to close.
 
-        Return whether the task should leave its service's names next. That would close the connections that remain,
-        and is of no use if the whole cluster stops.
+        Return whether the task should next be removed from its service's DNS names (`containers.discovery`). That
+        reconnects the container, which closes any connections that the host still forwards to it. So the answer is
+        False if some may remain. It is also False if the whole cluster is stopping, or if the task has neither
+        forwarded ports nor names that follow its health.
         """
         is_forwarded = not all(map(is_bound_directly, task.ports))
         if not is_forwarded and (not task.spec.is_container or is_compose_container(task.spec)):

@@ -14,8 +14,9 @@ hooks have run and its health check passes. A task that becomes unhealthy is sto
 instead, with the failure in its status, if it is a Compose container or if nothing would replace it (because of its
 restart policy, or for lack of a leader).
 
-A task created by an update is reported once more when it has been healthy for its monitor period. So is a task on
-trial when it has run for HEALTHY_AFTER_S.
+A task created by an update is reported once more when it has been healthy for its monitor period. A task is
+*on trial* if it has no health check, and an update or a move waits for it to prove healthy. It is reported once more
+when it has run for HEALTHY_AFTER_S.
 """
 
 from __future__ import annotations
@@ -64,7 +65,8 @@ MESSAGES = {
 class TaskRunner:
     """Runs one task from its assignment to its exit.
 
-    `report` queues a status for the leader, `persist` saves one to disk, and `warn` logs a warning.
+    `report` queues a status for the leader, `persist` saves one to disk, and `warn` logs a warning. `addresses` returns
+    the current addresses of the published services. `drain` is `PortDrain.drain`.
     """
 
     def __init__(
@@ -95,12 +97,12 @@ class TaskRunner:
         self._claims = claims
         self._workload: Workload | None = None
         self._nursery: trio.Nursery | None = None
-        self._is_paused = False
+        self._is_paused = False  # whether health checks are suspended, by a user's action or an engine outage
         self._has_started = False  # whether the program runs, and its `post_start` hooks have succeeded
         self._is_stopping = False
         self._is_ended_by_user = False
         self._health_failure = ""  # the health check error that caused the task to be stopped, if any
-        self._healthy_from = math.inf  # on trio's clock
+        self._healthy_from = math.inf  # when the task first counted as healthy, on trio's clock
         self._last_passed_at = 0.0  # when the health check last passed
         self._probe_failed = False  # whether the latest probe failed
 
@@ -138,6 +140,7 @@ class TaskRunner:
             self._amend_status(paused_at=time.time() if is_paused else 0.0)
 
     def _amend_status(self, **changes: Any) -> None:
+        """Change some fields of the status and report it, without a change of state."""
         # The store requires a later timestamp. Add the minimum, because it is displayed as the task's start time.
         timestamp = math.nextafter(self.status.timestamp, math.inf)
         self.status = attrs.evolve(self.status, timestamp=timestamp, **changes)
@@ -250,6 +253,7 @@ class TaskRunner:
         await workload.stop()
 
     async def _stop_when_unhealthy(self, workload: Workload, timing: HealthTiming) -> None:
+        """Run and report health checks until the task is unhealthy and would be replaced, and then stop it."""
         health = TaskHealth(timing, trio.current_time())
         while health.state is not HealthState.UNHEALTHY or not self._would_be_replaced():
             await trio.sleep_until(health.next_probe_at)
@@ -309,6 +313,7 @@ class TaskRunner:
         return not (self._probe_failed or self._is_paused or self._should_stop())
 
     def _would_be_replaced(self) -> bool:
+        """Whether stopping this task for being unhealthy would get it replaced. Compose never replaces a container."""
         if is_compose_container(self.task.spec):
             return False
         return not is_last_attempt(self.task) and self._has_leader()
@@ -387,6 +392,7 @@ class TaskRunner:
     # ---- states ----
 
     async def _finish_with_exit(self, outcome: Exit) -> None:
+        """Enter the terminal state that fits how the task exited and why it was stopped."""
         if outcome.lost:
             await self._finish(TaskState.FAILED, error=outcome.error)
         elif self._health_failure:  # even if a rollback has asked it to stop since

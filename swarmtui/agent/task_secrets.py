@@ -79,6 +79,7 @@ class TaskSecrets:
             self._response_sender.send_nowait(response)
 
     async def _fetch(self, task: Task, id: str) -> bytes:
+        """Request the value with this ID, again every RETRY_S, until the leader answers. Raises TaskRejected."""
         while True:
             async with self._lock:
                 self._requested_id = id

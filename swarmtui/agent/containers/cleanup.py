@@ -38,6 +38,7 @@ def record_engine(engine: Engine, env: TaskEnvironment, config: Mapping[str, Any
     """Record the engine's address for `down`. If this raises OSError, do not create the container."""
     if read_text_or_empty(env.directory / ENGINE_NAME) != engine.address:
         replace_file(env.directory / ENGINE_NAME, engine.address.encode(), durable=False)
+    # Only the mounts of volumes that the cluster creates have labels. `down --volumes` must find their engine.
     if any("Labels" in mount.get("VolumeOptions", {}) for mount in config["HostConfig"]["Mounts"]):
         record_volume_engine(env.state_directory, engine.address)
 

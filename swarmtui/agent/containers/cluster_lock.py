@@ -33,9 +33,14 @@ async def cluster_lock(env: TaskEnvironment) -> AsyncIterator[None]:
 
 @contextlib.asynccontextmanager
 async def address_lock(env: TaskEnvironment, use: AddressUse) -> AsyncIterator[None]:
-    """Hold a lock that is shared with the same `use` and excludes the other. Raises OSError.
+    """Keep containers from starting while others are being reconnected, and the reverse. Raises OSError.
 
-    Each use has a directory that its holders lock. Their parent is locked while waiting, so neither use waits forever.
+    A container's address is free for a moment while it is reconnected, and a starting container could take it. Any
+    number of holders with the same `use` may run together.
+
+    Each use has a directory, on which its holders share a lock. A newcomer first waits until nobody locks the other
+    use's directory. Meanwhile it locks the parent directory, which holds back later arrivals, so that neither use waits
+    forever.
     """
     parent = env.state_directory / ADDRESS_LOCKS_NAME
     parent.mkdir(exist_ok=True)

@@ -1,4 +1,7 @@
-"""Finds the other containers that write to our volumes and directories. `engine.one_writer` judges them."""
+"""Finds the containers outside this cluster that write to the same volumes and directories as its own.
+
+Each such case is a `DataUse`. `engine.one_writer` decides whether it is harmless, needs a warning or must be refused.
+"""
 
 from __future__ import annotations
 
@@ -65,7 +68,7 @@ class _OwnMount(Struct, frozen=True):
     mount: Mount
     image: str
     place: _Place
-    is_composes_volume: bool = False
+    is_composes_volume: bool = False  # whether Docker Compose created the volume, for this project
 
 
 class _Overlap(Struct, frozen=True):
@@ -76,7 +79,7 @@ class _Overlap(Struct, frozen=True):
     target: str
     run: ProjectRun
     relation: Relation
-    directory: Path | None  # the one that both can write to
+    directory: Path | None  # the directory that both mounts can write to; None for an ordinary volume
 
 
 def run_labels(manifest: Manifest, directory: Path) -> dict[str, str]:
@@ -112,7 +115,10 @@ async def find_data_uses(
 
 
 async def read_mount_point(engine: Engine, image: str, target: str) -> MountPoint:
-    """Return the target with the volumes that the image declares, or none if it is missing. Raises EngineAway."""
+    """Return `target` together with the paths that the image declares as volumes. Raises EngineAway.
+
+    An image that is missing, or that the engine refuses to inspect, counts as declaring none.
+    """
     with suppress(EngineRefused):
         return MountPoint(target, declared_volumes(await engine.image(image)))
     return MountPoint(target)
@@ -133,6 +139,7 @@ def _is_own_data(mount: Mount) -> bool:
 
 
 async def _locate(engine: Engine, mount: Mount, image: str, env: TaskEnvironment) -> _OwnMount:
+    """Find the volume or directory behind one of our mounts."""
     if mount.type is MountType.BIND:
         return _OwnMount(mount, image, _Place(path=real_path(mount.source, env)))
     volume = await find_volume(engine, mount, env.manifest)
@@ -148,7 +155,11 @@ def _find_overlaps(
     env: TaskEnvironment,
     shared: SharedVolumes,
 ) -> Iterator[_Overlap]:
-    """Yield each overlap that is not known to be harmless. Git is asked only then, and once for each directory."""
+    """Yield each mount of `containers` that writes to the same data as one of ours, unless that data may be shared.
+
+    `devices` maps each volume's name to the directory that it is bound to. Running Git is slow, so it is asked only
+    about mounts that overlap, and the answers are cached.
+    """
     repository_of = cache(_repository)
     is_shared = cache(partial(is_shared_directory, env, shared))
     our_run = _read_run({**run_labels(env.manifest, env.state_directory), CLUSTER: env.manifest.id})
@@ -165,7 +176,7 @@ def _find_overlaps(
             if own_mount.mount.source in shared.allowed or own_mount.place.volume in shared.allowed:
                 continue
             # Check the outer path too: a mount of a whole project contains its data, but is not a database's mount.
-            paths = sorted(filter(None, (own_mount.place.path, place.path)))
+            paths = sorted(filter(None, (own_mount.place.path, place.path)))  # the outer path comes first
             own_path = own_mount.place.path
             if own_path and any(is_shared(path, other_run.directory) for path in (own_path, paths[0])):
                 continue
@@ -211,7 +222,7 @@ def _read_run(labels: Mapping[str, str]) -> ProjectRun:
                     labels = {**labels, **run_labels(read_manifest(home), home)}
         if TEMPORARY in labels:
             runner = Runner.TEMPORARY_CLUSTER
-        elif labels[CLUSTER] in ("", labels.get(TASK)):  # it has no cluster
+        elif labels[CLUSTER] in ("", labels.get(TASK)):  # a `swarmtui run` outside any cluster
             runner = Runner.ONE_OFF
         else:
             runner = Runner.CLUSTER
@@ -230,6 +241,7 @@ def _repository(directory: str) -> str:
 
 
 def _place_of(container: Json, mount: Json, devices: Mapping[str, str], own_paths: Sequence[str]) -> _Place:
+    """Return the volume or directory behind another container's mount. `own_paths` help to decode a path of WSL."""
     volume = mount.get("Name") or ""
     path = local_path(devices.get(volume, ""), own_paths) if volume else bind_source(container, mount, own_paths)
     return _Place(volume, Path(os.path.realpath(path)) if path else None)

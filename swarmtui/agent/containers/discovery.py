@@ -36,6 +36,7 @@ class NamedEndpoint(Struct, frozen=True):
     names: tuple[str, ...]
 
     def with_names(self) -> Json:
+        """Return the settings with the service's names among the aliases, so that all peers can resolve them."""
         return {**self.settings, "Aliases": [*self.settings.get("Aliases", ()), *self.names]}
 
     def without_names(self, container_name: str) -> Json:
@@ -44,6 +45,7 @@ class NamedEndpoint(Struct, frozen=True):
         return {**self.settings, "Links": [*self.settings.get("Links", ()), *own_links]}
 
     def has_names(self, inspected: Json) -> bool:
+        """Whether the endpoint, as the engine has described it in `inspected`, has the service's names."""
         # The last name starts with `tasks.`, so it is not the host name, which an engine adds to the aliases.
         return self.names[-1] in (inspected.get("Aliases") or ())
 
@@ -72,14 +74,16 @@ class Discovery:
         self._endpoints = endpoints
         self._should_have_names = starts_with_names(plan)
         self._is_settled = True  # whether the engine is known to agree with `_should_have_names`
-        self._was_reconnected = False
-        self._has_left_service = False
+        self._was_reconnected = False  # whether the container has asked for fixed addresses since it last started
+        self._has_left_service = False  # whether `leave` has removed the names for good
         self._lock = trio.StrictFIFOLock()
 
     async def start(self, container: str) -> None:
         """Start the container while no other is being reconnected. Raises EngineAway, EngineRefused and OSError."""
         async with self._lock:
-            if self._was_reconnected:  # The engine has restarted, and others may have the addresses that it asked for.
+            if self._was_reconnected:
+                # The container has run before, so the engine has restarted. Other containers may now have the
+                # addresses that this one asked for, so let the engine choose new ones.
                 connected = await self._inspect_networks(container)
                 await self._reconnect(container, list(self._endpoints), connected, keeps_addresses=False)
                 self._was_reconnected = False
@@ -110,10 +114,12 @@ class Discovery:
                 self._has_left_service = True
                 await self._set_names(container, False)
             labels = {CLUSTER: self._env.manifest.id, SERVICE: task.service_name}
+            # The count includes this container, so a second one is a task that can take over.
             if had_names and len(await self._engine.list_containers(labels, status=["running"])) > 1:
                 await trio.sleep(CALLERS_WAIT_S)
 
     async def _set_names(self, container: str, should_have_names: bool) -> None:
+        """Reconnect the container to each network on which it should gain or lose the service's names."""
         if not self._endpoints or (self._is_settled and should_have_names == self._should_have_names):
             return
         self._should_have_names = should_have_names
@@ -135,6 +141,11 @@ class Discovery:
     async def _reconnect(
         self, container: str, networks: Sequence[str], connected: Json, *, keeps_addresses: bool
     ) -> None:
+        """Connect the container to `networks` again, with or without the names as `_should_have_names` says.
+
+        `connected` has its current endpoints, keyed by network name. With `keeps_addresses`, it asks for the addresses
+        that it has there.
+        """
         for network in networks:
             endpoint = self._endpoints[network]
             settings = endpoint.with_names() if self._should_have_names else endpoint.without_names(self._plan.name)

@@ -106,7 +106,7 @@ class ContainerExecutor:
             image_id = await _find_image_id(engine, spec.image)
         else:
             image_id = str(image.get("Id", ""))
-        if task.needs_pin and image_id != task.image_id:  # checked last, because a pull may have brought it back
+        if task.needs_pin and image_id != task.image_id:  # Checked last, as the pull may restore the pinned image.
             raise TaskRejected(describe_lost_image(task.spec.container_spec.image, task.image_id))
         return spec.image, image_id, image
 
@@ -205,6 +205,7 @@ async def _ensure_image(
 
 
 def _image_health_check(image: dict[str, Any]) -> HealthConfig:
+    """Return the image's HEALTHCHECK. Its `test` is empty if the image has none, or has disabled it."""
     settings = (image.get("Config") or {}).get("Healthcheck") or {}
     test = tuple(map(str, settings.get("Test") or ()))
     if test[:1] not in ((CheckKind.COMMAND,), (CheckKind.SHELL,)):

@@ -104,12 +104,14 @@ def _directories_to_hide(binds: Sequence[_Bind], targets: Sequence[PurePosixPath
             directory = Path(os.path.realpath(candidate))
             if source in directory.parents and _is_exposed(directory, bind):
                 target = bind.target / directory.relative_to(source)
+                # If another mount covers this path, the container sees that mount instead of the directory.
                 if not any(target.is_relative_to(other) for other in inner_targets):
                     hidden[str(target)] = str(directory)
     return hidden
 
 
 def _is_exposed(directory: Path, bind: _Bind) -> bool:
+    """Whether the directory shows through the bind. A bind that is not recursive omits other file systems below it."""
     try:
         return directory.is_dir() and (bind.is_recursive or directory.stat().st_dev == bind.source.stat().st_dev)
     except OSError:

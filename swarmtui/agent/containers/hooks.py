@@ -16,7 +16,10 @@ HOOK_LIMIT_S = 300.0  # for each `post_start` or `pre_stop` command
 
 
 async def run_hooks(engine: Engine, container: str, key: str, hooks: Iterable[Hook]) -> None:
-    """Run `post_start` or `pre_stop` commands in the container. Raises EngineRefused and EngineAway."""
+    """Run the hooks in the container, one after another. Raises EngineRefused and EngineAway.
+
+    `key` is "post_start" or "pre_stop", and is used only in error messages.
+    """
     for hook in hooks:
         settings = {"User": hook.user, "Privileged": hook.privileged, "WorkingDir": hook.dir, "Env": list(hook.env)}
         exec_id = await engine.create_exec(container, hook.command, settings)

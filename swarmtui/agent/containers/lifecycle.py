@@ -47,9 +47,9 @@ REMOVE_LIMIT_S = 10.0
 SHUTDOWN_LIMIT_S = 15.0  # how long an engine waits for its containers when it shuts down
 RESTART_LIMIT_S = 2.0  # how long `docker restart` may take between killing and starting a container
 RESTART_POLL_S = 0.2
-PROBE_WAIT_S = 3.0  # before a pause; a health check that takes longer has certainly started
+PROBE_WAIT_S = 3.0  # how long a pause waits for a running health check, whose command has certainly started by then
 LAST_EVENTS_LIMIT_S = 1.0  # how long to wait for events that the engine sent before it became unreachable
-EXIT_NOTICE_S = 1.0  # how much later than the exit of its hook the engine may report that of a container
+EXIT_NOTICE_S = 1.0  # how long after a hook has failed the engine may take to report that the container has exited
 KILLED_CODES = (137, 143, 255)  # exit codes after SIGKILL, SIGTERM, and a crash of the engine's machine
 CANNOT_RUN = 125  # the exit code of `docker run` when it cannot run a container
 
@@ -82,7 +82,7 @@ class ContainerWorkload:
         self._stopped_containers = stopped
         self._reused: ReusedContainer | None = None
         self._id = ""
-        self._recording: Child | None = None
+        self._recording: Child | None = None  # the launcher's recording of the output, which ends with the pipes
         self._pipes: dict[int, trio.lowlevel.FdStream] = {}  # 1 is stdout and 2 is stderr, as in the engine
         self._output: ContainerOutput | None = None
         self._signal_events: Signals | None = None
@@ -95,6 +95,7 @@ class ContainerWorkload:
         self._is_stop_requested = False  # whether a stop or kill was requested
         self._is_interrupted = False  # whether the engine stopped the container because it was shutting down
         self._is_reported_stopped = False  # whether the task's status says that its container was stopped
+        # The container does not exist yet, so the probe gets a function that returns its ID.
         self._probe = make_container_probe(plan, engine, lambda: self._id, launcher)
         self._probe_lock = trio.Lock()
         self._post_start = PostStart(engine, plan.task.spec.container_spec.post_start)
@@ -151,6 +152,7 @@ class ContainerWorkload:
         await self._post_start.succeeded.wait()
 
     async def _take_over_slot(self) -> None:
+        """Take over the slot's stopped container if it can be reused. The plan then has that container's ports."""
         self._plan, self._reused = await self._stopped_containers.take_over_slot(self._engine, self._plan)
         self._probe = make_container_probe(self._plan, self._engine, lambda: self._id, self._launcher)  # for new ports
 
@@ -200,7 +202,7 @@ class ContainerWorkload:
                 self._signal_events = await self._engine.signals(self._id)
 
     async def _note_interruption(self) -> None:
-        """Check whether an engine that has become unreachable sent the stop signal first."""
+        """Set `_is_interrupted` if the engine sent the container its stop signal before becoming unreachable."""
         with contextlib.suppress(EngineAway):
             sent_signals = []
             if self._signal_events is not None:
@@ -220,7 +222,7 @@ class ContainerWorkload:
         if self._is_stop_requested:
             return True
         if self._reused is not None and state.get("StartedAt") == self._reused.started_at:
-            return False
+            return False  # The exit is the previous task's. This task has not started the container yet.
         if state.get("Status") == "created" or self._is_interrupted:
             return False
         return state.get("ExitCode") not in KILLED_CODES and not await self._got_stop_signal(state)
@@ -241,6 +243,7 @@ class ContainerWorkload:
             raise
 
     async def _create(self) -> str:
+        """Prepare the volumes and networks. Return the ID of the reused container, or else of a new one."""
         await ensure_volumes(self._engine, self._plan.task, self._plan.config, self._env)
         await kill_abandoned_writers(self._engine, self._plan.task, self._plan.config, self._env)
         self._networking = await prepare_networking(self._engine, self._env, self._plan)
@@ -324,6 +327,10 @@ class ContainerWorkload:
         return outcome
 
     async def _wait_for_outcome(self, exited: trio.Event) -> Exit | _Restarted | EngineAway:
+        """Wait for the container to exit, set `exited`, and return why it did or that it was restarted.
+
+        An outage is returned instead of raised, because the caller's nursery would wrap it in an exception group.
+        """
         try:
             code = await self._engine.wait(self._id)
             exited.set()
@@ -410,7 +417,11 @@ class ContainerWorkload:
             await self._fail(f"lost its network because {peer.service} was restarted")
 
     async def _run_post_start(self, exited: trio.Event) -> None:
-        """Stop the container if a hook fails. A hook also dies with the container, whose exit is then the cause."""
+        """Run the `post_start` hooks, and stop the container if one fails.
+
+        A hook also fails when the container exits under it. The exit is then the real cause, so a failure is reported
+        only if no exit follows shortly.
+        """
         if failure := await self._post_start.run(self._id):
             with trio.move_on_after(EXIT_NOTICE_S):
                 await exited.wait()
@@ -418,6 +429,7 @@ class ContainerWorkload:
             await self._fail(failure)
 
     async def _fail(self, reason: str) -> None:
+        """Stop the container, with `reason` as the error of its task, unless it is already being stopped."""
         if not self._is_stop_requested:
             self._failure = reason
             self._on_progress(f"is stopping: {reason}")
@@ -448,7 +460,10 @@ class ContainerWorkload:
         return recording_exit.last_line
 
     async def _remove(self, *, may_keep: bool) -> None:
-        """Remove the container or keep it for reuse. If that fails, the node's next start removes it."""
+        """Remove the container. With `may_keep`, it may instead be kept for the slot's next task (`reuse`).
+
+        Errors are ignored, because the node's next start removes any container that is left.
+        """
         with trio.move_on_after(REMOVE_LIMIT_S), contextlib.suppress(EngineAway, EngineRefused):
             container = self._reused.id if self._reused else self._id
             if container:
@@ -476,7 +491,7 @@ class ContainerWorkload:
                 await self._try_action(action)
                 await self._ended.wait()
                 return
-        self._wait_scope.cancel()
+        self._wait_scope.cancel()  # Even SIGKILL has had no effect, so make `wait` give up.
         await self._ended.wait()
 
     async def _try_action(self, action: TaskAction) -> None:

@@ -110,6 +110,9 @@ async def prepare_networking(
     """Create the missing networks and return the container's settings. Raises EngineRefused, EngineAway and OSError.
 
     With `as_service`, the container gets its service's aliases and fixed addresses.
+
+    Without `cluster_runs`, as for a `run` while the cluster is down, no network is created and only external ones are
+    joined.
     """
     spec = plan.task.spec.container_spec
     if service := network_owner(spec.network_mode):
@@ -177,6 +180,7 @@ def _endpoint_settings(attachment: NetworkAttachment, plan: ContainerPlan) -> di
 
 
 def _service_endpoint(attachment: NetworkAttachment, plan: ContainerPlan, env: TaskEnvironment) -> NamedEndpoint:
+    """Return a task's endpoint on one network: its own aliases and fixed addresses, and its service's names."""
     task = plan.task
     service_names = dict.fromkeys((*service_aliases(plan.stack, task.service_name), *attachment.aliases))
     if not is_compose_container(task.spec):

@@ -57,6 +57,7 @@ async def create_container(
 
 
 def _memory_reservation_option(task: TaskSpec) -> Json:
+    """Return the option that sets the task's memory reservation, or none if it is too small or above the limit."""
     reserved = task.resources.reservations.memory_bytes
     limit = task.resources.limits.memory_bytes
     is_valid = RESERVATION_BYTES_MIN <= reserved <= (limit or reserved)
@@ -95,6 +96,7 @@ async def _with_mounts(
 
 
 async def _select_api_version(engine: Engine, spec: ContainerSpec) -> None:
+    """Switch to the API version that the spec's features need. Raises EngineRefused if a mount needs a newer engine."""
     if "HostConfig.Annotations" in spec.engine_options:
         await engine.use_version(ANNOTATIONS_MINOR)  # As with Compose, an older engine ignores annotations.
     if any(attachment.gw_priority for attachment in spec.networks):
@@ -117,7 +119,10 @@ async def _select_api_version(engine: Engine, spec: ContainerSpec) -> None:
 
 
 def with_proxies(env: Sequence[str], address: str, environment: Mapping[str, str]) -> list[str]:
-    """Add the proxy variables that config.json sets for this engine, as `docker run` does. Those in `env` win."""
+    """Return `env` plus the proxy variables that config.json sets for this engine, as `docker run` does.
+
+    A variable that `env` already defines keeps its value. `environment` is the user's shell, which locates config.json.
+    """
     proxies = read_docker_config(environment).get("proxies")
     settings = proxies.get(docker_host(address), proxies.get("default")) if isinstance(proxies, dict) else None
     entries = list(env)

@@ -17,6 +17,7 @@ ENGINE_RETRY_S = 0.5
 
 
 async def retry_while_engine_down(engine: Engine, on_progress: OnProgress, work: Callable[[], Awaitable[T]]) -> T:
+    """Call `work` until it no longer raises EngineAway, and return its result. Report the outage and its end."""
     is_reported = False
     while True:
         try:

@@ -92,8 +92,10 @@ async def _always_pass() -> str:
 class _ContainerProbe:
     """A health check that runs a command in the container.
 
-    The engine kills its own checks at their timeout, but has no request to kill ours. So each run marks its processes
-    with a variable, and the next run has the container's shell kill those that are left. It does not wait for that.
+    The engine kills the checks that it runs itself when they time out, but its API cannot kill a command that we have
+    started. So each run gets a *mark*, an environment variable with a random value, which all its processes inherit. If
+    a run hangs, the next one has the container's shell kill the processes with that mark, and does not wait for them to
+    exit.
     """
 
     def __init__(self, engine: Engine, container: Callable[[], str], argv: tuple[str, ...]) -> None:

@@ -42,12 +42,15 @@ class ReusedContainer(Struct, frozen=True):
 
 
 class _StartedContainer(Struct, eq=False):
+    """A container that this node has started, and that may pass from one task of its slot to the next."""
+
     plan: ContainerPlan  # of its latest task
-    settings: object
+    settings: object  # from `_reuse_settings`; only a task with equal settings may reuse the container
     stopped_id: str = ""  # the container's ID, set once it has stopped
 
     @property
     def emptied_secrets(self) -> Path:
+        """The directory that holds the container's emptied secret files between two tasks."""
         return self.plan.directory.with_suffix(".emptied")
 
 
@@ -97,9 +100,9 @@ class StoppedContainers:
         return bool(container.stopped_id) and container in self._containers_by_task.values()
 
     async def keep_or_remove(self, engine: Engine, plan: ContainerPlan, container: str, *, may_keep: bool) -> None:
-        """Keep or remove the container of a finished task. Raises EngineAway and EngineRefused.
+        """Keep the container of a finished task for reuse, or remove it. Raises EngineAway and EngineRefused.
 
-        The container is not kept while another one runs in its slot, as in a start-first update.
+        It is kept only with `may_keep`, and not while another container runs in its slot, as in a start-first update.
         """
         started = self._containers_by_task.get(plan.task.id)
         in_slot = []
@@ -140,8 +143,9 @@ class StoppedContainers:
 async def _inspect_for_reuse(engine: Engine, stopped_container: _StartedContainer) -> ReusedContainer | None:
     """Return the stopped container for reuse, or None if a resource that it needs is gone or replaced.
 
-    A container that `docker start` has already started is adopted as it is. Raises EngineAway, EngineRefused and
-    OSError for an obstacle that may pass, so that the container keeps its files.
+    A container that `docker start` has already started is adopted as it is. Returning None gets the container replaced,
+    which loses its files. So an obstacle that may pass, such as a port in use, raises EngineAway, EngineRefused or
+    OSError instead.
     """
     try:
         inspected = await engine.inspect(stopped_container.stopped_id)

@@ -1,4 +1,8 @@
-"""Tells which bind mounts several containers share without a warning, even where a database would be mounted."""
+"""Tells which bind mounts may have several writers without a warning.
+
+Source code, system directories and sockets are shared on purpose. That holds even if they are mounted at a path such as
+`/data`, which otherwise suggests a database (`engine.database_signs`).
+"""
 
 from __future__ import annotations
 
@@ -22,7 +26,11 @@ _PLACEHOLDER = re.compile(r"\..*|(readme|keep|placeholder|empty)(\..*)?", re.IGN
 
 
 def is_shared_directory(env: TaskEnvironment, shared: SharedVolumes, path: Path, other_project: str = "") -> bool:
-    """Whether the path is in `allow_volumes`, is source code, or holds no data. This blocks."""
+    """Whether the path is in `allow_volumes`, is source code, or holds no data. This blocks.
+
+    `other_project` is the project directory of the other writer, if known. A build context counts as source code, and
+    so does a path that contains either project.
+    """
     project = real_path(".", env)
     if any(path.is_relative_to(real_path(allowed, env)) for allowed in shared.allowed):
         return True
@@ -36,11 +44,16 @@ def is_shared_directory(env: TaskEnvironment, shared: SharedVolumes, path: Path,
 
 
 def real_path(stored: str, env: TaskEnvironment) -> Path:
+    """Return a path from a task's spec as an absolute path without symbolic links."""
     return Path(os.path.realpath(os.path.normpath(resolve_path(stored, env.state_directory, env.manifest))))
 
 
 def _holds_source(directory: Path) -> bool:
-    """Whether Git tracks files here, other than placeholders and the settings of a database beside its data."""
+    """Whether the directory holds source code, judging by the files that Git tracks in it.
+
+    Placeholders such as `.gitkeep` do not count. Configuration files count only if the directory has nothing untracked
+    beside them, because a database may keep its tracked settings next to its untracked data.
+    """
     tracked = tracked_files(directory)
     files = [file for file in tracked if not _is_placeholder(file)]
     if any(file.suffix not in _SETTINGS_SUFFIXES for file in files):
@@ -50,7 +63,10 @@ def _holds_source(directory: Path) -> bool:
 
 
 def _holds_no_data(path: Path) -> bool:
-    """Whether the path is not a directory, or has only sockets. A missing path becomes a directory."""
+    """Whether the path is not a directory, or holds only sockets and their lock and PID files.
+
+    A missing path may come to hold data, because a directory is created there when it is mounted.
+    """
     try:
         if not stat.S_ISDIR(path.stat().st_mode):
             return True

@@ -67,7 +67,10 @@ async def with_volumes_from(engine: Engine, body: Json, spec: ContainerSpec) -> 
 
 
 async def has_outdated_mounts(engine: Engine, container: Json, config: Mapping[str, Any], spec: ContainerSpec) -> bool:
-    """Whether a new container would inherit other mounts than this one has. False if an owner has no container."""
+    """Whether a new container would inherit other mounts through `volumes_from` than this one did.
+
+    The answer is False if a container that `volumes_from` refers to does not exist now.
+    """
     inherited = await find_inherited_mounts(engine, config, spec)
     recorded_sources = json.loads(container["Config"]["Labels"].get(INHERITED, "{}"))
     return inherited is not None and _sources(inherited) != recorded_sources
@@ -76,7 +79,10 @@ async def has_outdated_mounts(engine: Engine, container: Json, config: Mapping[s
 async def find_inherited_mounts(
     engine: Engine, config: Mapping[str, Any], spec: ContainerSpec
 ) -> dict[str, Json] | None:
-    """Return the mounts that a container would inherit now, keyed by target, or None if an owner has no container."""
+    """Return the mounts that a container would inherit through `volumes_from` now, keyed by target.
+
+    Return None if one of the owners, the containers that `volumes_from` refers to, does not exist.
+    """
     owners = []
     for is_service, name, _ in parse_volumes_from(spec.engine_options):
         owner = name

@@ -126,6 +126,7 @@ def add_slot_volumes(config: Json, task: Task, env: TaskEnvironment, image: Mapp
         key = slot_volume_key(slot_name(task), normalize_target(mount["Target"]))
         name = slot_volume_name(key, task.service_id, token, env.manifest)
         try:
+            # A token means that `up -V` has asked for new volumes, so an adopted one must not be used.
             adopted = "" if token else claim_volume(env.state_directory, key, name)
         except OSError as error:
             raise TaskRejected(f"cannot look up its volume at {mount['Target']}: {error}") from None
@@ -190,7 +191,9 @@ def missing_volume_text(name: str) -> str:
 def has_other_driver(volume: Json, entry: Json) -> bool:
     """Whether an existing volume's driver or driver options differ from those in the mount `entry`."""
     wanted_driver = entry.get("VolumeOptions", {}).get("DriverConfig")
-    if not wanted_driver:  # only a bound directory matters then, and only for a volume that the project defines
+    if not wanted_driver:
+        # The mount names no driver, so any volume will do, except one that is bound to a directory. Even that is
+        # accepted for an external volume, whose entry has no `VolumeOptions`.
         is_bound = bool(volume_bind_source(_driver_name(volume), volume.get("Options") or {}))
         return is_bound and "VolumeOptions" in entry
     options = dict(volume.get("Options") or {})
@@ -221,6 +224,7 @@ async def ensure_volumes(engine: Engine, task: Task, config: Mapping[str, Any], 
         if volume.owner is None and mount.must_exist:
             raise EngineRefused(404, missing_volume_text(mount.source))
         if volume.owner is Owner.THIS_CLUSTER and mount.external:
+            # The cluster created the volume before the file called it external. `down --volumes` must now spare it.
             keep_volume(env.state_directory, volume.name)
         is_removed = await _remove_if_outdated(engine, volume.name, entry, env.manifest)
         if not mount.external:
@@ -242,8 +246,11 @@ async def recheck_volumes(engine: Engine, spec: ContainerSpec, config: Mapping[s
 
 
 async def _refuse_second_writer(engine: Engine, spec: ContainerSpec, env: TaskEnvironment) -> None:
+    """Raise EngineRefused if another run of the project writes to a database in these mounts (`engine.one_writer`)."""
     if not env.manifest.id:
-        return  # no cluster records what may be shared, and `run` has just made this check with the project's files
+        # This is a `run` without a cluster, so there is no record of what may be shared. The command has just made
+        # the same check itself, using the project's files.
+        return
     uses = await find_data_uses(engine, [spec], env, read_shared_volumes(env.state_directory))
     if text := refusal_text(uses):
         raise EngineRefused(409, text)

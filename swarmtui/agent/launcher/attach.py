@@ -27,7 +27,7 @@ from swarmtui.agent.launcher.tasks import RunningTask
 ATTACHMENTS_MAX = 100
 UNREAD_BYTES_MAX = 1024 * 1024  # output buffered per client; more is dropped
 AHEAD_BYTES_MAX = UNREAD_BYTES_MAX // 4  # with this much output unsent, the task is throttled
-SLOW_CLIENT_S = 1.0
+SLOW_CLIENT_S = 1.0  # a client that reads nothing for this long no longer throttles the task
 INPUT_BYTES_MAX = 1024 * 1024  # with this much input buffered for a task, its clients are not read
 RECEIVE_BYTES = 64 * 1024
 END_OF_INPUT = b"\x04"  # Ctrl-D, a terminal's end-of-file
@@ -46,7 +46,7 @@ class AttachedClient:
         self.path = path
         self.frames = frames.LauncherFrameReader()
         self.unsent = b""
-        self.last_read_at = time.monotonic()
+        self.last_read_at = time.monotonic()  # when the client last accepted output
         self.has_missed_output = False
         self.has_exited = False  # whether the task has exited; the connection closes once `unsent` is empty
 
@@ -97,7 +97,7 @@ class Attachments:
     def serve(self, ready: dict[int, int]) -> None:
         """Handle the poll events of descriptors that belong to attached clients or to tasks' standard input."""
         for descriptor in ready.keys() & self._inputs.keys():
-            self._write_input(self._inputs[descriptor], b"")
+            self._write_input(self._inputs[descriptor], b"")  # Write more of the pending input.
         for descriptor in ready.keys() & self._attachments.keys():
             attachment = self._attachments[descriptor]
             try:
@@ -184,6 +184,7 @@ class Attachments:
         self._update_poll(attachment)
 
     def _update_poll(self, attachment: AttachedClient) -> None:
+        """Poll the client for input only while its task's buffer has room, and for writing while output is unsent."""
         has_room = bool(attachment.path) or len(attachment.running.pending_input) < INPUT_BYTES_MAX
         events = select.POLLIN if has_room else select.POLLHUP
         if attachment.unsent:
@@ -230,6 +231,7 @@ class Attachments:
             self._close_input(running)
 
     def _end_input(self, running: RunningTask) -> None:
+        """Send the task an end-of-file: Ctrl-D on a terminal, or else by closing its pipe after the pending input."""
         running.should_close_input = not running.has_terminal
         self._write_input(running, END_OF_INPUT if running.has_terminal else b"")
 

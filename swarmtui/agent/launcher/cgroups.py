@@ -13,7 +13,7 @@ MEMORY = "memory"  # the kernel's controller names
 CPU = "cpu"
 PIDS = "pids"
 RESOURCES = (MEMORY, CPU, PIDS)
-WATCHING = "watching"
+WATCHING = "watching"  # what `enforcement_methods` calls a limit that the launcher enforces by polling
 SWITCH = "SWARMTUI_CGROUPS"  # environment variable; "off" disables cgroups
 PERIOD_US = 100_000
 PERIOD_US_MAX = 1_000_000
@@ -38,6 +38,7 @@ Parents = dict[str, tuple[int, str]]
 
 
 def find_parent_cgroups(proc: str = "/proc/self") -> Parents:
+    """Return where task cgroups can be created. A resource is omitted if this user has no such place for it."""
     if os.environ.get(SWITCH) == "off":
         return {}
     own_cgroups = {}  # this process's cgroup, keyed by controller; "" is version 2
@@ -86,7 +87,10 @@ def out_of_memory_text(limit_bytes: int) -> str:
 
 
 class Cgroup:
-    """One task's cgroup: a directory per resource in version 1, or a single directory in version 2."""
+    """One task's cgroup: a directory per resource in version 1, or a single directory in version 2.
+
+    It is named after `mark`, the task's value of SWARMTUI_TASK.
+    """
 
     def __init__(self, mark: str, parents: Parents) -> None:
         self._cgroups = {
@@ -116,6 +120,7 @@ class Cgroup:
                 with contextlib.suppress(OSError):
                     _write(f"{directory}/memory.{name}", value)
         else:
+            # The kernel rejects a quota below QUOTA_US_MIN, so a very small limit needs a longer period.
             period = PERIOD_US if amount * PERIOD_US // 10**9 >= QUOTA_US_MIN else PERIOD_US_MAX
             quota = amount * period // 10**9
             if version == 2:

@@ -38,7 +38,7 @@ from swarmtui.util.threads import run_in_thread
 
 REQUEST_LIMIT_S = 30.0  # The launcher normally responds within milliseconds.
 CLOSE_LIMIT_S = 5.0  # how long to wait for a closed launcher to kill its tasks and exit
-ADOPTED_LIMIT_S = 5.0
+ADOPTED_LIMIT_S = 5.0  # how long to keep killing the processes that the node inherits from a dead launcher
 ADOPTED_PAUSE_S = 0.002
 EXIT_POLL_S = 0.01
 RECEIVE_BYTES = 64 * 1024
@@ -261,7 +261,7 @@ class LauncherLink:
             pending.event.set()
         self._pending.clear()
         for child in self._children.values():
-            child.set_exit(ProcessExit(-9, lost=True))
+            child.set_exit(ProcessExit(-9, lost=True))  # -9 means killed by SIGKILL
         self._children.clear()
 
     def close(self) -> None:
@@ -417,4 +417,4 @@ class LauncherLink:
 
 class _PendingRequest(Struct, eq=False):
     event: trio.Event = field(default_factory=trio.Event)
-    frame: Frame | None = None
+    frame: Frame | None = None  # the response; stays None if the launcher dies first

@@ -53,14 +53,17 @@ class Limiter:
         self._limits = limits
         parents = find_parent_cgroups()
         self._cgroup = Cgroup(mark, parents)
-        self.polled_resources = limits.keys() - parents.keys()
+        self.polled_resources = limits.keys() - parents.keys()  # the limits that no cgroup can enforce
         self._budget = CpuBudget(limits.get(CPU, 0) / 1e9, now, os.cpu_count() or 1)
         self._polls_over_limit = 0
         self._is_throttled = False
 
     @contextlib.contextmanager
     def apply_during_spawn(self) -> Iterator[Callable[[int], None]]:
-        """Yield a callback that must be called with the PID of the main process before its exec."""
+        """Put the task that is spawned inside this block under its limits.
+
+        Yield a callback, which must be called with the PID of the main process between its fork and its exec.
+        """
         try:
             yield self._before_exec
         except BaseException:
@@ -110,6 +113,7 @@ class Limiter:
         return out_of_memory_text(self._limits[MEMORY]) if is_over_limit else self.oom_kill_reason()
 
     def throttle(self, processes: list[Process], table: ProcessTable, now: float) -> None:
+        """Stop the processes while the task is over its CPU budget, and let them continue once it is not."""
         if CPU in self.polled_resources and self._budget.is_exceeded(usage.cpu_s(processes, table), now):
             self._is_throttled = True
             send_signal(processes, signal.SIGSTOP)  # Repeat at each poll: processes may have been started or resumed.

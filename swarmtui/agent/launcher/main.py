@@ -151,7 +151,7 @@ class Launcher:
         self._poll = select.poll()
         self._polled_fds: set[int] = set()
         self._wakeup_fd, wakeup_write_fd = nonblocking_pipe()
-        signal.signal(signal.SIGCHLD, lambda *_: None)
+        signal.signal(signal.SIGCHLD, lambda *_: None)  # Only a signal with a handler is written to the wakeup pipe.
         signal.set_wakeup_fd(wakeup_write_fd, warn_on_full_buffer=False)
         self._attachments = Attachments(self._poll)
         self._watch(node.fileno())
@@ -186,7 +186,7 @@ class Launcher:
                 self._forget_pipe(descriptor)
             self._report_lost_output(running)
             if isinstance(running, Recording) and not running.recorder.streams:
-                self._send_exit(running, 0, 0)
+                self._send_exit(running, status=0, survivor_count=0)  # Only the engine knows the real status.
         for descriptor, running in self._pipes.items():
             # Skip a throttled pipe: the rest of the line may be waiting in it.
             if running.recorder.flush_at and descriptor in self._polled_fds:
@@ -213,7 +213,7 @@ class Launcher:
             waits.append(THROTTLE_PAUSE_S)
         if not waits:
             return None
-        return max(0.0, min(waits)) * 1000 + 1
+        return max(0.0, min(waits)) * 1000 + 1  # The extra millisecond keeps the loop from waking too early.
 
     def _update_polled_pipes(self, now: float) -> bool:
         """Poll only the pipes of tasks that are not throttled. Return True if any task is throttled."""

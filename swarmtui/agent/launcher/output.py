@@ -73,7 +73,7 @@ class OutputRecorder:
         self._file = -1
         self._size = 0
         self._has_torn_line = False  # whether the file ends with an incomplete line because the disk was full
-        self._allowance_bytes = float(OUTPUT_BURST_BYTES)
+        self._allowance_bytes = float(OUTPUT_BURST_BYTES)  # a token bucket: how much more may be stored now
         self._refilled_at = time.monotonic()
 
     @property
@@ -179,6 +179,7 @@ class OutputRecorder:
         del self._error_lines[:-ERROR_LINES_KEPT]
 
     def _store(self, name: str, lines: list[tuple[bytes, bool]]) -> None:
+        """Append (text, is_partial) pairs from the stream `name` to the file, each as a line of JSON."""
         head = f'{{"time":{time.time():.3f},"stream":"{name}","text":'
         fields = [(*_decode_line(line), PARTIAL if is_partial else "") for line, is_partial in lines]
         data = "".join([f"{head}{quote(text)}{raw}{partial}}}\n" for text, raw, partial in fields]).encode()

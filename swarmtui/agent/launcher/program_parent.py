@@ -49,11 +49,16 @@ EMPTY_SCANS_MAX = 3  # a scan can miss a process, so up to this many must find n
 
 
 class Supervisor:
+    """Starts the program at `path` and obeys the commands on `control`. Raises OSError if it cannot be started.
+
+    With `own_group`, the program gets a process group of its own.
+    """
+
     def __init__(self, control: socket.socket, own_group: bool, path: str, argv: list[str]) -> None:
         self._control = control
-        self._ends_at = float("inf")
+        self._ends_at = float("inf")  # the deadline that the `left` command sets
         self._was_signalled = False  # whether the program was sent a signal other than SIGCONT
-        self._interrupted_at = float("-inf")
+        self._interrupted_at = float("-inf")  # when the terminal last sent SIGINT
         self._received = b""
         wakeup_fd, wakeup_write_fd = nonblocking_pipe()
         self._wakeup_fd = wakeup_fd
@@ -127,6 +132,7 @@ class Supervisor:
         return time.monotonic() < self._ends_at
 
     def _execute(self, command: str, value: str) -> None:
+        """Carry out one of the parent's commands, which the module's docstring lists."""
         if command == "left":
             self._ends_at = time.monotonic() + float(value)
         elif command == "signal":

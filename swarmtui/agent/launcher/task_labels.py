@@ -23,6 +23,7 @@ def label_for(mark: str) -> int:
 
 
 def _encode_label(parts: list[str]) -> int:
+    """Pack a hash of the cluster, node and task ID into one number, below a leading 1 that becomes IS_LABEL."""
     label = 1
     for part, size, bits in zip(parts, SIZES, BITS, strict=True):
         label = label << bits | int.from_bytes(part.encode("utf-8", "replace"), "big") % size

@@ -49,13 +49,14 @@ class RunningTask:
         self.has_terminal = recorder.is_terminal
         self.should_close_input = False  # whether to close stdin once the pending input is written
         self.pending_input = b""  # input that is not written yet
-        self.status: int | None = None
+        self.status: int | None = None  # the main process's exit code, or minus its signal; None while it runs
         self.is_output_loss_reported = False
         self.reason = ""  # why the launcher killed the task, or what it could not kill
-        self.ended_at = 0.0
-        self.check_at = 0.0
-        self.pause_s = ENDING_PAUSE_S
-        self.empty_scans = 0
+        # Once the main process has exited, the process table is scanned until the task's other processes are gone too.
+        self.ended_at = 0.0  # when LINGER_S begins: at the exit, or at the last scan within the grace period
+        self.check_at = 0.0  # when the next scan is due
+        self.pause_s = ENDING_PAUSE_S  # between scans
+        self.empty_scans = 0  # how many scans in a row have found nothing to kill
         self.stop_signal = 0  # the last signal that the node requested
         self.grace_deadline = 0.0
         self.signalled_orphan_pids: set[int] = set()  # orphans to which the stop signal was forwarded
@@ -80,7 +81,11 @@ class RunningTask:
 
 
 class LauncherTasks:
-    """All tasks of the launcher. `on_exit` is called with each finished task and its count of survivors."""
+    """All tasks of the launcher.
+
+    `on_exit` is called with each finished task, and with the number of its processes that were killed but have not
+    exited.
+    """
 
     def __init__(self, on_exit: Callable[[RunningTask, int], None]) -> None:
         self.by_task_id: dict[str, RunningTask] = {}
@@ -113,6 +118,7 @@ class LauncherTasks:
             self._kill_fork_bomb()
 
     def _enforce_limits(self) -> None:
+        """Kill the tasks that exceed a limit, throttle those that use too much CPU, and schedule the next check."""
         began_s = time.process_time()
         now = time.monotonic()
         limiters = {running: running.limiter for running in self.by_task_id.values() if running.limiter is not None}

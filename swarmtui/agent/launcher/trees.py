@@ -1,11 +1,12 @@
 """Finds, kills and freezes the processes of a task.
 
-A task consists of the main process that the launcher forked and all its descendants. The launcher is a child subreaper,
-so it adopts every orphan. A process is attributed to a task by the first of these that applies:
+A task consists of its *root*, the main process that the launcher forked, and all the root's descendants. An *orphan* is
+a process whose parent has exited. The launcher is a child subreaper, so every orphan becomes its child, and the process
+tree no longer shows which task it came from. A process is attributed to a task by the first of these that applies:
 1. It descends from the task's main process.
 2. It is in the task's session. Each task starts its own, and a session ID is not reused while it has members.
 3. Its environment has the task's *mark*, the value of SWARMTUI_TASK.
-4. It has the task's label (`task_labels`).
+4. It has the task's *label*, a number that survives even if a program overwrites its environment (`task_labels`).
 
 If none of these applies, an orphan is attributed to the only live task that is older than it. Any remaining orphan is
 killed when the launcher exits. macOS has no subreaper, so there orphans go to PID 1 and are found only by session or
@@ -29,11 +30,12 @@ from swarmtui.platforms.process_table import TICKS, Process, ProcessTable, with_
 from swarmtui.platforms.processes import child_pids, pids, read_process, read_variable, scan, thread_start_times
 
 MARK = "SWARMTUI_TASK"
-FREEZE_PASSES_MAX = 20
-INSPECTED_THREADS_MIN = 50
+FREEZE_PASSES_MAX = 20  # scans for processes that were forked while the others were being stopped
+INSPECTED_THREADS_MIN = 50  # an old process needs this many threads before their start times are read
+KILL_ALL_PAUSE_MIN_S = 0.0005  # the first pause between the scans of `kill_all`, which then doubles
 KILL_ALL_PAUSE_MAX_S = 0.05
 STUCK_AFTER_S = 10.0  # A process that survives SIGKILL for this long is blocked on disk or network I/O.
-STUCK_PAUSE_S = 1.0
+STUCK_PAUSE_S = 1.0  # between scans, after STUCK_AFTER_S
 KILL_CHILDREN_S = 0.05  # time limit for the fast path of `kill_all`
 KILL_CHILDREN_PAUSE_S = 0.001
 EMPTY_SCANS_MAX = 20  # a scan can miss a process, so up to this many must find nothing
@@ -56,7 +58,10 @@ class RootProcess:
         self.label = label_for(mark)
 
     def is_task_of(self, *processes: Process) -> bool | None:
-        """Whether these processes belong to this task, judging by SWARMTUI_TASK or else the label. None if unknown."""
+        """Whether these related processes belong to this task, or None if none of them has a mark or a label.
+
+        The first mark among them decides. If none has a mark, the first label does.
+        """
         for process in processes:
             if mark := read_mark(process.pid):
                 return mark == self.mark
@@ -69,20 +74,25 @@ class RootProcess:
 def task_processes(
     root: RootProcess, other_roots: list[RootProcess], launcher_pid: int, table: ProcessTable | None = None
 ) -> list[Process]:
-    """Return the live processes of a task. `table` is a fresh scan, if available."""
+    """Return the live processes of the task whose main process is `root`.
+
+    `other_roots` are those of all other live tasks. `table` is a fresh scan, if the caller has one.
+    """
     table = scan() if table is None else table
     other_root_pids = {other.pid for other in other_roots}
     processes = []
     for process in table.values():
         if process.zombie or process.pid == launcher_pid:
             continue
-        top = _top_ancestor(process, table, launcher_pid)
+        top = _top_ancestor(process, table, launcher_pid)  # a task's root, or an orphan that the launcher has adopted
         if top is None or top.pid in other_root_pids:
             continue
+        # A root leads its task's session, so the session's ID is the root's PID.
         if top.pid == root.pid or root.pid in (top.session, process.session):
             processes.append(process)
         elif top.session not in other_root_pids:
             has_task_mark = root.is_task_of(top, process)
+            # A process cannot come from a task that started after it, which may leave only this task.
             is_only_older_task = top.start >= root.start and all(other.start > top.start for other in other_roots)
             if has_task_mark or (has_task_mark is None and is_only_older_task):
                 processes.append(process)
@@ -91,7 +101,11 @@ def task_processes(
 
 
 def _find_orphans(table: ProcessTable, sessions: Container[int], is_task_mark: Callable[[str], bool]) -> list[Process]:
-    """Return the orphans under PID 1 that match `sessions` or `is_task_mark`, along with their descendants."""
+    """Return the tasks' orphans that PID 1 has adopted, with their descendants.
+
+    An orphan counts if it is in one of `sessions`, or if `is_task_mark` accepts its mark. On Linux there are none,
+    because the launcher adopts them instead.
+    """
     if ADOPTS_ORPHANS:
         return []
 
@@ -139,7 +153,11 @@ def count_new_threads(roots: list[RootProcess], launcher_pid: int, within_s: flo
 
 
 def _count_threads_since(process: Process, since: int) -> int:
-    """Count the process's threads that started at or after `since`. An old process with few threads counts as 0."""
+    """Count the process's threads that started at or after `since`, which is in clock ticks.
+
+    If the process itself is older, each thread's start time has to be read from its own file. That is done only for a
+    process with many threads; any other counts as 0.
+    """
     if process.start >= since:
         return process.threads
     if process.threads < INSPECTED_THREADS_MIN:
@@ -158,7 +176,7 @@ def is_unkillable(process: Process | RootProcess) -> bool:
 
 def kill(processes: list[Process], launcher_group: int) -> None:
     """Kill the processes, whole groups first. Killing a group is atomic, so a fork loop cannot escape it."""
-    skipped_groups = {launcher_group, 0, 1}
+    skipped_groups = {launcher_group, 0, 1}  # To `killpg`, 0 means our own group, and 1 may mean every process.
     for process in processes:
         if process.group not in skipped_groups and _is_same_process(process):
             skipped_groups.add(process.group)
@@ -200,14 +218,15 @@ def thaw(root: RootProcess, other_roots: list[RootProcess], launcher_pid: int) -
 def kill_all(launcher_pid: int, roots: Sequence[RootProcess] = ()) -> list[int]:
     """Kill all descendants of the launcher. Return the PIDs that belong to another user and cannot be killed.
 
-    This waits as long as it takes, because surviving orphans could not be found after the launcher has exited.
+    This waits as long as it takes, because surviving orphans could not be found after the launcher has exited. The
+    tasks' `roots` are needed only on macOS, to recognise their orphans under PID 1.
     """
     own_group = os.getpgrp()
     if ADOPTS_ORPHANS and _kill_children(launcher_pid, own_group):
         return []
     sessions = {root.pid for root in roots}
     marks = {root.mark for root in roots}
-    pause_s = 0.0005
+    pause_s = KILL_ALL_PAUSE_MIN_S
     began = time.monotonic()
     empty_scans = 0
     while True:
@@ -221,7 +240,9 @@ def kill_all(launcher_pid: int, roots: Sequence[RootProcess] = ()) -> list[int]:
         unkillable = [process.pid for process in living if is_unkillable(process)]
         living = [process for process in living if process.pid not in unkillable]
         empty_scans = 0 if living else empty_scans + 1
-        if not living and (not table.vanished_count or empty_scans == EMPTY_SCANS_MAX):
+        # A process that exited during the scan may have forked a child that the scan missed.
+        is_scan_trusted = not table.vanished_count or empty_scans == EMPTY_SCANS_MAX
+        if not living and is_scan_trusted:
             return unkillable
         kill(living, own_group)
         _reap_all()

@@ -38,7 +38,7 @@ class ProcessPorts:
         self._port = port
         self._listeners = listeners
         # Any replica may answer on a published port, so health checks of such a port go to this task's own port.
-        self._targets = {0: port}
+        self._targets = {0: port}  # maps the port in a health check, or 0 for none, to the port to connect to
         for config in published:
             self._targets[config.published_port] = config.target_port or port
 

@@ -60,8 +60,9 @@ class TaskDirectory:
         return self._external_output_path() or self.path
 
     def _external_output_path(self) -> Path | None:
+        """Return the task's place in the cluster's output directory, or None if the cluster has no such directory."""
         node = self.tasks.parent
-        output = find_output(node.parent.parent)
+        output = find_output(node.parent.parent)  # `node` is .swarmtui/nodes/NAME
         return None if output is None else output / node.name / self.task_id
 
     def make(self) -> None:

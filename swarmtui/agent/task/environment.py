@@ -53,10 +53,13 @@ class TaskEnvironment(Struct, frozen=True):
     node: NodeEntry
     directory: Path  # the node's directory, .swarmtui/nodes/NAME
     shell_variables: Mapping[str, str]
-    withheld: frozenset[str] = frozenset()  # the variables of secrets that no `up` may have recorded yet
+    # Shell variables that hold secrets, which tasks must not inherit. These are in addition to the names that `up`
+    # records (`markers.shell_variables`), because no `up` may have run since the secret was declared.
+    withheld: frozenset[str] = frozenset()
 
     @property
     def state_directory(self) -> Path:
+        """The cluster's `.swarmtui/`."""
         return self.directory.parent.parent
 
     @property
@@ -102,7 +105,9 @@ def make_program(
 ) -> Program:
     """Expand templates, merge the environment and locate the executable. Raises TaskRejected.
 
-    `args` replace the task's command line, for a caller that appends its own command. They may be empty.
+    `port` becomes $PORT unless it is 0. `private` is the task's private directory, and `addresses` maps published
+    services to "host:port". `args` replace the task's command line, for a caller that appends its own command. They may
+    be empty.
     """
     container = task.spec.container_spec
     if args is None and not container.args:

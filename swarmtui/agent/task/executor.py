@@ -56,7 +56,7 @@ class Exit:
 
     @property
     def is_non_zero(self) -> bool:
-        """Whether the exit code is the error."""
+        """Whether the task failed by its exit code alone, and not for a `reason` or because the launcher was `lost`."""
         return self.code != 0 and not (self.lost or self.reason)
 
     @property

@@ -158,6 +158,7 @@ class OutputReader:
             if self._newer_files:
                 self._file = self._newer_files.popleft()
                 continue
+            # Go on with the next newer file or, if rotation has deleted ours, with the oldest that is left.
             self._file = self._open(OUTPUT_FILES_MAX - 1 if rotation is None else rotation - 1)
             if rotation is None:
                 return [], LOST_TO_ROTATION
@@ -227,11 +228,11 @@ def _seek_to_last_lines(file: BinaryIO, count: int) -> int:
     line_count = 0
     while position and count:
         start = max(0, position - LOOK_BACK_BYTES)
-        overlap = min(
-            start, len(PARTIAL_ENDING)
-        )  # Overlap the blocks, in case PARTIAL_ENDING straddles their boundary.
+        # Overlap the blocks, in case PARTIAL_ENDING straddles their boundary.
+        overlap = min(start, len(PARTIAL_ENDING))
         file.seek(start - overlap)
         block = file.read(position - start + overlap)
+        # Count the ends of whole lines: all newlines, less those that end a partial piece.
         ends = block.count(b"\n", overlap) - block.count(PARTIAL_ENDING, max(0, overlap - len(PARTIAL_ENDING) + 1))
         if line_count + ends > count:  # The first wanted line starts in this block.
             file.seek(start - overlap + _offset_after_line(block, count - line_count + 1))

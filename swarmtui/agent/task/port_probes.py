@@ -30,6 +30,11 @@ class NothingListens(NotConnected):
 
 
 async def check_tcp(connect: Connect, check_port: str, open_for_s: float) -> str:
+    """Connect to the port. Unless `open_for_s` is 0, the connection must also stay open that long, or bring data.
+
+    A container engine accepts connections on a published port even if nothing listens in the container, and then closes
+    them.
+    """
     try:
         stream, port = await connect(_port_number(check_port))
     except NotConnected as error:
@@ -47,6 +52,7 @@ async def check_http(connect: Connect, address: str) -> str:
     path = (parts.path or "/") + (f"?{parts.query}" if parts.query else "")
     host = f"[{loopback.IPV6}]" if parts.hostname == loopback.IPV6 else parts.hostname
     try:
+        # Take what follows the colon, after skipping any `user@` and `[IPv6 address]`.
         port_text = parts.netloc.rpartition("@")[2].rpartition("]")[2].partition(":")[2]
         check_port = 0 if is_path else _port_number(port_text or "80")
         stream, port = await connect(check_port)

@@ -44,7 +44,10 @@ class Ports:
 
 
 def fixed_task_port(ports: Sequence[PortConfig]) -> int:
-    """Return $PORT if all target ports are explicit, as in `8080:3000`: the first of them. Otherwise 0."""
+    """Return the first target port if every port names its target, as in `8080:3000`, and otherwise 0.
+
+    Such a task gets that port as its $PORT, instead of an allocated one.
+    """
     return ports[0].target_port if ports and all(port.target_port for port in ports) else 0
 
 

@@ -82,6 +82,7 @@ def _expand_line(line: str, expand: Expand, volume: Callable[[str], str]) -> str
 
 
 def _quote(path: str, construct: str) -> str:
+    """Quote the path for use inside `construct`, which is a result of `_open_construct`."""
     if construct == "'":
         return path.replace("'", "'\\''")
     if construct == '"':
@@ -108,9 +109,8 @@ def _open_construct(text: str) -> str:
             open_constructs.append(token[-1])
         elif inner != '"' and (token in ("'", '"', "(") or starts_comment):
             open_constructs.append(token)
-        elif (
-            inner != '"' and token == _HERE_DOCUMENT and open_constructs[-2:] != ["(", "("]
-        ):  # `$((1 << 2))` is a shift
+        # Inside two brackets, as in `$((1 << 2))`, `<<` is a shift and not a here-document.
+        elif inner != '"' and token == _HERE_DOCUMENT and open_constructs[-2:] != ["(", "("]:
             delimiters.append(match["delimiter"])
         while delimiters and token == "\n" and inner not in ("'", '"', _ESCAPE):
             end = re.compile(rf"^\t*{re.escape(delimiters.pop(0))}\n", re.MULTILINE).search(text, position)

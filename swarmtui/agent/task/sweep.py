@@ -62,6 +62,7 @@ def _task_mark_prefix(cluster_id: str, node_id: str | None, task_id: str) -> str
 
 
 def _is_marked(row: ProcessRow, cluster_id: str, node_id: str, task_id: str) -> bool:
+    """Whether the process is this user's and has a matching SWARMTUI_TASK or label. An empty ID matches any."""
     if row.zombie or row.pid <= 1 or not is_same_user(row.pid):
         return False
     prefix = _task_mark_prefix(cluster_id, node_id, task_id)

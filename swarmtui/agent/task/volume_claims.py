@@ -99,7 +99,7 @@ class VolumeClaims:
         if conflict := self._find_conflict(task, volumes):
             return conflict
         self._publish(task, volumes)
-        if conflict := self._find_conflict(task, volumes):
+        if conflict := self._find_conflict(task, volumes):  # Another task may have published at the same time.
             self.release(task)
         return conflict
 
@@ -126,6 +126,7 @@ class VolumeClaims:
         os.replace(draft, path)
 
     def _find_conflict(self, task: Task, volumes: Sequence[WritableVolume]) -> ClaimConflict | None:
+        """Return a claim on the task's private volumes that it must wait for. Kill what dead nodes left using them."""
         private_volumes = [volume for volume in volumes if volume.is_private_to(task)]
         if task.data_owner is DataOwner.ANYONE or not private_volumes:
             return None

@@ -31,7 +31,10 @@ def uses_volumes(container: ContainerSpec) -> bool:
 
 
 def used_volumes(container: ContainerSpec, existing: Collection[str]) -> set[str]:
-    """Return the volumes that a process uses. A variable counts only if it stands for exactly one that exists."""
+    """Return the names of the volumes that a process uses. `existing` names those that exist already.
+
+    A reference such as $SWARMTUI_VOLUME_DATA counts only if exactly one known volume has that variable.
+    """
     names, suffixes = _volume_references(container)
     meanings = _volumes_by_variable(names, existing)
     candidates = (meanings.get(PREFIX + suffix, ()) for suffix in suffixes)
@@ -86,7 +89,7 @@ def make_volumes(cluster_directory: Path, containers: Sequence[ContainerSpec]) -
     """
     with suppress(OSError):
         if cluster_directory.stat().st_uid != os.geteuid():
-            return  # the cluster's owner could not write to them
+            return  # Volumes that another user created would not be writable by the cluster's owner.
         for container in containers:  # names first, because they decide which volume a variable stands for
             Volumes(cluster_directory, container.labels).create(_volume_references(container)[0])
         for container in containers:
