@@ -2,8 +2,8 @@
 
     STATE/builds/DIGEST_OF_THE_NAME.json     the last image built under that name, and the directories that built it
 
-A label would change the image and be pushed with it. Any directory may use an image without a record, such as one that
-Compose built.
+STATE is the per-user state directory. The builder is not recorded in a label, because that would change the image and
+be pushed with it. An image that has no record, such as one that Compose built, may be used by any directory.
 """
 
 from __future__ import annotations

@@ -41,12 +41,12 @@ class ClusterRecord:
     """What identifies a cluster's volumes. The last four fields are copies of its marker files."""
 
     manifest: Manifest
-    project: DirectoryId | None
+    project: DirectoryId | None  # the ID of the project's directory, which holds `.swarmtui/`
     is_named_by_run: bool = False  # as in `KeptFiles`
-    engines: tuple[str, ...] = ()
-    image_engines: tuple[str, ...] = ()
-    kept: tuple[str, ...] = ()
-    adopted: Mapping[str, str] = {}
+    engines: tuple[str, ...] = ()  # the addresses of the engines that may hold its volumes
+    image_engines: tuple[str, ...] = ()  # the addresses of the engines that hold tags for its pinned images
+    kept: tuple[str, ...] = ()  # the names of the volumes that `down --volumes` spares
+    adopted: Mapping[str, str] = {}  # as `adopted_volumes` returns them
 
     @property
     def directory(self) -> Path:
@@ -54,7 +54,10 @@ class ClusterRecord:
         return Path(self.manifest.home)
 
     def continued_by(self, new: Manifest) -> Manifest:
-        """Return a new cluster's manifest with everything that the names and labels of the volumes depend on."""
+        """Return the manifest `new`, changed so that its cluster takes over the volumes of the recorded one.
+
+        The volumes' names and labels depend on the cluster's ID, its name and a few settings, so those are copied.
+        """
         old = self.manifest.with_home(new.home)
         return attrs.evolve(
             new,
@@ -80,7 +83,10 @@ class ClusterRecord:
 
 
 def describe_cluster(directory: Path, manifest: Manifest, engines: Iterable[str] = ()) -> ClusterRecord:
-    """Return the record of the cluster in this `.swarmtui/`. `engines` may get volumes of it later."""
+    """Return the record of the cluster in this `.swarmtui/`.
+
+    `engines` are the addresses of further engines to list, on which the cluster may be about to create volumes.
+    """
     return ClusterRecord(
         manifest=attrs.evolve(manifest.with_home(str(directory)), nodes=()),
         project=directory_id(directory.parent),
@@ -145,7 +151,8 @@ def is_remainder(directory: Path) -> bool:
 def former_clusters(project: Path) -> list[ClusterRecord]:
     """Return the deleted clusters of a project's directory, the most recent first.
 
-    A `.swarmtui/` in the trash counts as deleted. One that has started elsewhere has recorded its new project.
+    A `.swarmtui/` that was moved away, for example to the trash, counts as deleted as long as the project has no
+    cluster. If it has since been started in another project, its record names that project and no longer matches.
     """
     project_id = directory_id(project)
     remainder = read_remainder(project / DIRECTORY_NAME)

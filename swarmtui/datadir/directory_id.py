@@ -21,7 +21,10 @@ class DirectoryId:
 
     @property
     def is_unique(self) -> bool:
-        """Whether no other directory can have this ID. A new directory often gets the inode of a deleted one."""
+        """Whether no other directory can have this ID.
+
+        A new directory often gets the inode of a deleted one, so only the time of creation tells them apart.
+        """
         return bool(self.born_ns)
 
 

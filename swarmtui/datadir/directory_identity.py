@@ -33,8 +33,10 @@ CREATION_S_MAX = 0.5  # from a manifest's `created_at` until its directory exist
 
 
 class Origin(enum.Enum):
+    """Whether a `.swarmtui/` is its cluster's own directory or a copy."""
+
     ORIGINAL = enum.auto()
-    PROBABLY_MOVED = enum.auto()  # Starting makes it the original. Until then it may not delete the volumes.
+    PROBABLY_MOVED = enum.auto()  # It becomes the original at its next start; until then it may not delete volumes.
     COPY = enum.auto()
     UNCERTAIN = enum.auto()
 
@@ -60,10 +62,13 @@ def judge_origin(facts: OriginFacts) -> Origin:
         return facts.declared
     if facts.original_exists:
         return Origin.COPY
-    # Compose shares volumes between directories of the same name too, and the volumes of processes are in `.swarmtui/`.
+    # Mistaking a copy for the original gives it the original's volumes. That is acceptable in two cases. Compose, too,
+    # shares volumes between directories of the same name. And without volumes in an engine there is nothing to share,
+    # because those of processes are inside `.swarmtui/`.
     if facts.has_recorded_name or not facts.has_engine_volumes:
         return Origin.ORIGINAL
-    # The original may have gone to another disk, and this may be an earlier copy of it.
+    # A move between disks copies the directory and then deletes the original. If both existed for longer than that
+    # takes, this may be an earlier copy, and the original may have been moved somewhere else.
     is_like_a_move = facts.original_exists is False and facts.coexisted_s < MOVE_S_MAX
     return Origin.PROBABLY_MOVED if is_like_a_move else Origin.UNCERTAIN
 
@@ -100,15 +105,15 @@ def _is_recorded(directory: Path, manifest: Manifest) -> bool:
     current_id = directory_id(directory)
     if (home := read_home(directory)) is not None:
         return home.cluster == current_id
-    return (
-        current_id is not None and abs(current_id.born_ns / 1e9 - manifest.created_at) < CREATION_S_MAX
-    )  # an earlier release
+    # An earlier release wrote no record. Its original directory was created at the same time as its manifest.
+    return current_id is not None and abs(current_id.born_ns / 1e9 - manifest.created_at) < CREATION_S_MAX
 
 
 def _neighbours(home: Path) -> list[Path]:
     """Return where `.swarmtui/` would be if its project had been renamed."""
+    project_parent = home.parent.parent  # `home` is PROJECT/.swarmtui
     try:
-        return [project / DIRECTORY_NAME for project in islice(home.parent.parent.iterdir(), NEIGHBOURS_MAX)]
+        return [project / DIRECTORY_NAME for project in islice(project_parent.iterdir(), NEIGHBOURS_MAX)]
     except OSError:
         return []
 
@@ -117,6 +122,7 @@ def _find_rival(directory: Path, manifest: Manifest, candidates: list[Path], reg
     """Return the first candidate that holds the same cluster and has a better claim to be its original."""
 
     def claim(holder: Path, holder_manifest: Manifest) -> tuple[bool, bool, bool]:
+        """Return the evidence that `holder` is the original, strongest first, so that two results can be compared."""
         is_at_home = bool(holder_manifest.home) and is_same_directory(Path(holder_manifest.home), holder)
         is_registered = registered is not None and is_same_directory(registered, holder)
         return _is_recorded(holder, holder_manifest), is_at_home, is_registered
@@ -157,7 +163,10 @@ def _same_cluster_in(other: Path, manifest: Manifest) -> Manifest | None:
 
 
 def _project_survives(directory: Path, candidates: list[Path]) -> bool:
-    """Whether the original project exists without its `.swarmtui/`. It can still take its volumes back."""
+    """Whether the original's project directory still exists elsewhere, although its `.swarmtui/` may not.
+
+    A new cluster there would take the volumes back (`cluster_records`), so this directory must count as a copy.
+    """
     home = read_home(directory)
     if home is None or home.project is None or home.project == directory_id(directory.parent):
         return False

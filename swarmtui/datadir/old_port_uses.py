@@ -1,5 +1,8 @@
 """Tells a test which connections to the development cluster came from its tasks, or may have.
 
+A test runs the project in a temporary cluster, on other ports than the *development cluster* that `up` runs. A task
+that has one of the *old ports* hard-coded would reach the development cluster and its data.
+
 The development cluster's host appends a line before it closes or forwards each connection, so a test that has seen the
 result finds the line.
 """
@@ -42,7 +45,10 @@ def create_use_file(base: Path) -> None:
 
 
 def record_use(directory: Path, port: int, *, is_task: bool) -> None:
-    """Append a line for one connection, if the file exists."""
+    """Append a line for one connection, if the file exists.
+
+    `is_task` means that it came from one of the test's tasks. Otherwise the caller could not be identified.
+    """
     # Creating the file here could keep the cluster's directory from being deleted.
     caller = _TASK if is_task else _UNIDENTIFIED
     with suppress(OSError), open(os.open(directory.parent / FILE_NAME, os.O_WRONLY | os.O_APPEND), "w") as file:

@@ -31,7 +31,7 @@ from swarmtui.storage.files import replace_file
 from swarmtui.storage.journal import NEWER, OLDER
 
 OWNER_NAME = ".owner"  # the leading dot avoids a clash with a node's name
-ORPHANS_MAX = 20
+ORPHANS_MAX = 20  # An orphan is an output directory whose cluster was deleted or moved.
 ORPHAN_BYTES_MAX = 256 * 1024 * 1024  # the total output kept for clusters that are gone
 ORPHAN_AGE_MAX_S = 30 * 24 * 3600.0
 

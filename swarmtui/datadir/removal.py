@@ -1,4 +1,8 @@
-"""Deletes a `.swarmtui/`, or all of it but a remainder (`cluster_records`)."""
+"""Deletes a cluster's `.swarmtui/`, for `down --volumes`.
+
+If some volumes are kept, the directory stays as a *remainder*. It then holds no cluster, only the kept volumes of
+processes and a record from which the project's next cluster finds its volumes again (`cluster_records`).
+"""
 
 from __future__ import annotations
 
@@ -15,30 +19,39 @@ from swarmtui.objects.templates import VOLUMES_DIRECTORY
 
 
 def remove_cluster_directory(directory: Path, record: ClusterRecord | None, volumes: Collection[str]) -> None:
-    """Delete the directory. With a `record` of kept volumes, leave that and the named `volumes`. Raises OSError."""
+    """Delete a `.swarmtui/`, or turn it into a remainder. Raises OSError.
+
+    Without a `record`, the whole directory is deleted. With one, the record is saved in the directory, and `volumes`
+    names the subdirectories of `volumes/` to keep. A directory that holds neither a cluster nor a remainder is not
+    touched.
+    """
     if not (has_manifest(directory) or is_remainder(directory)):
         return
-    spared = {directory / name for name in (REMAINDER_NAME, ".gitignore")} if record is not None else set()
+    spared_paths: set[Path] = set()
+    if record is not None:
+        spared_paths = {directory / REMAINDER_NAME, directory / ".gitignore"}
     if volumes:
-        spared |= {directory / VOLUMES_DIRECTORY, directory / kept_volumes.DIRECTORY_NAME}
+        spared_paths |= {directory / VOLUMES_DIRECTORY, directory / kept_volumes.DIRECTORY_NAME}
         for volume in (directory / VOLUMES_DIRECTORY).iterdir():
             if volume.name not in volumes:
                 remove_tree(volume)
-    # The data goes before the record is written, because it may have filled the disk.
+    # The volumes and the nodes' files may have filled the disk, so delete them before writing the record.
     for path in (directory / VOLUMES_DIRECTORY, Layout(directory).nodes):
-        if path not in spared and os.path.lexists(path):
+        if path not in spared_paths and os.path.lexists(path):
             remove_tree(path)
     if record is not None:
         write_remainder(directory, record)
-    # The files that identify the cluster go last, so that an interrupted command can be repeated.
+    # The check at the top recognises the directory by these files. Deleting them last lets the user repeat a command
+    # that was interrupted.
     identifying_files = (Layout(directory).manifest, directory / REMAINDER_NAME)
-    for path in sorted(set(directory.iterdir()) - spared, key=lambda path: path in identifying_files):
+    for path in sorted(set(directory.iterdir()) - spared_paths, key=lambda path: path in identifying_files):
         remove_tree(path)
     if record is None:
         directory.rmdir()
 
 
 def remove_tree(path: Path) -> None:
+    """Delete a file, a symbolic link, or a directory with its contents. Raises OSError."""
     if path.is_dir() and not path.is_symlink():
         shutil.rmtree(path)
     else:

@@ -38,9 +38,10 @@ def record_origin(base: Path, origin: Path) -> None:
 
 
 def is_test_of(project: Path, *directories: Path) -> bool:
-    """Whether a test that has its files or was started in one of `directories` belongs to the project.
+    """Whether a test belongs to the project. `directories` are where the test has its files and where it was started.
 
-    It does if either directory contains the other, because files for tests or development often have a subdirectory.
+    It does if one of them contains the project's directory or lies inside it, because the files for tests or for
+    development are often in a subdirectory.
     """
     return any(_contains(project, directory) or _contains(directory, project) for directory in directories)
 

@@ -14,7 +14,11 @@ from pathlib import Path
 
 @contextmanager
 def try_lock(path: Path, *, alone: bool) -> Iterator[bool]:
-    """Hold a lock for the block, and yield False if another process has a conflicting one. A missing path is free."""
+    """Try to lock `path` for the block, and yield False if another process holds a conflicting lock.
+
+    The lock is exclusive with `alone`, and otherwise shared. If the path is missing or cannot be locked at all, this
+    yields True without a lock.
+    """
     with ExitStack() as stack:
         is_free = True
         try:

@@ -21,7 +21,9 @@ def record_adopted_volume(directory: Path, key: str, name: str) -> None:
 def claim_volume(directory: Path, key: str, name: str) -> str:
     """Return the name of the adopted volume to mount instead of `name`, or "" if there is none. Raises OSError.
 
-    The first use renames the record, so that a later service of the same name does not inherit the volume.
+    A record is first stored under `key`, which depends only on the service's name, the slot and the path. Its first use
+    renames it to `name`, which also has the service's ID. So a later service of the same name does not inherit the
+    volume.
     """
     record = directory / DIRECTORY_NAME / name
     with contextlib.suppress(FileNotFoundError):

@@ -13,7 +13,10 @@ def run_marker(directory: Path) -> Path:
 
 
 def update_run_marker(directory: Path, *, for_run: bool, is_new: bool) -> None:
-    """Set the marker if `run` is starting the cluster, and delete it for `up`."""
+    """Set the marker if `run` is starting the cluster, and delete it for `up`.
+
+    `for_run` says that the command is `run`, and `is_new` that the cluster is not running yet.
+    """
     with suppress(OSError):  # `up` reports a directory that is not writable
         if not for_run:
             text_marker(run_marker(directory)).write(None)

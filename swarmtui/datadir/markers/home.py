@@ -25,6 +25,8 @@ COPIED_NAME = "copied"
 
 @attrs.frozen
 class Home:
+    """The IDs of the directories in which the cluster last started."""
+
     cluster: DirectoryId | None  # of `.swarmtui/`
     project: DirectoryId | None  # of its parent
 
@@ -43,7 +45,7 @@ def record_home(directory: Path, cluster_id: str) -> None:
     with suppress(OSError):
         link.unlink(missing_ok=True)
         for moved in _moved_links(cluster_id):
-            if moved.samefile(directory / FILE_NAME):  # it has returned
+            if moved.samefile(directory / FILE_NAME):  # This directory was moved away earlier, and is back.
                 moved.unlink()
         for parent in (state_directory(), link.parent):
             parent.mkdir(mode=PRIVATE_DIRECTORY, parents=True, exist_ok=True)
@@ -56,7 +58,10 @@ def exists_elsewhere(cluster_id: str, directory: Path | None = None) -> bool | N
 
 
 def track_moved_home(cluster_id: str) -> None:
-    """Keep the link to a `.swarmtui/` that was only moved away, before a new one takes over its ID."""
+    """Keep track of a `.swarmtui/` that was moved away, before a new cluster takes over its cluster ID.
+
+    The new cluster will replace the hard link of that ID, so the link is renamed. `has_moved_home` looks for it.
+    """
     if exists_elsewhere(cluster_id):
         link = _link_path(cluster_id)
         with suppress(OSError):

@@ -21,7 +21,7 @@ def keep_volume(directory: Path, name: str) -> None:
 
 
 def record_volume_name(directory: Path, key: str, name: str) -> None:
-    """Keep the volume, and record its `name`. Raises OSError."""
+    """Record that `down --volumes` must spare the volume `key`, whose `name` the file states. Raises OSError."""
     text_marker(directory / DIRECTORY_NAME / key).write_with_parent(name)
 
 

@@ -2,9 +2,11 @@
 
 A service must not start if `up` did not select it, or if it was deleted from the project's files. `up` cannot read a
 stopped cluster's state, so it writes down which services the files define. The host compares that list with the store
-and stops the unwanted services before any task starts. It also holds all others, until `up` has applied the file and
-the nodes have reported which tasks they lost. An old version therefore never starts on data that a newer one has opened
-meanwhile, and a dependency is never met by a task of the previous run.
+and stops the unwanted services before any task starts. They are then *left out*: stopped until an `up` selects them.
+
+The host also *holds* all other services: they start no task until `up` has applied the file and the nodes have reported
+which tasks they lost. An old version therefore never starts on data that a newer one has opened meanwhile, and a
+dependency is never met by a task of the previous run.
 
 The nodes register only once the host has done so. Otherwise, after a shutdown that the log does not record, they would
 report their tasks as lost, and the leader would replace those at once.
@@ -32,22 +34,31 @@ HOLD_NAME = "hold-services"  # empty
 
 
 def record_left_out(directory: Path, names: Collection[str], in_project: Collection[str] | None = None) -> None:
-    """Record the services that must not start: `names`, and the project's services missing from `in_project`."""
+    """Record which services must not start. `names` are those that `up` did not select.
+
+    `in_project` names all services in the project's files, or is None if they are not known. A stored service of the
+    project that it lacks was deleted from the files, and must not start either.
+    """
     _write(directory / LEFT_OUT_NAME, names or None)
     _write(directory / IN_PROJECT_NAME, in_project)
 
 
 def transactions_to_stop(directory: Path, services: Collection[Service]) -> list[Transaction]:
+    """Return the writes that mark each unwanted service as left out, unless it is stopped already."""
     running = (service for service in _unwanted_services(directory, services) if not service.stopped)
     return [Transaction((Update(mark_left_out(service), version=service.version),)) for service in running]
 
 
 def record_holds_pending(directory: Path, is_pending: bool) -> None:
-    """Record whether the starting host must hold the services. Only an `up`, which releases them, may ask for that."""
+    """Ask the starting host to hold the services or, if `is_pending` is False, withdraw that request.
+
+    The host withdraws it once it has held them. Only `up` may ask, because nothing else would release the services.
+    """
     _write(directory / HOLD_NAME, () if is_pending else None)
 
 
 def are_holds_pending(directory: Path) -> bool:
+    """Whether `up` has asked the starting host to hold the services, and the host has not done so yet."""
     return (directory / HOLD_NAME).exists()
 
 

@@ -31,7 +31,10 @@ class Marker(Generic[T]):
             return None
 
     def write(self, value: T | None, *, durable: bool = True) -> None:
-        """Replace the value atomically, also while another process does. Raises OSError."""
+        """Replace the value atomically, even while another process does the same. Raises OSError.
+
+        None deletes the file. With `durable`, the new value is synced to disk.
+        """
         if value is None:
             self.path.unlink(missing_ok=True)
         elif value != self.read():

@@ -31,6 +31,7 @@ def record_container_token(directory: Path, service: str, token: str) -> None:
 
 
 def _current_token(file: Path, token: str) -> str:
+    """Save `token` in the file and return it. If it is empty, return the last one saved, or ""."""
     if token:
         with suppress(OSError):  # The token is safe in the store.
             text_marker(file).write_with_parent(token)
