@@ -13,7 +13,8 @@ from swarmtui.objects.states import MountType
 def has_anonymous_volume(spec: ContainerSpec, image: Mapping[str, Any] | None, is_path: Callable[[str], bool]) -> bool:
     """Whether a container gets an anonymous volume at the path that `is_path` accepts.
 
-    A missing image is assumed to declare one at every path.
+    A mount at that path decides. Without one, the image's `VOLUME` paths do. If `image` is None, they are unknown, and
+    the answer is True.
     """
     for mount in spec.mounts:
         if is_path(normalize_target(mount.target)):

@@ -100,6 +100,7 @@ class Engine:
                 yield result
 
     async def tags(self, repository: str) -> list[str]:
+        """Return the tags that images on the engine have in this repository."""
         images = await self._http.request_json(
             "GET", "/images/json", {"filters": json.dumps({"reference": [repository]})}
         )
@@ -143,7 +144,7 @@ class Engine:
         try:
             await self._http.request("POST", f"/containers/{id}/start")
         except EngineRefused as error:
-            if error.status != 304:
+            if error.status != 304:  # Not Modified: it is running
                 raise
 
     async def extract_archive(self, id: str, archive: IO[bytes]) -> None:
@@ -356,6 +357,7 @@ class Engine:
         await response.aclose()
 
     async def can_connect_with_mac(self) -> bool:
+        """Whether the engine honours a MAC address when a container is connected to a network."""
         return await self.newest_version() >= CONNECT_MAC_MINOR
 
     async def disconnect_network(self, name: str, container: str) -> None:

@@ -1,6 +1,11 @@
-"""The evidence that a volume or directory holds a database. Without it, a second writer gets only a warning.
+"""Looks for signs that a volume or directory holds a database.
 
-The name of a volume or directory proves nothing: a volume called `cache` at `/data` may belong to Redis.
+Two databases that write to the same files corrupt them. So if another run of the project already writes to the data,
+and there is such a sign, `one_writer` refuses to start a second container on it. If there is no sign, the container
+starts and the user gets a warning.
+
+A sign is the path at which the data is mounted, or the name of a file in it. The name of the volume or directory itself
+is ignored, because it proves nothing: a volume called `cache` at `/data` may belong to Redis.
 """
 
 from __future__ import annotations
@@ -16,6 +21,7 @@ from msgspec import Struct
 
 from swarmtui.engine.labels import normalize_target
 
+# The paths in a container at which databases usually keep their data
 MOUNT_TARGET_PATTERNS = (
     "/data",
     "/data/db",  # MongoDB
@@ -24,13 +30,15 @@ MOUNT_TARGET_PATTERNS = (
     "/bitnami*",
     "/usr/share/*/data",  # Elasticsearch and OpenSearch
 )
-DIRECTORY_MARKER_PATTERNS = (  # files whose whole directory is one database
+# The names of files which show that their whole directory is one database
+DIRECTORY_MARKER_PATTERNS = (
     "PG_VERSION",
     "ibdata1",  # MySQL and MariaDB
     "WiredTiger",  # MongoDB
     "MANIFEST-[0-9]*",  # LevelDB, RocksDB and Pebble
     "*.aof.manifest",  # Redis 7
 )
+# The names of files that are a database by themselves
 DATABASE_FILE_PATTERNS = (
     "*.rdb",  # Redis
     "*.aof",
@@ -50,7 +58,11 @@ class MountPoint(Struct, frozen=True):
 
 
 def find_database_sign(mount_points: Iterable[MountPoint], directory: Path | None) -> str:
-    """Describe the first evidence, or return "". `directory` has the data's files, if this machine has them."""
+    """Return the first sign of a database as a phrase for a message, or "" if there is none.
+
+    `mount_points` say where each container mounts the data. `directory` is where its files are on this machine, or None
+    if that is not known.
+    """
     for mount_point in mount_points:
         target = normalize_target(mount_point.target)
         if target in mount_point.image_volumes:
@@ -68,16 +80,18 @@ def is_database_file(name: str) -> bool:
 
 
 def marks_database_directory(name: str) -> bool:
+    """Whether a file of this name shows that the whole directory around it is one database."""
     return _matches(name, DIRECTORY_MARKER_PATTERNS)
 
 
 def _database_files(directory: Path) -> Iterator[str]:
-    """Yield the names of databases' files in the directory or directly below it."""
+    """Yield the names of the files that suggest a database, in the directory and its immediate subdirectories."""
     names = islice(_list_names(directory), NAMES_MAX)
     return (name for name in names if is_database_file(name) or marks_database_directory(name))
 
 
 def _list_names(directory: Path) -> Iterator[str]:
+    """Yield the names in the directory, and then those in each of its subdirectories. Skip what cannot be read."""
     with suppress(OSError):
         names = os.listdir(directory)
         yield from names

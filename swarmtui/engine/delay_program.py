@@ -87,7 +87,7 @@ def _find_route(family: int, peer: bytes) -> tuple[int, bytes]:
     while rest:
         length, kind = struct.unpack_from("HH", rest)
         attributes[kind] = rest[4:length]
-        rest = rest[(length + 3) & ~3 :]
+        rest = rest[(length + 3) & ~3 :]  # Attributes are padded to four bytes.
     return struct.unpack("I", attributes[RTA_OIF])[0], attributes[RTA_PREFSRC]
 
 
@@ -114,8 +114,8 @@ class PacketQueue:
         self.address = address
         self.packed_address = socket.inet_pton(family, address)
         self.delay_s = self.jitter_s = 0.0
-        self.queue: deque[tuple[float, bytes]] = deque()
-        self.reported_ports: set[tuple[int, int]] = set()
+        self.queue: deque[tuple[float, bytes]] = deque()  # each packet with the time at which it is due
+        self.reported_ports: set[tuple[int, int]] = set()  # the connections already printed, by their two ports
         device, source = _find_route(family, self.packed_address)
         while socket.if_indextoname(device).startswith("delay"):  # the previous helper is about to end
             time.sleep(RETRY_S)
@@ -138,10 +138,12 @@ class PacketQueue:
         return self.tun
 
     def receive(self) -> None:
+        """Read waiting packets from the TUN device, and queue them with their delay."""
         with suppress(BlockingIOError):
             for _ in range(READ_PACKETS_MAX):
                 packet = os.read(self.tun, 65536)
-                # The kernel also sends IPv6 multicasts to a new device.
+                # The kernel also sends IPv6 multicasts to a new device, so check the destination address. It is at
+                # offset 16 in an IPv4 header, and at 24 in an IPv6 header.
                 if self.packed_address in (packet[16:20], packet[24:40]) and len(self.queue) < QUEUE_PACKETS_MAX:
                     delay_s = self.delay_s + random.uniform(-1, 1) * self.jitter_s
                     self.queue.append((time.monotonic() + delay_s, packet))

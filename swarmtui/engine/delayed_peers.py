@@ -59,7 +59,7 @@ class DelayHelper:
                     for ends in map(json.loads, lines):
                         if ends:
                             on_connection(*map(tuple, ends))
-                        else:
+                        else:  # `[]` acknowledges the latest delays.
                             self._answered.set()
         finally:
             last_error = errors.decode(errors="replace").strip().rpartition("\n")[2]

@@ -24,14 +24,17 @@ async def remove_node_containers(
     """Remove a stopped node's containers. Return True if the node has used an engine and no container remains."""
     address = read_text_or_empty(directory / ENGINE_NAME)
     labels = {CLUSTER: cluster_id, NODE: node_id}
-    return bool(address) and await _remove(directory.parents[1], address, labels, report, with_networks=False)
+    if not address:
+        return False
+    cluster = directory.parents[1]  # `directory` is .swarmtui/nodes/NAME
+    return await _remove(cluster, address, labels, report, with_networks=False)
 
 
 async def remove_all_containers(nodes: Iterable[Path], cluster_id: str, report: Callable[[str], object]) -> None:
     """Remove the containers and networks of a cluster whose nodes have all stopped."""
     files = [directory / ENGINE_NAME for directory in nodes]
     for address in sorted({read_text_or_empty(file) for file in files} - {""}):
-        cluster = files[0].parents[2]
+        cluster = files[0].parents[2]  # Each file is .swarmtui/nodes/NAME/engine.
         keep_stopped = keeps_stopped_containers(cluster)
         labels = {CLUSTER: cluster_id}
         is_removed = await _remove(cluster, address, labels, report, with_networks=True, keep_stopped=keep_stopped)

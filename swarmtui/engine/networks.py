@@ -77,7 +77,9 @@ async def ensure_network(
     """
     if network := await find_network(engine, spec, manifest, stack):
         return network
-    is_shared = spec.name.startswith(name_with_id("", manifest))  # so `stack rm` of this stack must not remove it
+    # A name with the cluster's prefix refers to a network that others in the cluster share. It is labelled as the
+    # project's, so that `stack rm` of this stack does not remove it.
+    is_shared = spec.name.startswith(name_with_id("", manifest))
     labels = {
         **spec.labels,
         **network_labels(manifest.id, "" if is_shared else stack),
@@ -116,6 +118,7 @@ async def _with_fixed_subnet(engine: Engine, settings: Mapping[str, Any], manife
 async def _create(
     engine: Engine, spec: NetworkSpec, manifest: Manifest, stack: str, settings: Mapping[str, Any]
 ) -> dict[str, Any]:
+    """Create the network under Compose's name if it may have that and the name is free, or else under its own."""
     if name := preferred_name(spec, manifest, stack):
         compose_labels = {COMPOSE_PROJECT: manifest.compose_project, COMPOSE_NETWORK: spec.key}
         if created := await _create_if_free(engine, name, {**settings, "Labels": settings["Labels"] | compose_labels}):
@@ -152,6 +155,7 @@ def without_empty_values(fields: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _settings_digest(spec: NetworkSpec) -> str:
+    """Return a hash of the network's settings, or "" if they are the defaults."""
     settings = _network_settings(spec)
     if settings == _network_settings(NetworkSpec()):
         return ""

@@ -37,6 +37,8 @@ class ProjectRun:
 
 
 class Relation(enum.Enum):
+    """How another container's run is related to ours."""
+
     SAME_RUN = enum.auto()
     SAME_PROJECT = enum.auto()
     UNRELATED = enum.auto()
@@ -53,8 +55,8 @@ class DataUse:
     relation: Relation
     is_running: bool = True
     is_one_off: bool = False  # a container of `run`, which `down` may not remove
-    database_sign: str = ""
-    is_composes_volume: bool = False
+    database_sign: str = ""  # why the data seems to be a database (`database_signs`), or ""
+    is_composes_volume: bool = False  # whether Docker Compose created the volume, for this project
 
 
 class WriterVerdict(enum.Enum):
@@ -69,9 +71,8 @@ def relation_between(our_run: ProjectRun, other_run: ProjectRun) -> Relation:
     is_same_directory = bool(our_run.directory) and our_run.directory == other_run.directory
     if is_same_directory and {our_run.runner, other_run.runner} in ({Runner.ONE_OFF}, {Runner.ONE_OFF, Runner.CLUSTER}):
         return Relation.SAME_RUN  # `run` shares the volumes of its own directory's cluster
-    has_same_name = bool(our_run.project) and _without_punctuation(our_run.project) == _without_punctuation(
-        other_run.project
-    )
+    our_name = _without_punctuation(our_run.project)
+    has_same_name = bool(our_run.project) and our_name == _without_punctuation(other_run.project)
     is_checkout = bool(our_run.repository) and our_run.repository == other_run.repository
     return Relation.SAME_PROJECT if is_same_directory or has_same_name or is_checkout else Relation.UNRELATED
 
@@ -82,6 +83,7 @@ def _without_punctuation(name: str) -> str:
 
 
 def judge_use(use: DataUse) -> WriterVerdict:
+    """Decide whether our container may share the data silently, may share it with a warning, or must not start."""
     if use.relation is Relation.SAME_RUN:
         return WriterVerdict.SHARE
     if not use.is_running:

@@ -37,9 +37,10 @@ def is_tag_of(tag: str, service: str) -> bool:
 
 
 def _can_move(name: str, image_id: str) -> bool:
-    """Whether the name can come to mean another image. A digest or an ID cannot.
+    """Whether the image name can come to mean another image, so that its pin needs a tag. A digest or an ID cannot.
 
-    Such an image may have no tag at all, and then removing ours would delete it.
+    An image that is named by digest or ID may have no tag at all. If ours were its only one, removing ours would delete
+    the image.
     """
     return "@" not in name and not _digits(image_id).startswith(_digits(name))
 

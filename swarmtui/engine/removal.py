@@ -18,7 +18,11 @@ from swarmtui.engine.labels import CLUSTER, TASK
 async def remove_containers(
     address: str, labels: Mapping[str, str], *, with_networks: bool = False, keep_stopped: bool = False
 ) -> int:
-    """Remove the matching containers and return their count. Try all of them before raising any error."""
+    """Remove the matching containers and return their count. Try all of them before raising any error.
+
+    `with_networks` also removes the networks with these labels, and `keep_stopped` spares the containers that have
+    exited.
+    """
     if not labels.get(CLUSTER):
         raise ValueError("the cluster label is required")
     engine = Engine(address)

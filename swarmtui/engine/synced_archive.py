@@ -1,4 +1,7 @@
-"""Decides which files `watch` may copy into a container or delete there, and packs them."""
+"""Decides which files `watch` may copy into a container or delete there, and packs them.
+
+A *place* is a file's path in the container, as opposed to its path on this machine.
+"""
 
 from __future__ import annotations
 
@@ -33,9 +36,10 @@ class MountPoints(Struct, frozen=True):
 
 
 async def read_mount_points(engine: Engine, container: str) -> MountPoints:
-    """Return the container's mounts from the engine. A spec lacks inherited mounts and existing volumes' options.
+    """Return the container's mounts. Raises EngineRefused and EngineAway.
 
-    Raises EngineRefused and EngineAway.
+    The engine is asked, because the spec shows neither inherited mounts nor the options of volumes that already
+    existed.
     """
     mounts = MountPoints([], [])
     for mount in (await engine.inspect(container))["Mounts"]:
@@ -67,9 +71,10 @@ async def files_to_sync(engine: Engine, container: str, files: SyncedFiles, moun
 
 
 async def paths_to_delete(engine: Engine, container: str, places: Iterable[str], mounts: MountPoints) -> list[str]:
-    """Return the outermost places, without those that a symbolic link in the container leads to a protected path.
+    """Return which of the places to delete. Raises EngineRefused and EngineAway.
 
-    Raises EngineRefused and EngineAway.
+    A place is omitted if it lies inside another one that is deleted, or if it is protected once the container's
+    symbolic links are followed.
     """
     links = _Links(engine, container, {})
     real_mounts = await links.resolve_mounts(mounts)
@@ -108,6 +113,7 @@ class _Links:
         return self._resolved[path]
 
     async def _target(self, place: PurePosixPath, real: PurePosixPath) -> str:
+        """Return the target of the link that is arriving at `place` or already is at `real`, or "" if there is none."""
         with suppress(KeyError, OSError):
             return os.readlink(self._arriving[str(place)])
         try:

@@ -34,7 +34,10 @@ _LOCAL_PREFIXES = {"/host_mnt/": "/", "/run/desktop/mnt/host/": "/mnt/"}  # the 
 
 
 async def has_other_kernel(engine: Engine) -> bool:
-    """Whether the engine names another kernel than ours. In WSL 2 it does not. Raises EngineAway and EngineRefused."""
+    """Whether the engine runs on another kernel than ours, and so in a VM. Raises EngineAway and EngineRefused.
+
+    Under WSL 2 the engine's VM has the same kernel as we do, so the answer there is False.
+    """
     kernel = (await engine.version()).get("KernelVersion")
     return bool(kernel) and kernel != os.uname().release
 
@@ -55,9 +58,8 @@ def local_bridge_address(network: Mapping[str, Any]) -> str:
     name = (network.get("Options") or {}).get("com.docker.network.bridge.name") or f"br-{str(network.get('Id'))[:12]}"
     local_addresses = [entry.address for entry in psutil.net_if_addrs().get(name, ())]
     for config in (network.get("IPAM") or {}).get("Config") or ():
-        for (
-            address
-        ) in local_addresses:  # search our own addresses: the engine omits the gateway of a user-defined subnet
+        # The engine omits the gateway of a user-defined subnet, so look for it among our own addresses.
+        for address in local_addresses:
             with suppress(KeyError, ValueError):
                 subnet = ipaddress.IPv4Network(config["Subnet"], strict=False)
                 if ipaddress.IPv4Address(address) in subnet:
@@ -75,7 +77,10 @@ async def wait_for_release(engine: Engine, is_free: Callable[[], bool]) -> bool:
 
 
 def bind_source(container: Json, mount: Json, candidates: Iterable[str] = ()) -> str:
-    """Return the source of a listed or inspected container's bind mount, as `local_path` does."""
+    """Return this machine's path for the source of a listed or inspected container's bind mount.
+
+    Docker Desktop records the original path in the container's labels. Otherwise `local_path` translates it.
+    """
     labels: Mapping[str, str] = container.get("Labels") or container.get("Config", {}).get("Labels") or {}
     for key, target in labels.items():
         if target != mount["Destination"]:
