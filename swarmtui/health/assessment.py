@@ -81,7 +81,7 @@ def assess_quorum(
 
     if leader_report is not None:
         leader = leader_report.node_id if leader_report.holds_quorum else leader_report.leader_id
-        if len(not_cut_from(leader)) < needed:
+        if len(not_cut_from(leader)) < needed:  # The leader is cut off from its majority, and has yet to notice.
             connected_count = largest_side_size(voters - {*off, *refusing}, cuts)
             quorum = Quorum(len(voters), needed, connected_count, False)
             return QuorumAssessment(quorum, "", leader_report.term, frozenset())
@@ -96,6 +96,7 @@ def assess_quorum(
     if leader_report.holds_quorum:
         heard = reachable_from(leader_report)
         return QuorumAssessment(Quorum(len(voters), needed, len(heard), True), leader_report.node_id, term, heard)
+    # Only a follower has named the leader, which did not answer itself.
     leader = leader_report.leader_id
     followers = {id for id, report in by_id.items() if report.leader_id == leader and report.term == term}
     heard = frozenset(({leader} | followers) & voters)

@@ -29,7 +29,11 @@ class WriteAvailability(enum.Enum):
 
 
 class Connectivity(Struct, frozen=True):
-    """The voters that run, and the cuts between them. `leader` is "" if there is none."""
+    """The voters that run, and the cuts between them.
+
+    `live` names those voters, `needed` is the size of a majority, and `cuts` has the pairs whose link is cut. `leader`
+    is "" if there is none.
+    """
 
     live: frozenset[str]
     needed: int
@@ -37,9 +41,11 @@ class Connectivity(Struct, frozen=True):
     leader: str = ""
 
     def without(self, names: Collection[str]) -> Connectivity:
+        """Return the connectivity after these voters have failed."""
         return replace(self, live=self.live.difference(names))
 
     def within(self, names: Collection[str]) -> Connectivity:
+        """Return the connectivity if only these voters were left."""
         return replace(self, live=self.live.intersection(names))
 
     def with_cuts(self, cuts: Collection[frozenset[str]]) -> Connectivity:
@@ -57,6 +63,7 @@ class Connectivity(Struct, frozen=True):
 
     @property
     def keeps_leader(self) -> bool:
+        """Whether there is a leader, and it still reaches a majority."""
         return len(self.reached_by(self.leader)) >= self.needed
 
     @property

@@ -34,8 +34,8 @@ class Convergence(Struct, frozen=True):
 
     service: str
     slots: tuple[SlotProgress, ...]
-    running: int
-    wanted: int
+    running: int  # slots that run a task with the current spec
+    wanted: int  # slots that the service should have
     surplus: int  # tasks that are starting or running but should stop
     unplaceable: int = 0
     stuck: tuple[str, ...] = ()
@@ -62,6 +62,7 @@ class Convergence(Struct, frozen=True):
     @property
     def is_over(self) -> bool:
         """Whether some tasks have ended for good and no other slot can make progress."""
+        # A rolling restart stops at its first failure, so the slots that it has not reached stay as they are.
         held_back_count = self.outdated if self.is_restart and self.failures else 0
         return self.ended > 0 and not self.surplus and self.running + self.ended + held_back_count >= self.wanted
 
@@ -117,7 +118,7 @@ def compute_convergence(
     stuck_reasons = list(filter(None, map(why_unplaced, counted_slots)))
     skipped_slots = [slot for slot in outdated_slots if _is_on_paused_node(slot)]
     if running_count + len(ended_slots) + len(stuck_reasons) + len(skipped_slots) == len(counted_slots):
-        # The update has nothing else left to do.
+        # Updates skip paused nodes. Once every other slot is done, only those nodes keep this one from finishing.
         stuck_reasons += [paused_node_text(slot.name) for slot in skipped_slots]
         outdated_slots = [slot for slot in outdated_slots if not _is_on_paused_node(slot)]
 
@@ -218,6 +219,7 @@ def _job_convergence(
         ended=ended_count,
         failures=(run.error,) * run.failed,
         lost_in_restart=bool(run.failed) and any(_is_lost_attempt(task, service) for task in tasks),
+        # Until one task has run or been refused a node, the job has not started, and no slot counts as queued.
         queued=wanted_count - accounted_count if accounted_count else 0,
         why_no_node=why_no_node,
         accounts=accounts,

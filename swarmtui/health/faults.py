@@ -29,7 +29,7 @@ class ActiveFault(Struct, frozen=True):
     since: float
     until: float | None = None
     nodes: tuple[str, ...] = ()  # empty for a paused task, and for a fault between services
-    stops_timers: bool = False
+    stops_timers: bool = False  # whether a `pace` fault stops the nodes' timers, instead of only slowing them
     held: int = 0  # how many connections between tasks the fault blocks
     warnings: tuple[str, ...] = ()  # each says which traffic escapes the fault and how to fix that
     task: str = ""  # the name of the paused task

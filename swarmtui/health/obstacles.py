@@ -53,7 +53,10 @@ def is_coming_up(service: Service, view: ObstacleRecords, now: float) -> bool:
 
 
 def diagnose_unmet(service: Service, lookup: RecordLookup, nodes: Sequence[Node]) -> Trouble | None:
-    """Return the trouble of a service that others are waiting for. If it is stopped, they wait for it to complete."""
+    """Return the trouble of a service that others are waiting for, or None if it only needs more time.
+
+    A stopped service is awaited only by those that need it to complete, which it cannot do until it is started.
+    """
     name = service.name
     if service.stopped:
         return Trouble(

@@ -19,8 +19,8 @@ def cut_pairs(
 ) -> frozenset[frozenset[str]]:
     """Return the pairs of node names whose link is cut. `links` and `names` are keyed by node ID.
 
-    A link that loses every message counts as cut between two of the named `managers`. Only Raft's messages are lost
-    for good, so a worker stays in touch.
+    A link with a loss of 100 % counts as cut only between two of the named `managers`. Such a fault drops only Raft's
+    messages for good, and a worker exchanges none of those, so it stays in touch.
     """
     manager_names = set(managers)
     cuts = set()
@@ -51,7 +51,10 @@ def complete_sides(groups: Iterable[Iterable[str]], nodes: Iterable[str]) -> tup
 
 
 def main_side_first(sides: Iterable[frozenset[str]], voters: Collection[str]) -> list[frozenset[str]]:
-    """Order the sides by their voters, then by their nodes. Without a leader, all but the first count as cut off."""
+    """Order the sides of a partition by their number of voters and then of nodes, the largest first.
+
+    While there is no leader, the first is taken as the main side, and the others count as cut off from it.
+    """
     return sorted(sides, key=lambda side: (-len(side.intersection(voters)), -len(side), sorted(side)))
 
 

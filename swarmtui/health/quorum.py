@@ -62,6 +62,7 @@ class QuorumState(Struct, frozen=True):
 
     @property
     def may_fail(self) -> int:
+        """How many more voters may fail, with writes sure to continue."""
         if self.connectivity is not None and self.connectivity.has_cuts:
             return self.connectivity.may_fail
         return max(0, self.working - self.needed)
@@ -77,6 +78,7 @@ class QuorumState(Struct, frozen=True):
 
     @property
     def tolerance(self) -> str:
+        """How many failures writes survive, in words: `2 may fail`, or else the `risk`."""
         return self.risk or f"{self.may_fail} may fail"
 
     @property

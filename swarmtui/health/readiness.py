@@ -29,9 +29,11 @@ from swarmtui.objects.updates import active_update_config, current_update
 class Policy(Struct, frozen=True, kw_only=True):
     """What a command requires of a service before it stops waiting."""
 
-    needs_health: bool
-    needs_convergence: bool
-    trusts_updates: bool  # a failure is left to an open update, and an unhealthy task to its replacement
+    needs_health: bool  # whether every replica must be healthy or have completed
+    needs_convergence: bool  # whether every task must be placed, and the old ones gone
+    # Whether to keep waiting after a failure that the cluster will still act on: an update in progress may pause or
+    # roll back, and an unhealthy task may be replaced.
+    trusts_updates: bool
 
 
 UP = Policy(needs_health=False, needs_convergence=False, trusts_updates=False)
@@ -47,14 +49,18 @@ def why_not_ready(verdict: ServiceVerdict, policy: Policy, now: float, *, must_c
     if policy.needs_convergence:
         is_ready = convergence.is_converged or convergence.is_over
     elif must_complete and (convergence.running or not convergence.is_over):
-        is_ready = bool(convergence.stuck)
+        is_ready = bool(convergence.stuck)  # It has not completed, but a task that fits no node never will.
     else:
         is_ready = convergence.is_settled or convergence.running >= convergence.wanted
     return "" if is_ready else describe_progress(verdict, must_complete=must_complete)
 
 
 def is_fatal(trouble: Trouble, verdict: ServiceVerdict, policy: Policy, *, has_new_exit: bool) -> bool:
-    """Whether the trouble ends the wait at once. Exits from before the command do not, as it may have fixed them."""
+    """Whether the trouble ends the wait at once.
+
+    `has_new_exit` says that a task has exited since the wait began. Earlier exits are not fatal, because the command
+    may have just fixed their cause.
+    """
     if policy.needs_health or (policy.trusts_updates and _is_left_to_update(verdict)):
         return False
     if trouble.kind in (TroubleKind.CRASHING, TroubleKind.NOT_STARTING, TroubleKind.FAILED):
@@ -101,6 +107,7 @@ def describe_progress(verdict: ServiceVerdict, waits_for: str = "", *, must_comp
 
 
 def _why_unhealthy(verdict: ServiceVerdict, now: float, must_complete: bool) -> str:
+    """Return why the service does not meet the TEST policy yet, or "" if it does."""
     service = verdict.service
     name = service.name
     if service.stopped:
@@ -140,7 +147,10 @@ def why_server_exited(verdict: ServiceVerdict) -> str:
 
 
 def has_exited_before_healthy(verdict: ServiceVerdict) -> bool:
-    """Whether a task exited with code 0 before it passed its health check. A script may have inherited that check."""
+    """Whether a task exited with code 0 before it passed its health check.
+
+    That need not be a failure: a one-off script may have inherited a check that was meant for a server.
+    """
     if verdict.service.is_job or enabled_health_check(verdict.service.spec.task_template.container_spec) is None:
         return False
     return any(not task.status.healthy_s for task in verdict.completed_tasks)
@@ -152,7 +162,10 @@ def _is_steady(task: Task, now: float) -> bool:
 
 
 def describe_replaced_script(verdict: ServiceVerdict, since: float) -> str:
-    """Describe a service whose tasks ran until the epoch time `since` and whose new ones have exited, or return ""."""
+    """Return a warning if a change replaced running tasks with ones that have all exited with code 0, or else "".
+
+    `since` is the time of the change, in seconds since the epoch. Only tasks that were stopped after it count.
+    """
     if verdict.service.is_job or not verdict.has_completed:
         return ""
     stopped_statuses = (task.status for task in verdict.tasks if task.status.state is TaskState.SHUTDOWN)
@@ -166,6 +179,7 @@ def is_younger(task: Task, age_s: float, now: float) -> bool:
 
 
 def _count_healthy(verdict: ServiceVerdict, now: float) -> int:
+    """Count the slots whose current task is healthy, plus those that have ended without a failure."""
     running_tasks = [slot.serving for slot in verdict.slots if slot.serving is not None and slot.is_updated]
     healthy_tasks = [
         task for task in running_tasks if _is_steady(task, now) and not is_paused(task) and not is_unhealthy(task)

@@ -6,6 +6,8 @@ from msgspec import Struct
 
 
 class SlotMark(enum.StrEnum):
+    """The kind of progress that a slot shows. MOVING means that its task is starting or is about to be replaced."""
+
     WAITING = "waiting"
     MOVING = "moving"
     RUNNING = "running"

@@ -117,6 +117,7 @@ def stuck_advice(service: Service, convergence: Convergence) -> str:
 
 
 def paused_update_trouble(service: Service, message: str, convergence: Convergence) -> Trouble:
+    """Describe a paused update. If its `message` names only the task that failed, add why tasks fail."""
     cause = explain_delay(service, convergence) if _ENDS_WITH_TASK_ID.search(message) else ""
     text = ": ".join(filter(None, (service.name, message, cause)))
     return Trouble(service.name, TroubleKind.PAUSED, text, paused_update_advice(service, convergence))

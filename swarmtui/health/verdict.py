@@ -52,6 +52,7 @@ class ServiceVerdict(Struct, frozen=True):
 
     @property
     def has_completed(self) -> bool:
+        """Whether it has ended without a failure. A service that wants no tasks has not completed."""
         return self.has_ended and self.convergence.wanted > 0 and not self.convergence.failures
 
     @property
