@@ -15,6 +15,7 @@ import sys
 def peer_credentials(connection: _socket.socket) -> tuple[int, int]:
     """Return the pid and uid at the other end of a Unix socket."""
     if sys.platform == "linux":
+        # The result is a `struct ucred` of 12 bytes: the pid, the uid and the gid.
         pid, uid, _ = memoryview(connection.getsockopt(_socket.SOL_SOCKET, _socket.SO_PEERCRED, 12)).cast("I")
         return pid, uid
     raise _unsupported_error()

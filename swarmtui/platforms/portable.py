@@ -30,7 +30,7 @@ def read_process(pid: int) -> Process | None:
             group, session = (0, 0) if zombie else (os.getpgid(pid), os.getsid(pid))  # both fail for a zombie
             row = Process(pid, process.ppid(), group, session, round(process.create_time() * TICKS), zombie)
             with contextlib.suppress(*UNREADABLE):  # only root sees other users' usage
-                row.cpu_s = sum(process.cpu_times()[:4])
+                row.cpu_s = sum(process.cpu_times()[:4])  # user and system time, its own and its children's
                 memory = process.memory_info()
                 row.threads = process.num_threads()
                 row.resident_bytes = memory.rss

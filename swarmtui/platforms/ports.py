@@ -37,7 +37,8 @@ def bind_error(host: str, port: int, protocol: str = "tcp") -> int:
 def is_unclaimed(host: str, port: int, *, claim: bool = False) -> bool:
     """Whether no socket has this TCP port, not even a closed one in TIME_WAIT.
 
-    `claim` leaves such a socket behind. For about a minute, only a server with SO_REUSEADDR can then bind the port.
+    With `claim`, a free port is also reserved, by leaving a socket on it in TIME_WAIT. For about a minute this function
+    then returns False for the port in every process, while a server with SO_REUSEADDR can still bind it.
     """
     try:
         with socket.socket() as probe:

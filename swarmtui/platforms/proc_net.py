@@ -30,12 +30,14 @@ _RETRANSMITTED = 12
 
 
 def read_rows(table: str, process: int | str = "self") -> Iterator[list[str]]:
+    """Yield the columns of each socket in one of the TABLES, for the network namespace of `process`."""
     with suppress(OSError), open(f"/proc/{process}/net/{table}", encoding="ascii") as lines:
         next(lines, "")
         yield from map(str.split, lines)
 
 
 def parse_address(column: str) -> Address:
+    """Parse a hexadecimal `ADDRESS:PORT` column. Each 32-bit word of the address is in this machine's byte order."""
     words, _, port = column.partition(":")
     packed = b"".join(struct.pack("=I", word) for (word,) in struct.iter_unpack(">I", bytes.fromhex(words)))
     family = socket.AF_INET if len(packed) == 4 else socket.AF_INET6

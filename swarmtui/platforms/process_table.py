@@ -27,9 +27,10 @@ class Process:
 
 
 class ProcessTable(dict[int, Process]):
-    """Processes by pid. `vanished_count` counts those that were listed but exited before they were read.
+    """Processes by pid.
 
-    If any vanished, the table may lack a child that such a process forked just before it exited.
+    A scan first lists all pids and then reads each process. `vanished_count` counts those that exited in between. If it
+    is not 0, the table may lack a child that such a process forked just before it exited.
     """
 
     vanished_count = 0

@@ -31,7 +31,7 @@ def scan() -> ProcessTable:
     try:
         all_pids = pids()
     except OSError:  # out of file descriptors
-        table.vanished_count = 1
+        table.vanished_count = 1  # so that callers do not take the empty table for a complete one
         return table
     for pid in all_pids:
         process = read_process(pid)

@@ -73,13 +73,15 @@ def boot_id() -> str:
 
 
 def _parse_stat(pid: int, line: bytes) -> Process | None:
+    """Parse /proc/PID/stat, or return None if it is cut short. `fields[0]` is field 3 of proc(5), the state."""
     # The program's name is in parentheses and may itself contain parentheses and spaces.
     fields = line[line.rfind(b")") + 2 :].split()
     if len(fields) < 22:
         return None
     zombie = fields[0] in (b"Z", b"X")
+    # Indexes 1 to 3 are the parent, group and session, 19 is the start time, and 17 the number of threads.
     process = Process(pid, int(fields[1]), int(fields[2]), int(fields[3]), int(fields[19]), zombie, int(fields[17]))
-    process.cpu_s = sum(map(int, fields[11:15])) / TICKS
+    process.cpu_s = sum(map(int, fields[11:15])) / TICKS  # user and system time, its own and its reaped children's
     process.resident_bytes = int(fields[21]) * PAGE_BYTES
     return process
 

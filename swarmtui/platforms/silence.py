@@ -43,7 +43,11 @@ def set_packets_ignored(connected: _Socket, is_ignored: bool) -> None:
 
 
 def may_have_ignored_data(connected: _Socket, *, or_eof: bool = False) -> bool:
-    """Whether the peer may have sent data or given up. Only a peer in this network namespace can be seen."""
+    """Whether the peer may have sent data that this socket has ignored, or may have given up on the connection.
+
+    With `or_eof`, an ignored end-of-file counts too. The answer comes from the peer's own socket, which is visible only
+    if it is in this network namespace. If it cannot be found, the answer is True.
+    """
     if sys.platform == "linux":
         if not or_eof and connected.fileno() >= 0 and has_peer_closed(connected):
             return False  # all its data has arrived
@@ -57,7 +61,10 @@ def may_have_ignored_data(connected: _Socket, *, or_eof: bool = False) -> bool:
 
 
 def has_peer_closed(connected: _Socket) -> bool:
-    """Whether an end-of-file or a reset has arrived, even behind unread data. Its packets must not be ignored."""
+    """Whether an end-of-file or a reset has arrived, even behind unread data.
+
+    This sees only what has arrived, so it misses a close while the socket's packets are being ignored.
+    """
     if sys.platform == "linux":
         poll = select.poll()
         poll.register(connected.fileno(), select.POLLRDHUP)

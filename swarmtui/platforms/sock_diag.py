@@ -71,6 +71,7 @@ def listening_ports() -> set[int]:
 
 
 def _query(family: int, states: int, ends: bytes, flags: int) -> Iterator[Socket]:
+    """Yield the matching sockets. `states` has a bit for each TCP state, and `ends` selects one socket or is empty."""
     request = _REQUEST.pack(family, socket.IPPROTO_TCP, states, ends, 0, NO_COOKIE, NO_COOKIE)
     with socket.socket(AF_NETLINK, socket.SOCK_DGRAM, NETLINK_SOCK_DIAG) as link:
         link.send(_HEADER.pack(_HEADER.size + len(request), SOCK_DIAG_BY_FAMILY, flags, 0, 0) + request)
@@ -90,7 +91,7 @@ def _split_messages(reply: bytes) -> Iterator[tuple[int, bytes]]:
         if length < _HEADER.size:
             raise OSError(errno.EPROTO, os.strerror(errno.EPROTO))
         yield kind, reply[offset + _HEADER.size : offset + length]
-        offset += (length + 3) & ~3
+        offset += (length + 3) & ~3  # Messages are padded to four bytes.
 
 
 def _parse_socket(body: bytes) -> Socket:
