@@ -15,7 +15,10 @@ def tracked_files(directory: Path) -> list[Path]:
 
 
 def place_in_repository(directory: Path) -> str:
-    """Return a text that is the same for this directory in every clone and worktree of its repository."""
+    """Return a text that is the same for this directory in every clone and worktree of its repository.
+
+    It consists of the repository's first commit and the directory's path within the repository.
+    """
     first_commit = _run_git(directory, "rev-list", "--max-parents=0", "--first-parent", "HEAD").strip()
     return first_commit and f"{first_commit}:{_run_git(directory, 'rev-parse', '--show-prefix').strip()}"
 

@@ -9,7 +9,10 @@ from contextlib import contextmanager
 
 @contextmanager
 def slow_imports() -> Iterator[None]:
-    """Skip the collections during the block, which would free little, and exempt its objects from later ones."""
+    """Turn off garbage collection for a block of imports, and exempt the objects that it creates from later ones.
+
+    Imported modules live as long as the process, so scanning them would take time and free little.
+    """
     gc.disable()
     try:
         yield

@@ -53,6 +53,7 @@ def is_private(directory: str) -> bool:
         status = os.lstat(directory)
     except OSError:
         return False
+    # The mask selects the file type and the permissions, and 0o040000 is the type of a directory.
     return status.st_uid == os.geteuid() and status.st_mode & 0o170777 == 0o040000 | PRIVATE_DIRECTORY
 
 
