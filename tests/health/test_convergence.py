@@ -210,7 +210,7 @@ def test_update_progress_shows_how_many_tasks_are_serving():
     """ "0 of 2 ready" would look like an outage."""
     old = attrs.evolve(TEMPLATE, container_spec=ContainerSpec(args=("old",)))
     standing = compute_convergence(WEB, [task(slot, TaskState.RUNNING, spec=old) for slot in (1, 2)], NODES)
-    progress = _build_progress(WEB, standing, done=False, reached=False, why_stale="", wait_reason="")
+    progress = _build_progress(WEB, standing, done=False, has_converged=False, why_stale="", wait_reason="")
     assert (progress.running, progress.wanted, progress.word, progress.text) == (0, 2, "updated", "2 serving")
 
 
