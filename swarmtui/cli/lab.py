@@ -24,8 +24,8 @@ def run_lab(context: Context, request: ListLab | OpenLab, share: Share | None) -
     if isinstance(request, ListLab):
         context.out.show(_scene_listing(request))
         return DONE
-    script = Script() if request.word is None else find_script(request.word, context.place.start)
-    for key, value in (("without", request.without), ("nodes", request.nodes)):
+    script = Script() if request.scene is None else find_script(request.scene, context.place.start)
+    for key, value in (("without", request.disabled_rule), ("nodes", request.node_count)):
         if value is not None:
             script = script.with_setting(key, value)
     run = LabRun(script)

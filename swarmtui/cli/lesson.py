@@ -35,16 +35,16 @@ def open_lesson(context: Context, request: OpenLesson, share: Share | None) -> i
     if request.is_tour:
         lesson = load_tour(check_command)
     else:
-        lesson = find_lesson(request.word, context.place.start, check_command)
-    if request.only_read:
+        lesson = find_lesson(request.lesson, context.place.start, check_command)
+    if request.only_validates:
         steps = counted(len(lesson.steps), "step")
-        advice = f"test it with: swarmtui lesson run --check {request.word}"
-        context.out.show(Line(f"{request.word} is a valid lesson with {steps}; {advice}"))
+        advice = f"test it with: swarmtui lesson run --check {request.lesson}"
+        context.out.show(Line(f"{request.lesson} is a valid lesson with {steps}; {advice}"))
         return DONE
     if request.check:
         lesson = attrs.evolve(lesson, cluster=with_fast_timings(lesson.cluster))
     elif not context.place.can_show_console:
-        raise CommandFailed(f"a lesson needs a terminal; without one: swarmtui lesson run --check {request.word}")
+        raise CommandFailed(f"a lesson needs a terminal; without one: swarmtui lesson run --check {request.lesson}")
     code = None
     while code is None:  # the user asked for a restart
         player = Player(run_command)

@@ -79,7 +79,7 @@ class _LogReader:
         self._printer = LinePrinter(context, request)
         self._tail = None if request.needs_client_side_tail or request.tail == OUTPUT_TAIL_MAX else request.tail
         self._since = request.span.since or 0.0
-        self._held: list[SourcedLine] = []
+        self._unsorted_lines: list[SourcedLine] = []
         self._is_incomplete = False
 
     async def read(self, services: Sequence[Service]) -> None:
@@ -103,12 +103,12 @@ class _LogReader:
                             source, _ = sourced_line
                             last_lines[source.task.id].append(sourced_line)
                         else:
-                            self._held.append(sourced_line)
-                    if len(self._held) >= SORTED_LINES_MAX:
+                            self._unsorted_lines.append(sourced_line)
+                    if len(self._unsorted_lines) >= SORTED_LINES_MAX:
                         self._print_buffered()
                     silence.deadline = trio.current_time() + SILENCE_S
         for task_lines in last_lines.values():
-            self._held += task_lines
+            self._unsorted_lines += task_lines
         if silence.cancelled_caught:
             self._is_incomplete = True
             self._context.out.show(
@@ -116,8 +116,8 @@ class _LogReader:
             )
 
     def _print_buffered(self) -> None:
-        held = self._held
-        self._held = []
+        held = self._unsorted_lines
+        self._unsorted_lines = []
         for source, line in sorted(held, key=lambda sourced_line: sourced_line[1].time):
             self._printer.show(source, line)
 

@@ -16,8 +16,8 @@ from swarmtui.objects.states import NodeState
 from swarmtui.util.natural_order import natural_sort_key
 from swarmtui.wire.node_calls import Consistency, Records
 
-REST_FACTOR = 3  # the pause between reads, as a multiple of the last read's duration
-REST_MAX_S = 2.0
+PAUSE_FACTOR = 3  # the pause between reads, as a multiple of the last read's duration
+PAUSE_MAX_S = 2.0
 
 
 class SwarmReader:
@@ -35,7 +35,7 @@ class SwarmReader:
         task_selection = [service_id] if service_id else Task.TABLE in tables  # one service's tasks, all, or none
         snapshot = await self._swarm.snapshot(tasks=task_selection)
         now = trio.current_time()
-        self._next_read_at = now + min(REST_MAX_S, REST_FACTOR * (now - began))
+        self._next_read_at = now + min(PAUSE_MAX_S, PAUSE_FACTOR * (now - began))
         tasks = (task for task in snapshot.tasks if node_id in ("", task.node_id))
         return Records(0, 0, False, (*snapshot.nodes, *snapshot.services, *tasks), node=self._swarm.node_id)
 

@@ -64,7 +64,7 @@ async def scale(context: Context, arguments: Arguments) -> None:
         scaled.append(changes[word].seen["ID"])
 
     await for_each(
-        context, list(changes), scale_service, before_raising=lambda: wait_until_converged(context, arguments, scaled)
+        context, list(changes), scale_service, afterwards=lambda: wait_until_converged(context, arguments, scaled)
     )
 
 

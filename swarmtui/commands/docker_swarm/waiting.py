@@ -99,9 +99,9 @@ class DockerUpdateOutcome(UpdateOutcome):
         super().observe(service, tasks, convergence)
         status = service.update_status
         if not self._fails_on_rollback or status is None or not status.state.is_rollback:
-            self.rolled_back = ""
+            self.rollback_message = ""
             return
         failed = [task for task in tasks if has_failed(task) and task.created_at >= status.started_at]
         if first_failed := min(failed, key=lambda task: task.created_at, default=None):
             self._cause = self._cause or first_failed.status.error  # save it now: Docker may delete the failed task
-        self.rolled_back = ": ".join(filter(None, ("the update failed and was rolled back", self._cause)))
+        self.rollback_message = ": ".join(filter(None, ("the update failed and was rolled back", self._cause)))

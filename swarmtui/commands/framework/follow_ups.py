@@ -63,9 +63,9 @@ class ListLab(FollowUp):
 class OpenLab(FollowUp):
     """Open a scene, challenge or file; `word` is its name. With `check`, only print the verdict."""
 
-    word: str | None
-    without: str | None
-    nodes: str | None = None
+    scene: str | None
+    disabled_rule: str | None
+    node_count: str | None = None
     check: bool = False
 
 
@@ -73,8 +73,8 @@ class OpenLab(FollowUp):
 class OpenLesson(FollowUp):
     """Play a lesson or the demo tour. `word` is the lesson's number, name or path."""
 
-    word: str
-    only_read: bool = False
+    lesson: str
+    only_validates: bool = False
     check: bool = False
     notes: bool = False
     is_tour: bool = False

@@ -15,11 +15,11 @@ async def for_each(
     targets: Sequence[str],
     act: Callable[[str], Awaitable[None]],
     *,
-    before_raising: Callable[[], Awaitable[None]] | None = None,
+    afterwards: Callable[[], Awaitable[None]] | None = None,
 ) -> None:
     """Call `act` for each target, continuing after failures. If any failed, raise with the highest exit code.
 
-    `before_raising` is called after the last target, whether or not any has failed.
+    `afterwards` is called after the last target, whether or not any has failed.
     """
     failures: list[ExpectedError] = []
     for target in dict.fromkeys(targets):
@@ -27,8 +27,8 @@ async def for_each(
             await act(target)
         except ExpectedError as error:
             failures.append(error)
-    if before_raising is not None:
-        await before_raising()
+    if afterwards is not None:
+        await afterwards()
     if failures and len(targets) == 1:
         raise Reworded(failures[0], str(failures[0]))
     for failure in failures:

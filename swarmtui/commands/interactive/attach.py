@@ -44,20 +44,20 @@ class DetachFilter:
 
     def __init__(self, keys: bytes) -> None:
         self._keys = keys
-        self._held = b""
+        self._partial_match = b""
         self.is_complete = False
 
     def filter_input(self, data: bytes) -> bytes:
         """Return the input to forward to the task. Set `is_complete` when the detach sequence is complete."""
         forwarded = bytearray()
         for byte in data:
-            self._held += bytes((byte,))
-            if self._held == self._keys:
+            self._partial_match += bytes((byte,))
+            if self._partial_match == self._keys:
                 self.is_complete = True
                 return bytes(forwarded)
-            while self._held and not self._keys.startswith(self._held):
-                forwarded.append(self._held[0])
-                self._held = self._held[1:]
+            while self._partial_match and not self._keys.startswith(self._partial_match):
+                forwarded.append(self._partial_match[0])
+                self._partial_match = self._partial_match[1:]
         return bytes(forwarded)
 
 

@@ -67,22 +67,22 @@ class LinePrinter:
     _context: Context
     _request: LogRequest
     # Unfinished lines, by (task ID, stream).
-    _unfinished: dict[tuple[str, str], tuple[LogSource, OutputLine]] = attrs.field(factory=dict)
+    _unfinished_lines: dict[tuple[str, str], tuple[LogSource, OutputLine]] = attrs.field(factory=dict)
     # The number of characters already shown of each unfinished line.
-    _previewed: dict[tuple[str, str], int] = attrs.field(factory=dict)
+    _previewed_lengths: dict[tuple[str, str], int] = attrs.field(factory=dict)
     _shades: dict[str, int] = attrs.field(factory=dict)  # colour index by service ID
     has_printed: bool = False
 
     def show(self, source: LogSource, line: OutputLine) -> None:
         self.has_printed = True
         key = (source.task.id, line.stream)
-        _, earlier_part = self._unfinished.pop(key, (source, None))
+        _, earlier_part = self._unfinished_lines.pop(key, (source, None))
         joined_line = line if earlier_part is None else _join_parts(earlier_part, line)
         is_partial = line.partial and len(joined_line.text) < JOINED_CHARACTERS_MAX
         if is_partial:
-            self._unfinished[key] = (source, joined_line)
+            self._unfinished_lines[key] = (source, joined_line)
         else:
-            self._previewed.pop(key, None)
+            self._previewed_lengths.pop(key, None)
         shade = self._shades.setdefault(source.task.service_id, len(self._shades))
         document = _make_document(source, line, joined_line, self._request, is_partial=is_partial)
         self._context.out.show(replace(document, shade=shade))
@@ -90,23 +90,23 @@ class LinePrinter:
     async def preview_unfinished_lines(self) -> None:
         """Periodically show unfinished lines, such as prompts. Each is printed again in full when it ends."""
         while True:
-            earlier_lines = dict(self._unfinished)
+            earlier_lines = dict(self._unfinished_lines)
             await trio.sleep(PREVIEW_S)
             for key, (source, line) in earlier_lines.items():
-                if self._unfinished.get(key) is not earlier_lines[key]:
+                if self._unfinished_lines.get(key) is not earlier_lines[key]:
                     continue  # the line has changed meanwhile
-                if new_text := line.text[self._previewed.get(key, 0) :]:
-                    self._previewed[key] = len(line.text)
+                if new_text := line.text[self._previewed_lengths.get(key, 0) :]:
+                    self._previewed_lengths[key] = len(line.text)
                     preview = attrs.evolve(line, text=f"{new_text}…", raw=b"")
                     document = _make_document(source, line, preview, self._request)
                     self._context.out.show(replace(document, value={}, shade=self._shades[source.task.service_id]))
 
     def finish(self) -> None:
         """Print the lines that were never finished."""
-        for source, line in self._unfinished.values():
+        for source, line in self._unfinished_lines.values():
             document = _make_document(source, line, line, self._request)
             self._context.out.show(replace(document, value={}))  # JSON and templates already got its parts
-        self._unfinished.clear()
+        self._unfinished_lines.clear()
 
 
 def _join_parts(earlier_part: OutputLine, line: OutputLine) -> OutputLine:

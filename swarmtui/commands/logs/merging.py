@@ -33,13 +33,13 @@ class _Backlog:
     lines: deque[OutputLine] = attrs.field(factory=deque)
     has_responded: bool = False  # a response has arrived, possibly without lines
     is_complete: bool = False
-    latest: float = 0.0  # time of the latest line queued for printing
-    room: trio.Event = attrs.field(factory=trio.Event)  # set when the buffer has room again
+    latest_time: float = 0.0  # time of the latest line queued for printing
+    has_room: trio.Event = attrs.field(factory=trio.Event)  # set when the buffer has room again
 
     def next_line_time(self) -> float:
         """Return the time by which to sort the next line. It never decreases, so a task's lines keep their order."""
-        self.latest = max(self.latest, self.lines[0].time)
-        return self.latest
+        self.latest_time = max(self.latest_time, self.lines[0].time)
+        return self.latest_time
 
 
 class PastMerger:
@@ -74,8 +74,8 @@ class PastMerger:
             self._enqueue_backlog(backlog)
             self._changed.set()
         while len(backlog.lines) > HELD_LINES_MAX and self.is_merging(source):
-            backlog.room = trio.Event()
-            await backlog.room.wait()
+            backlog.has_room = trio.Event()
+            await backlog.has_room.wait()
 
     def mark_complete(self, source: LogSource) -> None:
         """Record that all of this task's past lines have arrived."""
@@ -116,7 +116,7 @@ class PastMerger:
         _, _, backlog = heapq.heappop(self._ready)
         self._show(backlog.source, backlog.lines.popleft())
         if len(backlog.lines) <= HELD_LINES_MAX // 2:
-            backlog.room.set()
+            backlog.has_room.set()
         if backlog.lines:
             self._enqueue_backlog(backlog)
         elif backlog.is_complete:
@@ -130,7 +130,7 @@ class PastMerger:
     def _drop_backlog(self, backlog: _Backlog) -> None:
         self._backlogs.pop(backlog.source.task.id, None)
         self._awaited.pop(backlog.source.task.id, None)
-        backlog.room.set()
+        backlog.has_room.set()
 
 
 @attrs.define
@@ -139,13 +139,13 @@ class LiveMerger:
 
     show: Show
     _held: list[_HeldLine] = attrs.field(factory=list)
-    _latest: dict[str, float] = attrs.field(factory=dict)  # time of the latest line, by task ID
+    _latest_times: dict[str, float] = attrs.field(factory=dict)  # time of the latest line, by task ID
     _has_lines: trio.Event = attrs.field(factory=trio.Event)
 
     def hold(self, source: LogSource, lines: Iterable[OutputLine]) -> None:
         for line in lines:
-            time = max(line.time, self._latest.get(source.task.id, 0.0))
-            self._latest[source.task.id] = time
+            time = max(line.time, self._latest_times.get(source.task.id, 0.0))
+            self._latest_times[source.task.id] = time
             self._held.append(_HeldLine(trio.current_time(), time, source, line))
         if self._held:
             self._has_lines.set()

@@ -244,39 +244,41 @@ class _MissingOutputNotes:
 
     _context: Context
     has_noted_running_task: bool = False
-    _unread: dict[str, ExpectedError] = attrs.field(factory=dict)  # by task ID
-    _printed: set[str] = attrs.field(factory=set)
-    _with_output: set[str] = attrs.field(factory=set)  # IDs of the tasks and services that have output
-    _held: list[tuple[LogSource, str]] | None = attrs.field(factory=list)  # None once the past output has been printed
+    _read_errors: dict[str, ExpectedError] = attrs.field(factory=dict)  # by task ID
+    _printed_notes: set[str] = attrs.field(factory=set)
+    _ids_with_output: set[str] = attrs.field(factory=set)  # IDs of the tasks and services that have output
+    _held_notes: list[tuple[LogSource, str]] | None = attrs.field(
+        factory=list
+    )  # None once the past output has been printed
 
     def report_unread(self, source: LogSource, error: ExpectedError) -> None:
-        if source.task.id not in self._unread:
-            self._unread[source.task.id] = error
+        if source.task.id not in self._read_errors:
+            self._read_errors[source.task.id] = error
             self._context.out.show(Note(f"{source.prefix}: {error}"))
 
     def forget_unread(self, source: LogSource) -> None:
-        self._unread.pop(source.task.id, None)
+        self._read_errors.pop(source.task.id, None)
 
     def raise_if_unread(self) -> None:
-        if self._unread:
-            raise SomeFailed.of(self._unread.values())
+        if self._read_errors:
+            raise SomeFailed.of(self._read_errors.values())
 
     def record_output(self, source: LogSource) -> None:
-        self._with_output.update((source.task.id, source.task.service_id))
+        self._ids_with_output.update((source.task.id, source.task.service_id))
 
     async def report(self, source: LogSource, missing: str) -> None:
         """Note that some of the task's output is missing. `missing` says why."""
-        if self._held is None or source.task.id in self._with_output:
+        if self._held_notes is None or source.task.id in self._ids_with_output:
             await self._print_notes([(source, missing)])
         else:
-            self._held.append((source, missing))
+            self._held_notes.append((source, missing))
 
     async def flush(self) -> None:
         """Print the held notes of the services without output. Later notes are printed at once."""
-        held_notes = self._held or ()
-        self._held = None
+        held_notes = self._held_notes or ()
+        self._held_notes = None
         await self._print_notes(
-            [(source, missing) for source, missing in held_notes if source.task.service_id not in self._with_output]
+            [(source, missing) for source, missing in held_notes if source.task.service_id not in self._ids_with_output]
         )
 
     async def _print_notes(self, sources_without_output: Sequence[tuple[LogSource, str]]) -> None:
@@ -287,8 +289,8 @@ class _MissingOutputNotes:
             cause = source.task.status.error or errors.get(source.task.id)
             text = f"{source.prefix}: {cause}; {missing}" if cause else f"{source.prefix}: {missing}"
             self.has_noted_running_task |= source.task.status.state is TaskState.RUNNING
-            if text not in self._printed:
-                self._printed.add(text)
+            if text not in self._printed_notes:
+                self._printed_notes.add(text)
                 self._context.out.show(Note(text))
 
     async def _fetch_task_errors(self, service_ids: set[str]) -> dict[str, str]:

@@ -11,7 +11,7 @@ from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.states import NodeRole
 from swarmtui.parsing.tables import typo_hint
 
-VALUES: Mapping[str, tuple[str, ...]] = {
+VALID_VALUES: Mapping[str, tuple[str, ...]] = {
     "role": tuple(NodeRole),
     "membership": ("accepted", "pending"),
     "mode": ("replicated", "global", "replicated-job", "global-job"),
@@ -37,10 +37,10 @@ def apply_filters(objects: Iterable[T], filters: Iterable[tuple[str, str]], matc
     for key, value in filters:
         if key not in matches:
             raise WrongUsage(f"invalid filter {key!r}; {typo_hint(key, sorted(matches))}")
-        if key in VALUES:
+        if key in VALID_VALUES:
             value = value.lower()
-            if value not in VALUES[key]:
-                raise WrongUsage(f"invalid filter '{key}={value}'; {typo_hint(value, VALUES[key])}")
+            if value not in VALID_VALUES[key]:
+                raise WrongUsage(f"invalid filter '{key}={value}'; {typo_hint(value, VALID_VALUES[key])}")
         values_by_key.setdefault(key, []).append(value)
 
     def is_match(item: T, key: str) -> bool:

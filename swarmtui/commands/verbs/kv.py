@@ -17,7 +17,7 @@ from swarmtui.objects.operations import KEY_BYTES_MAX, VALUE_BYTES_MAX
 from swarmtui.objects.records import KeyValue
 from swarmtui.wire.node_calls import Consistency
 
-VALUE_SHOWN = 60  # characters of a value in a table
+VALUE_CHARACTERS_MAX = 60  # characters of a value in a table
 VERSION_DIGITS_MAX = 18  # a log index has 64 bits
 _UNREADABLE = re.compile(r"[\x00-\x08\x0b-\x1f\x7f]")
 
@@ -145,7 +145,7 @@ def _key_row(record: KeyValue, now: float) -> Row:
     if text is not None and not _UNREADABLE.search(text):
         preview = text.replace("\n", "\\n")
     cells = {
-        "value": preview if len(preview) <= VALUE_SHOWN else preview[: VALUE_SHOWN - 1] + "…",
+        "value": preview if len(preview) <= VALUE_CHARACTERS_MAX else preview[: VALUE_CHARACTERS_MAX - 1] + "…",
         "size": str(len(record.value)),
         "updated": time_ago(record.updated_at, now),
     }

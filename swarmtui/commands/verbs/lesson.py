@@ -79,7 +79,7 @@ async def run_run(context: Context, arguments: Arguments) -> None:
 
 
 async def run_check(context: Context, arguments: Arguments) -> None:
-    context.follow_up = OpenLesson(arguments.get_text("file"), only_read=True)
+    context.follow_up = OpenLesson(arguments.get_text("file"), only_validates=True)
 
 
 async def run_demo(context: Context, arguments: Arguments) -> None:

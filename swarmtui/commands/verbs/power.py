@@ -118,9 +118,9 @@ async def _apply_action(context: Context, arguments: Arguments, action: PowerAct
     if words:
         has_order = action in ("stop", *_START_ACTIONS)
         ordered = in_dependency_order(words, action, view) if view is not None and has_order else words
-        await for_each(context, ordered, apply_to_target, before_raising=restarts.wait)
+        await for_each(context, ordered, apply_to_target, afterwards=restarts.wait)
     else:
-        await for_all_services(context, action, apply_to_target, skipped=skipped, before_raising=restarts.wait)
+        await for_all_services(context, action, apply_to_target, skipped=skipped, afterwards=restarts.wait)
 
 
 async def _fetch_full_view(context: Context) -> TargetView:

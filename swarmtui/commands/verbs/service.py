@@ -167,7 +167,7 @@ async def run_scale(context: Context, arguments: Arguments) -> None:
         scaled.append(service)
 
     await for_each(
-        context, list(replicas_of), scale, before_raising=lambda: _wait_unless_detached(context, arguments, scaled)
+        context, list(replicas_of), scale, afterwards=lambda: _wait_unless_detached(context, arguments, scaled)
     )
 
 

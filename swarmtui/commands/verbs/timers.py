@@ -15,12 +15,12 @@ from swarmtui.commands.verbs.faults import FOR
 from swarmtui.objects.slow_motion import PACE_MAX
 from swarmtui.wire.node_calls import ExpireTimer
 
-STEPS = {"slower": 1, "faster": -1}
+PACE_STEPS = {"slower": 1, "faster": -1}
 STOP = "stop"
 
 
 def parse_pace(text: str) -> float | str:
-    if text in (*STEPS, STOP):
+    if text in (*PACE_STEPS, STOP):
         return text
     with suppress(ValueError):
         pace = float(text.removesuffix("x"))
@@ -42,7 +42,7 @@ async def run_pace(context: Context, arguments: Arguments) -> None:
     if pace == STOP:
         text = await host.pace(stop=True, for_s=for_s, hold=hold)
     elif isinstance(pace, str):
-        text = await host.pace(steps=STEPS[pace], for_s=for_s, hold=hold)
+        text = await host.pace(steps=PACE_STEPS[pace], for_s=for_s, hold=hold)
     elif pace is not None:
         text = await host.pace(pace, for_s=for_s, hold=hold)
     elif for_s is not None:

@@ -41,7 +41,7 @@ async def for_all_services(
     handler: Callable[[str], Awaitable[None]],
     *,
     skipped: Collection[str] = (),
-    before_raising: Callable[[], Awaitable[None]] | None = None,
+    afterwards: Callable[[], Awaitable[None]] | None = None,
 ) -> None:
     """Call `handler` with each service's ID. Skip services that `up` left out, and never run a scheduled job early."""
     all_services = (await fetch(context, "service")).services
@@ -67,7 +67,7 @@ async def for_all_services(
         async with trio.open_nursery() as nursery:
             for name in group:
                 nursery.start_soon(attempt, name)
-    if before_raising is not None:
-        await before_raising()
+    if afterwards is not None:
+        await afterwards()
     if errors:
         raise SomeFailed.of(errors)

@@ -123,13 +123,13 @@ class HealthWait:
         init=False, default=attrs.Factory(lambda self: self._context.wall(), takes_self=True)
     )
     _healthy_since: float | None = None
-    _silent_since: float | None = attrs.field(default=None, init=False)
+    _port_wait_began_at: float | None = attrs.field(default=None, init=False)
     # The port that each service has yet to open, keyed by service name.
-    _silent_ports: Mapping[str, int] = attrs.field(factory=dict, init=False)
-    _taken_since: dict[str, float] = attrs.field(factory=dict, init=False)
+    _unopened_ports: Mapping[str, int] = attrs.field(factory=dict, init=False)
+    _port_trouble_since: dict[str, float] = attrs.field(factory=dict, init=False)
     _ports: Sequence[tuple[str, int]] = attrs.field(default=(), init=False)  # (service name, published port)
-    _with_taken_port: frozenset[str] = attrs.field(default=frozenset(), init=False)  # service names
-    _earlier_exits: set[str] | None = attrs.field(default=None, init=False)  # the tasks that exited before this wait
+    _services_with_taken_port: frozenset[str] = attrs.field(default=frozenset(), init=False)  # service names
+    _earlier_exit_ids: set[str] | None = attrs.field(default=None, init=False)  # the tasks that exited before this wait
 
     def __attrs_post_init__(self) -> None:
         self._poller = Poller(allows_slow_starts=self._options.allows_slow_starts)
@@ -159,7 +159,7 @@ class HealthWait:
         troubled = {trouble.service for trouble in troubles}
         crashed = (trouble for trouble in troubles if trouble.kind is not TroubleKind.UNREACHABLE)
         lacking_port = {trouble.service for trouble in crashed if PROGRAM_FINDS_PORT_TAKEN in trouble.text.lower()}
-        lacking_port |= troubled & self._with_taken_port
+        lacking_port |= troubled & self._services_with_taken_port
         for name, port in self._ports:
             if name not in lacking_port:
                 continue
@@ -193,7 +193,7 @@ class HealthWait:
             for service in tables.services
             for port in service.spec.endpoint_spec.ports
         ]
-        self._with_taken_port = frozenset(port.service for port in report.published if port.is_taken)
+        self._services_with_taken_port = frozenset(port.service for port in report.published if port.is_taken)
         now = context.wall()
         unready = {node.name for node in status.nodes if not _is_ready(node)}
         lookup = make_lookup(tables.services, tables.tasks, tables.nodes, now)
@@ -202,7 +202,7 @@ class HealthWait:
         states = [state for state in all_states if self._is_awaited(state.service)]
         all_tasks = [task for state in states for task in state.tasks]
         self._poller.observe(
-            all_tasks, status.leader, frozenset(unready), one_shot_runs=is_any_service_running(one_shots, lookup)
+            all_tasks, status.leader, frozenset(unready), is_one_shot_running=is_any_service_running(one_shots, lookup)
         )
         self._on_progress(self._poller.progress_at)
 
@@ -259,8 +259,8 @@ class HealthWait:
     ) -> tuple[Trouble, ...]:
         now = self._context.wall()
         troubles = [state.verdict.trouble(now) for state in states]
-        if self._earlier_exits is None:
-            self._earlier_exits = {
+        if self._earlier_exit_ids is None:
+            self._earlier_exit_ids = {
                 task_exit.task_id for state in states for task_exit in state.exits if task_exit.at < self._began_at
             }
         troubles += [find_rollback_since(state.service, self._began_at) for state in states]
@@ -274,20 +274,22 @@ class HealthWait:
                 yield trouble
                 continue
             state = by_name[trouble.service]
-            has_new_exit = any(task_exit.task_id not in (self._earlier_exits or ()) for task_exit in state.exits)
+            has_new_exit = any(task_exit.task_id not in (self._earlier_exit_ids or ()) for task_exit in state.exits)
             if is_fatal(trouble, state.verdict, UP, has_new_exit=has_new_exit):
                 yield trouble
 
     def _lasting_port_troubles(self, troubles: Sequence[Trouble]) -> list[Trouble]:
         """Return the port troubles that have lasted for PORT_TAKEN_TIMEOUT_S, and note when the others began."""
         now = trio.current_time()
-        self._taken_since = {
-            trouble.text: self._taken_since.get(trouble.text, now)
+        self._port_trouble_since = {
+            trouble.text: self._port_trouble_since.get(trouble.text, now)
             for trouble in troubles
             if self._is_selected(trouble.service)
         }
         return [
-            trouble for trouble in troubles if now - self._taken_since.get(trouble.text, now) >= PORT_TAKEN_TIMEOUT_S
+            trouble
+            for trouble in troubles
+            if now - self._port_trouble_since.get(trouble.text, now) >= PORT_TAKEN_TIMEOUT_S
         ]
 
     def _reasons_to_wait(
@@ -305,7 +307,7 @@ class HealthWait:
         if waiting:  # also mention full disks, which block new services
             waiting += [node.disk for node in status.nodes if node.disk]
         waiting += [f"port {port} is not listening yet" for port in pending_ports(report)]
-        return [*waiting, *self._taken_since]
+        return [*waiting, *self._port_trouble_since]
 
     async def _reasons_to_wait_for_ports(self, states: Sequence[_ServiceState]) -> list[str]:
         """Return a reason to wait for each task that is not listening on its published port yet.
@@ -315,9 +317,9 @@ class HealthWait:
         silent = await silent_tasks(
             [(state.service, state.tasks) for state in states], self._context.machine.is_port_open
         )
-        self._silent_since = self._silent_since or trio.current_time()
-        keeps_waiting = trio.current_time() - self._silent_since < LISTEN_TIMEOUT_S
-        self._silent_ports = {
+        self._port_wait_began_at = self._port_wait_began_at or trio.current_time()
+        keeps_waiting = trio.current_time() - self._port_wait_began_at < LISTEN_TIMEOUT_S
+        self._unopened_ports = {
             silent_task.task.service_name: silent_task.port for silent_task in silent if keeps_waiting
         }
         if keeps_waiting:
@@ -352,9 +354,9 @@ class HealthWait:
     def _progress_line(self, state: _ServiceState) -> ProgressLine:
         name = state.service.name
         quiet = self._options.quiet_pull
-        if name in self._silent_ports:
+        if name in self._unopened_ports:
             return ProgressLine(
-                name, SlotMark.MOVING, "waiting", f"for it to listen on port {self._silent_ports[name]}"
+                name, SlotMark.MOVING, "waiting", f"for it to listen on port {self._unopened_ports[name]}"
             )
         why = state.waits_for or explain_delay(state.service, state.verdict.convergence)
         return service_line(

@@ -41,7 +41,7 @@ async def wait_for_one_shots(context: Context, service_ids: Sequence[str], *, qu
                 WaitProgress(first_name, (), 0, 1, text=f"waiting for {first_name} to complete", word="completed")
             )
         is_running = not tables.stale and is_any_service_running(names, lookup)
-        poller.observe(_tasks_of(one_shots, lookup), one_shot_runs=is_running)
+        poller.observe(_tasks_of(one_shots, lookup), is_one_shot_running=is_running)
         if poller.has_stalled(STALL_TIMEOUT_S):
             raise CommandFailed(f"{first_name} has not completed", advice=f"see: swarmtui service ps {first_name}")
 
@@ -52,7 +52,9 @@ def observe_with_dependencies(poller: Poller, service: Service, tables: TableSna
     _raise_if_failed(dependencies, tables, lookup)
     one_shots = unfinished_one_shots([service, *dependencies], lookup) if dependencies and not tables.stale else set()
     tasks = _tasks_of([service, *dependencies], lookup)
-    poller.observe(tasks, tables.stale, service.spec_version, one_shot_runs=is_any_service_running(one_shots, lookup))
+    poller.observe(
+        tasks, tables.stale, service.spec_version, is_one_shot_running=is_any_service_running(one_shots, lookup)
+    )
 
 
 def unfinished_one_shots(dependents: Iterable[Service], lookup: RecordLookup) -> set[str]:

@@ -38,8 +38,8 @@ class Poller:
         self._has_polled = False
         self._last_snapshot: frozenset[Hashable] = frozenset()
         self._starting_since: dict[str, float] = {}
-        self._earlier_exits: set[str] | None = None  # the IDs of the tasks that had exited at the first poll
-        self._exits: defaultdict[str, set[str]] = defaultdict(set)  # the later ones, by slot
+        self._earlier_exit_ids: set[str] | None = None  # the IDs of the tasks that had exited at the first poll
+        self._exit_ids_by_slot: defaultdict[str, set[str]] = defaultdict(set)  # the later ones, by slot
 
     def __aiter__(self) -> Poller:
         return self
@@ -56,7 +56,7 @@ class Poller:
     def has_stalled(self, limit_s: float) -> bool:
         return trio.current_time() - self.progress_at >= limit_s
 
-    def observe(self, tasks: Iterable[Task], *others: Hashable, one_shot_runs: bool = False) -> None:
+    def observe(self, tasks: Iterable[Task], *others: Hashable, is_one_shot_running: bool = False) -> None:
         """Record a poll's result. Any change counts as progress, except in a slot whose tasks keep exiting.
 
         A slow start counts too: a health check that still has time left, or a one-shot service that is still running.
@@ -66,7 +66,7 @@ class Poller:
         snapshot = frozenset([*others, *((task.id, task.status.state, _pull_progress(task)) for task in tasks)])
         starting = [task for task in tasks if task.status.state is TaskState.STARTING]
         self._starting_since = {task.id: self._starting_since.get(task.id, now) for task in starting}
-        is_slow = one_shot_runs or any(
+        is_slow = is_one_shot_running or any(
             now - self._starting_since[task.id] < _max_start_time_s(task) for task in starting
         )
         if snapshot != self._last_snapshot or (is_slow and self._allows_slow_starts):
@@ -75,12 +75,12 @@ class Poller:
 
     def _without_failing_slots(self, tasks: Sequence[Task]) -> list[Task]:
         exited = [task for task in tasks if unrequested_exit(task) is not None]
-        if self._earlier_exits is None:
-            self._earlier_exits = {task.id for task in exited}
+        if self._earlier_exit_ids is None:
+            self._earlier_exit_ids = {task.id for task in exited}
         for task in exited:
-            if task.id not in self._earlier_exits:
-                self._exits[task.name].add(task.id)
-        failing = {name for name, ids in self._exits.items() if len(ids) >= EXITS_MIN}
+            if task.id not in self._earlier_exit_ids:
+                self._exit_ids_by_slot[task.name].add(task.id)
+        failing = {name for name, ids in self._exit_ids_by_slot.items() if len(ids) >= EXITS_MIN}
         return [task for task in tasks if task.name not in failing]
 
 

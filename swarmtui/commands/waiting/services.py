@@ -121,8 +121,8 @@ class UpdateOutcome:
     """
 
     def __init__(self, written_version: float = math.inf) -> None:
-        self.is_open = False
-        self.rolled_back = ""
+        self.is_in_progress = False
+        self.rollback_message = ""
         self._written_version = written_version
 
     def observe(self, service: Service, tasks: Sequence[Task], convergence: Convergence) -> None:
@@ -131,12 +131,12 @@ class UpdateOutcome:
         update = None if service.wants_none else current_update(service)  # no tasks, so no update can fail
         if update is not None and update.state.is_paused:
             raise CommandFailed(str(paused_update_trouble(service, update.message, convergence)))
-        self.is_open = update is not None
+        self.is_in_progress = update is not None
         status = service.update_status
         if status is None or not is_automatic_rollback(status):
             return
-        if self.is_open or status.since >= self._written_version:
-            self.rolled_back = status.message
+        if self.is_in_progress or status.since >= self._written_version:
+            self.rollback_message = status.message
 
 
 class _ServiceWait:
@@ -147,9 +147,9 @@ class _ServiceWait:
         self._outcome = outcome
         self._until_updated = until_updated
         self._stall_timeout_s = stall_timeout_s
-        self._placeable_at = trio.current_time()
+        self._last_unstuck_at = trio.current_time()
         self._steady_since: float | None = None
-        self._earlier_exits: set[str] | None = None
+        self._earlier_exit_ids: set[str] | None = None
 
     @property
     def has_converged(self) -> bool:
@@ -157,16 +157,16 @@ class _ServiceWait:
 
     @property
     def _awaits_update(self) -> bool:
-        return self._until_updated and self._outcome.is_open
+        return self._until_updated and self._outcome.is_in_progress
 
     def fail_if_tasks_failed(self, verdict: ServiceVerdict, now: float) -> None:
         """Raise CommandFailed if the tasks cannot recover."""
         exited_ids = {task_exit.task_id for task_exit in list_exits(verdict.slots)}
-        if self._earlier_exits is None:
-            self._earlier_exits = exited_ids
+        if self._earlier_exit_ids is None:
+            self._earlier_exit_ids = exited_ids
         trouble = verdict.trouble(now)
         if trouble is not None and is_fatal(
-            trouble, verdict, CHANGE, has_new_exit=bool(exited_ids - self._earlier_exits)
+            trouble, verdict, CHANGE, has_new_exit=bool(exited_ids - self._earlier_exit_ids)
         ):
             raise CommandFailed(trouble.text, advice=trouble.see)
 
@@ -188,9 +188,9 @@ class _ServiceWait:
         if is_update_blocked and self.poller.has_stalled(STUCK_S):
             raise CommandFailed(f"{name}: the update is waiting for an available node", advice="see: swarmtui node ls")
         if not (convergence.stuck and convergence.is_settled):
-            self._placeable_at = now
+            self._last_unstuck_at = now
         limit_s = self._stall_timeout_s + _expected_pause_s(service)
-        has_stalled = now - self._placeable_at >= STUCK_S or self.poller.has_stalled(limit_s)
+        has_stalled = now - self._last_unstuck_at >= STUCK_S or self.poller.has_stalled(limit_s)
         if has_stalled and not self.has_converged:
             why = explain_delay(service, convergence) or wait_reason or _describe_lack_of_progress(convergence)
             count = f"{convergence.running} of {convergence.wanted} tasks running"
@@ -223,7 +223,7 @@ def _restarted_or_updated(service: Service) -> str:
 
 
 def _raise_if_failed(service: Service, convergence: Convergence, outcome: UpdateOutcome) -> None:
-    if why := outcome.rolled_back or convergence.failure_summary:
+    if why := outcome.rollback_message or convergence.failure_summary:
         raise CommandFailed(f"{service.name}: {why}", advice=f"see: swarmtui service ps {service.name}")
 
 

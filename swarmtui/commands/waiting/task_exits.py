@@ -30,7 +30,7 @@ class ExitWatcher:
     _since: float
     _options: UpOptions
     cannot_start: bool = attrs.field(default=False, init=False)  # set if the project did not become healthy
-    _reported: set[str] = attrs.field(factory=set, init=False)
+    _reported_task_ids: set[str] = attrs.field(factory=set, init=False)
 
     async def watch(self, context: Context) -> int:
         """Show each task exit. Return the exit code once an exit ends the command."""
@@ -46,8 +46,8 @@ class ExitWatcher:
             return None  # there is no leader at the moment
         ended = [task for task in tables.tasks if self._has_ended(task)]
         for task in sorted(ended, key=lambda task: task.status.timestamp):
-            if task.id not in self._reported:
-                self._reported.add(task.id)
+            if task.id not in self._reported_task_ids:
+                self._reported_task_ids.add(task.id)
                 context.out.show(Line(_describe_exit(task, tables)))
         if (code := awaited_exit_code(self._options, ended, tables)) is not None:
             return code

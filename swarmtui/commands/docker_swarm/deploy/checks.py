@@ -109,7 +109,7 @@ def check_ignored_restrictions(plan: DeployPlan, file: SwarmFile) -> None:
 
 def check_volume_subpaths(plan: DeployPlan, posted: Mapping[str, Any], diffs: Sequence[ServiceDiff]) -> None:
     """Add an error for each volume subpath that an older Docker would ignore. `posted` is keyed by service name."""
-    too_old = {diff.name for diff in diffs if any(field.endswith("Subpath") for field in diff.dropped)}
+    too_old = {diff.name for diff in diffs if any(field.endswith("Subpath") for field in diff.ignored_fields)}
     for key, service in plan.tables["services"].items():
         name = plan.full_name(key)
         mounts = posted[name]["TaskTemplate"]["ContainerSpec"].get("Mounts", ())

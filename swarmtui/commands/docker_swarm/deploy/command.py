@@ -229,10 +229,10 @@ def _build_report(
 ) -> DeployReport:
     specs = [preview.specs[name] for name in sorted(preview.specs)]
     for diff in diffs:
-        if diff.dropped:
+        if diff.ignored_fields:
+            fields = ", ".join(diff.ignored_fields)
             plan.warnings.append(
-                f"{diff.name}: Docker Engine {context.swarm.engine_version} is too old for {', '.join(diff.dropped)}, "
-                "and ignores it"
+                f"{diff.name}: Docker Engine {context.swarm.engine_version} is too old for {fields}, and ignores it"
             )
     plan.warnings += [text for spec in specs for text in placement_warnings(spec, deployed.nodes.values())]
     plan.warnings += [text for spec in specs for text in moved_volume_warnings(spec, deployed)]

@@ -19,7 +19,7 @@ from swarmtui.docker_swarm.specs import read_task_spec
 from swarmtui.docker_swarm.stored_spec import StoredForm
 from swarmtui.objects.records import Node
 
-LIVE = ("new", "pending", "assigned", "accepted", "ready", "running")  # the desired states of live tasks
+LIVE_DESIRED_STATES = ("new", "pending", "assigned", "accepted", "ready", "running")
 UNFINISHED_UPDATES = ("updating", "paused", "rollback_started", "rollback_paused")
 
 Json = Mapping[str, Any]
@@ -27,12 +27,12 @@ Json = Mapping[str, Any]
 
 @attrs.frozen
 class ServiceDiff:
-    """The diff of a service. `replacement` is None for a new one. `dropped` lists fields that the engine ignores."""
+    """The diff of a service. `replacement` is None for a new one."""
 
     name: str
     fields: tuple[FieldChange, ...]
     replacement: Replacement | None
-    dropped: tuple[str, ...] = ()
+    ignored_fields: tuple[str, ...] = ()
     keeps_old_ports: bool = False
 
 
@@ -42,7 +42,7 @@ class Deployed:
 
     services: Mapping[str, Json] = attrs.field(repr=False)  # by name
     tasks: Mapping[str, Sequence[Json]] = attrs.field(repr=False)  # by service ID
-    outdated: Collection[str]
+    outdated_task_ids: Collection[str]
     nodes: Mapping[str, Node]
     form: StoredForm
 
@@ -80,17 +80,17 @@ def diff_service(posted: Json, deployed: Deployed, credentials: Collection[str])
     """Compare a posted spec with the deployed service, hiding `credentials` wherever they appear."""
     name = posted["Name"]
     new = deployed.form.stored_service(posted)
-    dropped = tuple(dict.fromkeys(map(field_name, deployed.form.unsupported_fields(posted))))
+    ignored_fields = tuple(dict.fromkeys(map(field_name, deployed.form.unsupported_fields(posted))))
     if (service := deployed.services.get(name)) is None:
         fields = changed_fields({"Name": name}, new, credentials)
         shown_fields = tuple(change for change in fields if change.new != {} or change.field[0] == "Mode")
-        return ServiceDiff(name, shown_fields, None, dropped)
+        return ServiceDiff(name, shown_fields, None, ignored_fields)
     old = deployed.form.stored_service(service["Spec"])
     tasks = list(_current_tasks(service, deployed))
     after_rollback = CurrentTask(old["TaskTemplate"], old.get("EndpointSpec"), None)
     keeps_old_ports = bool(tasks) and may_keep_old_ports(new, [*tasks, after_rollback])
     fields = changed_fields(old, new, credentials)
-    return ServiceDiff(name, tuple(fields), predict_replacement(new, tasks), dropped, keeps_old_ports)
+    return ServiceDiff(name, tuple(fields), predict_replacement(new, tasks), ignored_fields, keeps_old_ports)
 
 
 def moved_volume_warnings(posted: Json, deployed: Deployed) -> Iterator[str]:
@@ -105,11 +105,11 @@ def moved_volume_warnings(posted: Json, deployed: Deployed) -> Iterator[str]:
 def _current_tasks(service: Json, deployed: Deployed) -> Iterator[CurrentTask]:
     """Yield the tasks that an update may replace: the live tasks, or the latest task if none is live."""
     tasks = [task for task in deployed.tasks.get(service["ID"], ()) if task["DesiredState"] != "remove"]
-    live = [task for task in tasks if task["DesiredState"] in LIVE]
+    live = [task for task in tasks if task["DesiredState"] in LIVE_DESIRED_STATES]
     if not live and service["Spec"]["Mode"].get("Replicated") != {"Replicas": 0}:
         live = sorted(tasks, key=lambda task: task["CreatedAt"])[-1:]
     for task in live:
         # The API does not show a task's ports, so take them from the service spec that created the task.
-        spec = service.get("PreviousSpec", {}) if task["ID"] in deployed.outdated else service["Spec"]
+        spec = service.get("PreviousSpec", {}) if task["ID"] in deployed.outdated_task_ids else service["Spec"]
         endpoint = deployed.form.stored_service({"EndpointSpec": spec.get("EndpointSpec")}).get("EndpointSpec")
         yield CurrentTask(deployed.form.stored_task(task["Spec"]), endpoint, deployed.nodes.get(task.get("NodeID", "")))

@@ -70,10 +70,10 @@ def has_ended(task: Mapping[str, Any]) -> bool:
 class _TaskCounts:
     """The task counts of one poll. `obstacle` says why the service is stuck; it is "" while tasks start or stop."""
 
-    ready: frozenset[str]
+    ready_ids: frozenset[str]
     wanted: int
-    is_reached: bool
-    word: str
+    is_converged: bool
+    state_word: str
     activity: str
     obstacle: str
 
@@ -115,21 +115,21 @@ def _count_tasks(service: Mapping[str, Any], tasks: Sequence[TaskReport]) -> _Ta
     return _TaskCounts(
         ready,
         wanted_count,
-        is_reached=has_wanted_tasks and not activity and not has_no_node,
-        word=word,
+        is_converged=has_wanted_tasks and not activity and not has_no_node,
+        state_word=word,
         activity=", ".join(f"{number} {state}" for state, number in sorted(Counter(activity).items())),
         obstacle="" if activity else "; ".join(dict.fromkeys(obstacles)),
     )
 
 
 class ServiceHealth:
-    """Follows one service over several polls. `old_exits` are the IDs of tasks that had ended before the deploy."""
+    """Follows one service over several polls. `earlier_exit_ids` are the tasks that had ended before the deploy."""
 
-    def __init__(self, name: str, old_exits: Collection[str]) -> None:
+    def __init__(self, name: str, earlier_exit_ids: Collection[str]) -> None:
         self.name = name
         self.healthy_at: float | None = None
-        self._seen_exits = set(old_exits)
-        self._exits = Counter[str]()  # by slot; counted here because Docker deletes old tasks
+        self._seen_exit_ids = set(earlier_exit_ids)
+        self._exit_counts = Counter[str]()  # by slot; counted here because Docker deletes old tasks
         self._last_exit_at = -math.inf
         self._last_error = ""
         self._counts: _TaskCounts | None = None
@@ -157,18 +157,18 @@ class ServiceHealth:
         mark, reason = self._evaluate_health(service, counts, now - self._unchanged_since, others_healthy_at)
         if mark is SlotMark.RUNNING and self.healthy_at is None:
             self.healthy_at = now
-        text = f"{len(counts.ready)}/{counts.wanted} {counts.word}"
+        text = f"{len(counts.ready_ids)}/{counts.wanted} {counts.state_word}"
         if reason:
             text += f"; {reason}"
         return SlotProgress(self.name, mark, text)
 
     def _record_exits(self, tasks: Sequence[TaskReport], counts: _TaskCounts, now: float) -> None:
         for task in tasks:
-            is_restarted = task.state == "complete" and task.is_current and task.id not in counts.ready
-            if (task.state in _FAILED or is_restarted) and task.id not in self._seen_exits:
-                self._seen_exits.add(task.id)
+            is_restarted = task.state == "complete" and task.is_current and task.id not in counts.ready_ids
+            if (task.state in _FAILED or is_restarted) and task.id not in self._seen_exit_ids:
+                self._seen_exit_ids.add(task.id)
                 if task.is_current:
-                    self._exits[task.slot] += 1
+                    self._exit_counts[task.slot] += 1
                 self._last_exit_at = now
                 self._last_error = task.error or "exit code 0"
 
@@ -179,23 +179,23 @@ class ServiceHealth:
         update = service.get("UpdateStatus") or {}
         state = update.get("State")
         error = f": {self._last_error}" if self._last_error else ""
-        if state == "paused" and counts.is_reached and counts.word == "completed":
+        if state == "paused" and counts.is_converged and counts.state_word == "completed":
             state = "completed"  # not a failure: Docker also pauses an update when a one-off task exits quickly
-        is_stable = counts.is_reached and unchanged_s >= _stability_period_s(service)
+        is_stable = counts.is_converged and unchanged_s >= _stability_period_s(service)
         if state == "rollback_started" and is_stable and "Global" in service["Spec"]["Mode"]:
             state = "rollback_completed"  # Docker never says so if the service had no task left
         if state in ("paused", "rollback_paused", "rollback_completed"):
             return SlotMark.FAILED, f"{update.get('Message', state)}{error}"
-        if counts.obstacle and not counts.is_reached:
+        if counts.obstacle and not counts.is_converged:
             mark = SlotMark.FAILED if unchanged_s >= STUCK_S else SlotMark.WAITING
             return mark, counts.obstacle
         if state == "rollback_started":
             return SlotMark.MOVING, f"rolling back{error}"
         if is_stable:
             return (SlotMark.MOVING, "update in progress") if state == "updating" else (SlotMark.RUNNING, "")
-        if max(self._exits.values(), default=0) >= CRASH_LOOP_EXITS and self._last_exit_at > others_healthy_at:
+        if max(self._exit_counts.values(), default=0) >= CRASH_LOOP_EXITS and self._last_exit_at > others_healthy_at:
             return SlotMark.FAILED, f"keeps failing{error}"
-        activity = "verifying" if counts.is_reached else counts.activity or "waiting for Docker"
+        activity = "verifying" if counts.is_converged else counts.activity or "waiting for Docker"
         if error:
             activity += f"; last exit{error}"
         return SlotMark.MOVING, activity

@@ -32,8 +32,8 @@ from swarmtui.project.compose.secrets import ValueSource
 
 DIGEST_LABEL = "swarmtui.digest"
 NAME_LENGTH_MAX = 64
-OTHER_VALUE = "unknown"  # the digest label of a secret whose value is known to be outdated
-ONLY_LABELS = "only updates to Labels are allowed"
+OUTDATED_DIGEST = "unknown"  # the digest label of a secret whose value is known to be outdated
+VALUE_DIFFERS_ERROR = "only updates to Labels are allowed"
 
 
 @attrs.frozen
@@ -266,9 +266,11 @@ async def set_labels(swarm: DockerSwarm, changes: Sequence[NewLabels]) -> None:
         try:
             await swarm.post(path, version, spec | {"Labels": change.labels} | data)
         except SwarmRefused as error:
-            if ONLY_LABELS not in str(error):
+            if VALUE_DIFFERS_ERROR not in str(error):
                 raise
-            await swarm.post(path, version, spec | {"Labels": {**get_labels(change.stored), DIGEST_LABEL: OTHER_VALUE}})
+            await swarm.post(
+                path, version, spec | {"Labels": {**get_labels(change.stored), DIGEST_LABEL: OUTDATED_DIGEST}}
+            )
             outdated_names.append(spec["Name"])
     if outdated_names:
         raise CommandFailed(

@@ -28,22 +28,22 @@ class StackWatch:
         self._stack = stack
         self._out = out
         self._quiet = quiet
-        self._label = [f"{STACK_LABEL}={stack}"]
-        self._old_exits: set[str] = set()
+        self._label_filter = [f"{STACK_LABEL}={stack}"]
+        self._earlier_exit_ids: set[str] = set()
         self._states: list[SlotProgress] = []
-        self._outage = ""
+        self._outage_error = ""
 
     async def record_earlier_exits(self) -> None:
-        tasks = await self._swarm.get("/tasks", filters(label=self._label))
-        self._old_exits = {task["ID"] for task in tasks if has_ended(task)}
+        tasks = await self._swarm.get("/tasks", filters(label=self._label_filter))
+        self._earlier_exit_ids = {task["ID"] for task in tasks if has_ended(task)}
 
     async def wait(self, names: Collection[str], limit_s: float) -> None:
         """Wait until the services are healthy, or raise CommandFailed. Raises TryLater if the swarm is unreachable."""
         with trio.move_on_after(limit_s) as timeout:
-            await self._poll_until_settled([ServiceHealth(name, self._old_exits) for name in names])
+            await self._poll_until_settled([ServiceHealth(name, self._earlier_exit_ids) for name in names])
         see = f"see: swarmtui stack ps --no-trunc {self._stack}"
-        if self._outage:
-            raise TryLater(f"stack {self._stack} was deployed, but its state is unknown: {self._outage}")
+        if self._outage_error:
+            raise TryLater(f"stack {self._stack} was deployed, but its state is unknown: {self._outage_error}")
         unhealthy = [state for state in self._states if state.mark is not SlotMark.RUNNING]
         for state in unhealthy:
             self._out.show(Failure(f"{state.name}: {state.text}"))
@@ -59,9 +59,9 @@ class StackWatch:
             try:
                 states = await self._poll_services(services)
             except SwarmError as error:
-                if not self._outage:
+                if not self._outage_error:
                     self._out.show(Note(f"{error}; still waiting"))
-                self._outage = str(error)
+                self._outage_error = str(error)
                 for service in services:
                     service.restart_timers()
             else:
@@ -73,7 +73,7 @@ class StackWatch:
                 # A failure must last for two polls, because the service may recover once another one is healthy.
                 has_failed = {*marks} <= {SlotMark.RUNNING, SlotMark.FAILED} and marks == previous_marks
                 self._states = states
-                self._outage = ""
+                self._outage_error = ""
                 answered_at = trio.current_time()
                 if has_failed or {*marks} == {SlotMark.RUNNING}:
                     return
@@ -81,9 +81,9 @@ class StackWatch:
 
     async def _poll_services(self, services: Sequence[ServiceHealth]) -> list[SlotProgress]:
         # Read the services after the tasks, so that a rollback is noticed: it makes old tasks look up to date.
-        tasks = await self._swarm.get("/tasks", filters(label=self._label))
+        tasks = await self._swarm.get("/tasks", filters(label=self._label_filter))
         up_to_date = await self._swarm.get(
-            "/tasks", {"filters": json.dumps({"label": self._label, "_up-to-date": ["true"]})}
+            "/tasks", {"filters": json.dumps({"label": self._label_filter, "_up-to-date": ["true"]})}
         )
         nodes_json = await self._swarm.get("/nodes")
         node_states = {node["ID"]: node["Status"]["State"] for node in nodes_json}
@@ -92,7 +92,7 @@ class StackWatch:
             for node in nodes_json
             if node["Spec"].get("Availability") == "pause"
         }
-        services_json = await self._swarm.get("/services", filters(label=self._label))
+        services_json = await self._swarm.get("/services", filters(label=self._label_filter))
         services_by_name = {service["Spec"]["Name"]: service for service in services_json}
 
         up_to_date_ids = {task["ID"] for task in up_to_date}
