@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 FILE = os.path.join(os.path.dirname(__file__), "index.json")
 
 USE_DOCKER_COMMAND = ""
-"""In a command's `foreign`, the reason for an option that works if the command is given to docker instead."""
+"""A value in `Command.foreign` for an option that the docker command supports. The parser advises using that."""
 
 
 class IndexedParameter(NamedTuple):
@@ -34,7 +34,7 @@ class IndexedParameter(NamedTuple):
     bare: bool = False
     is_bytes: bool = False
     completes: str = ""
-    has_reader: bool = False
+    has_reader: bool = False  # whether the parameter has a `reader`, which JSON cannot hold
 
 
 class IndexedCommand(NamedTuple):
@@ -70,6 +70,7 @@ def common_options(command: IndexedCommand | Command) -> list[IndexedParameter]:
 
 
 def render_index(commands: Mapping[tuple[str, ...], Command], groups: Mapping[str, str]) -> str:
+    """Return the text of `index.json`, with one line for each command."""
     lines = [
         json.dumps(_non_default_fields(IndexedCommand, command), ensure_ascii=False) for command in commands.values()
     ]
@@ -77,6 +78,7 @@ def render_index(commands: Mapping[tuple[str, ...], Command], groups: Mapping[st
 
 
 def _non_default_fields(kind: type[IndexedCommand | IndexedParameter], entry: Any) -> dict[str, Any]:
+    """Return the fields of a `Command` or `Parameter` that `kind` lists, except those with the default value."""
     values = {name: getattr(entry, name) for name in kind._fields if name != "has_reader"}
     if kind is IndexedCommand:
         values["parameters"] = [_non_default_fields(IndexedParameter, parameter) for parameter in entry.parameters]

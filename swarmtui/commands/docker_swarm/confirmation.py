@@ -31,7 +31,10 @@ async def confirm(
     details: Sequence[str] = (),
     effects: Callable[[TargetView], Sequence[str]] = describe_unchanged_quorum,
 ) -> None:
-    """Ask for confirmation. Ask again if `effects` changed meanwhile. Raises CommandFailed if the user declines.
+    """Ask the user to confirm `action`. Raises CommandFailed if the user declines.
+
+    `effects` describes the consequences for the swarm's current state. It is called again after the answer, and if its
+    lines have changed, the user is asked again.
 
     Call this once per command, before the first write: after a "yes", the console runs the whole command again.
     """
@@ -40,8 +43,9 @@ async def confirm(
     interrupted = context.interrupted
     context.interrupted = "nothing was changed"
     confirmed_question = ""
+    needs_tasks = effects is not describe_unchanged_quorum  # the default looks only at the managers
     while True:
-        view = await read_view(context.swarm, tasks=effects is not describe_unchanged_quorum)
+        view = await read_view(context.swarm, tasks=needs_tasks)
         question = format_announcement(context, action, [*details, *effects(view)])
         if question == confirmed_question:
             break
@@ -61,5 +65,8 @@ def make_effects_callback(effect: QuorumEffect, arguments: Arguments) -> Callabl
 
 
 def describe_stopped_services(effect: PredictedEffect) -> str:
-    """Name the services that the change stops. Task counts are omitted, because they change between prompts."""
+    """Name the services that the change stops.
+
+    Task counts are omitted: they may change while the user decides, and `confirm` would then ask again.
+    """
     return f"this stops every running task of {', '.join(effect.last_replicas)}" if effect.last_replicas else ""

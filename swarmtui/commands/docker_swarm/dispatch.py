@@ -37,7 +37,10 @@ ALTERNATIVES = {
     "port": "service ls",
     "ls": "stack ls",
 }
+"""For a command that is not available with --docker, the one to advise instead."""
+# Matches the start of an advised command that does not have --docker yet.
 _HINT = re.compile(r"\b(see:?|with:|use:) swarmtui (?!--docker)")
+# Matches the commands that need --write.
 _CHANGE = re.compile(
     r"service (scale|update|rollback|rm)|stack (deploy|rm)|node (update|promote|demote)|scale|restart|drain|activate"
 )

@@ -80,7 +80,7 @@ class _LogReader:
         self._tail = None if request.needs_client_side_tail or request.tail == OUTPUT_TAIL_MAX else request.tail
         self._since = request.span.since or 0.0
         self._unsorted_lines: list[SourcedLine] = []
-        self._is_incomplete = False
+        self._is_incomplete = False  # whether some of the requested output could not be read
 
     async def read(self, services: Sequence[Service]) -> None:
         by_id = {service.id: service for service in services}
@@ -154,6 +154,7 @@ class _LogReader:
             nodes = ", ".join(sorted({self._node_names.get(id, id) for id in line.node_ids}))
             problem = f"cannot read the logs on {nodes}" if nodes else line.text
             self._context.out.show(Note(f"{service.name}: {problem}"))
+            # A gap matters if it is on a node that has requested output, or if Docker does not say where it is.
             self._is_incomplete |= not line.node_ids or any(self._is_wanted_on(service, id) for id in line.node_ids)
             return None
         if line.time not in self._request.span or not self._targets & {service.id, line.node_id, line.task_id}:

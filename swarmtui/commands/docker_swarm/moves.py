@@ -20,7 +20,10 @@ from swarmtui.placement.node_usage import cluster_usage, is_active
 def constraint_change_warnings(
     name: str, old: TaskSpec, new: TaskSpec, in_use: Collection[str], nodes: Collection[Node]
 ) -> Iterator[str]:
-    """Warn if new constraints lead a service away from its volumes. `in_use` holds the IDs of its tasks' nodes."""
+    """Warn if new constraints may move a service's tasks away from the nodes that hold its volumes.
+
+    `in_use` holds the IDs of the nodes on which the service has tasks.
+    """
     volumes = _local_volumes(old) & _local_volumes(new)
     before = {node.id for node in nodes if meets_placement(node, old.placement)}
     after = {node.id for node in nodes if meets_placement(node, new.placement)}
@@ -29,7 +32,7 @@ def constraint_change_warnings(
         return
     if vacated := [used_names[id] for id in used_names.keys() - after]:
         yield f"{name} must leave {_join(vacated)}; {_describe_volumes(volumes)}"
-    elif after - before - used_names.keys():
+    elif after - before - used_names.keys():  # the new constraints admit nodes that the service has not been using
         yield (
             f"new tasks of {name} may start on other nodes than {_join(used_names.values())}; "
             f"{_describe_volumes(volumes)}"
@@ -44,9 +47,10 @@ def rollback_warnings(service: Service, view: TargetView) -> Iterator[str]:
 
 
 def node_change_warnings(changed: Collection[Node], view: TargetView) -> Iterator[str]:
-    """Name the services that must leave these nodes, given as they are after the change.
+    """Warn about the services that must leave the `changed` nodes, which are given as they will be after the change.
 
-    After a drain every service must, so only those with volumes are named.
+    A service must leave a node that no longer meets its constraints. Every service must leave a drained node, so for a
+    drain only the services that leave a volume behind are named.
     """
     for service in view.services:
         spec = service.spec.task_template
@@ -62,7 +66,7 @@ def node_change_warnings(changed: Collection[Node], view: TargetView) -> Iterato
 
 
 def no_room_warnings(drained: Collection[str], view: TargetView, already_named: Collection[str]) -> Iterator[str]:
-    """Name the services with replicas on the drained nodes that fit on no other node.
+    """Name the services with replicas on the drained nodes that fit on no other node, except the `already_named` ones.
 
     This is an estimate, because Docker may place the tasks in another order.
     """

@@ -41,6 +41,7 @@ ROLE = ("Role",)
 AVAILABILITY = ("Availability",)
 ROLE_TIMEOUT_S = 30.0  # for `node update`, which has no --timeout
 
+# The new values for fields of a node's spec.
 Values = Mapping[Field, str]
 
 
@@ -77,6 +78,10 @@ async def _change_nodes(
     values: Values,
     format_result: Callable[[str, bool], str] = lambda name, changed: name,
 ) -> None:
+    """Set `values` on the nodes that the arguments name, after one confirmation for all of them.
+
+    `verb` names the action in the prompt. `format_result` gets each node's name and whether the node had to be changed.
+    """
     view = await read_view(context.swarm, tasks=False)
     words: tuple[str, ...] = arguments.if_declared("nodes") or (str(arguments.if_declared("node")),)
     nodes = [resolve_node(word, view) for word in words]
@@ -161,6 +166,7 @@ def _drain_effects(view: TargetView, names: Sequence[str]) -> list[str]:
 
 
 async def _wait_for_role(context: Context, change: SwarmChange, timeout_s: float) -> None:
+    """Wait until the node has its new role. Raises ChangeUnconfirmed after `timeout_s`, unless that is 0."""
     role = change.values[ROLE]
 
     async def has_role() -> bool:

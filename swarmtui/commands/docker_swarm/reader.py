@@ -21,7 +21,10 @@ PAUSE_MAX_S = 2.0
 
 
 class SwarmReader:
-    """A `StateReader`. Docker answers reads only through its leader, so no result is stale."""
+    """A `StateReader`. Docker answers reads only through its leader, so no result is stale.
+
+    It pauses between reads, and longer after a slow one, so that a polling command does not keep the swarm busy.
+    """
 
     def __init__(self, swarm: DockerSwarm) -> None:
         self._swarm = swarm
@@ -37,6 +40,7 @@ class SwarmReader:
         now = trio.current_time()
         self._next_read_at = now + min(PAUSE_MAX_S, PAUSE_FACTOR * (now - began))
         tasks = (task for task in snapshot.tasks if node_id in ("", task.node_id))
+        # Docker reports no log index and no term.
         return Records(0, 0, False, (*snapshot.nodes, *snapshot.services, *tasks), node=self._swarm.node_id)
 
     async def status(self) -> ClusterStatus:
@@ -44,7 +48,7 @@ class SwarmReader:
 
 
 async def read_view(swarm: DockerSwarm, *, tasks: bool) -> TargetView:
-    """Read the swarm as a view. Its status covers only the nodes and the quorum."""
+    """Read the swarm as a view, with or without its tasks. The view's status covers only the nodes and the quorum."""
     snapshot = await swarm.snapshot(tasks=tasks)
     quorum = snapshot.quorum
     nodes = tuple(

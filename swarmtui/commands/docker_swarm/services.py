@@ -171,6 +171,7 @@ def _option_values(arguments: Arguments, name: str) -> list[str]:
 
 
 def _redact_option(name: str, text: str) -> str:
+    """Hide an option's secrets for display. Of an environment variable, only the name is kept."""
     return text.partition("=")[0] if name.startswith("env") else redacted_error(text, None)
 
 
@@ -198,6 +199,7 @@ def _with_forced_update(change: SwarmChange) -> SwarmChange:
 
 
 def _is_paused(change: SwarmChange) -> bool:
+    """Whether the service's last update or rollback is paused. Any write resumes it, even one that changes nothing."""
     return (change.seen.get("UpdateStatus") or {}).get("State") in ("paused", "rollback_paused")
 
 

@@ -71,6 +71,11 @@ async def wait_until_converged(
     until_updated: bool = False,
     is_rollback: bool = False,
 ) -> None:
+    """Wait for the services with these IDs, unless --detach is given.
+
+    With `until_updated`, also wait for their updates to end, and fail if one is rolled back. `is_rollback` says that
+    the user asked for the rollback, so that it is no failure.
+    """
     if arguments.get_flag("detach"):
         return
     for id in ids:

@@ -1,7 +1,8 @@
 """Makes the commands in a message safe to paste, by giving them the options that selected this command's cluster.
 
-Without them, the advice of `-f ../shop/compose.yaml up` would stop or delete the working directory's project. Nodes
-write many of these messages, and do not know how the user has named their cluster.
+Suppose that `swarmtui -f ../shop/compose.yaml up` fails and advises `swarmtui down`. Pasted as it is, that would stop
+the working directory's project instead of the shop. The options are added here and not where the message is written,
+because many messages come from nodes, which do not know how the user selected the cluster.
 """
 
 from __future__ import annotations
@@ -12,6 +13,7 @@ from collections.abc import Sequence
 
 # Matches an advised command that does not already select a cluster or files.
 _COMMAND = re.compile(r"(?:: |&& |, or )swarmtui (?!-|\w+ (?:--cluster|-f) )")
+# Matches such a command if it stops, deletes or overwrites something.
 _HARMFUL = re.compile(_COMMAND.pattern + r"(?:\w+ )?(?:down|stop|kill|restart|rm|leave|init|update|--force|--reset)\b")
 
 

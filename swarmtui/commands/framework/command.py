@@ -64,7 +64,7 @@ class Completes(enum.StrEnum):
 
 
 class Parameter(Struct, Generic[T], frozen=True, kw_only=True):
-    """An option, or a positional parameter if it has no `flags`. A `rest` parameter takes all arguments after `--`.
+    """An option, or a positional parameter if it has no `flags`.
 
     `reader` parses an argument, or raises ValueError with a message that describes the valid values.
     """
@@ -72,13 +72,13 @@ class Parameter(Struct, Generic[T], frozen=True, kw_only=True):
     name: str
     help: str = ""
     flags: tuple[str, ...] = ()
-    is_flag: bool = False
+    is_flag: bool = False  # an option that takes no value
     metavar: str = ""
     reader: Callable[[str], T] | None = None
     default: Any = None
     required: bool = True  # positional parameters only
     repeated: bool = False
-    rest: bool = False
+    rest: bool = False  # takes all arguments after `--`
     bare: bool = False  # whether a `rest` parameter may be given without `--`
     is_bytes: bool = False  # accepts arguments that are not valid UTF-8
     completes: Completes = Completes.NOTHING
@@ -141,6 +141,7 @@ def option(
 
 
 def flag(flags: str, text: str, *, name: str = "") -> Parameter[bool]:
+    """Define an option that takes no value, as in `flag("-q --quiet", …)`. `name` defaults to the long flag."""
     words = tuple(flags.split())
     return Parameter(
         name=name or words[-1].lstrip("-").replace("-", "_"), help=text, flags=words, is_flag=True, default=False
@@ -239,18 +240,18 @@ class ProjectOptions(Struct, frozen=True):
         return (self.directory,) if self.directory else ()
 
 
-DELETED_DIRECTORY = Path(os.devnull) / "deleted-directory"  # `Place.start` if the working directory is gone
+DELETED_DIRECTORY = Path(os.devnull) / "deleted-directory"  # stands in for a working directory that no longer exists
 
 
 @attrs.frozen
 class Place:
-    """The environment in which a command was invoked. `selector` is --cluster, and `start` the working directory."""
+    """Where and how a command was invoked: its working directory, environment, terminal and global options."""
 
-    selector: str | None
+    selector: str | None  # the value of --cluster
     start: Path
     environment: Mapping[str, str]
     is_terminal: bool = False
-    docker: DockerTarget | None = None
+    docker: DockerTarget | None = None  # set if --docker is given
     project: ProjectOptions = ProjectOptions()
 
     @property
@@ -272,24 +273,20 @@ class FollowUp:
 
 @attrs.define(kw_only=True)
 class Context:
-    """Everything that a running command uses besides its arguments.
-
-    `connected_cluster` is set if the command needs a cluster. A command sets `follow_up` to open the console
-    afterwards, and `interrupted` to the message to print if the user presses Ctrl-C.
-    """
+    """Everything that a running command uses besides its arguments."""
 
     out: Output
     place: Place
     machine: Machine
-    connected_cluster: Cluster | None = None
+    connected_cluster: Cluster | None = None  # set if the command needs a cluster
     connected_swarm: DockerSwarm | None = None  # set instead when --docker is given
-    swarm_reader: StateReader | None = None
-    follow_up: FollowUp | None = None
-    interrupted: str = ""
+    swarm_reader: StateReader | None = None  # reads `connected_swarm` as if it were a local cluster
+    follow_up: FollowUp | None = None  # a command sets this, for example to open the console afterwards
+    interrupted: str = ""  # the message to print if the user presses Ctrl-C now; a command updates it as it goes
     read_input: Callable[[int], bytes] = lambda limit: b""  # reads at most `limit` bytes of standard input
     confirm: Callable[[str], bool] | None = None  # prompts the user; None when not interactive
     stays_connected: bool = False  # the caller stays connected after the command, as the console does
-    wall: Callable[[], float] = time.time
+    wall: Callable[[], float] = time.time  # the wall clock, in seconds since the epoch
     request_log: RequestLog = attrs.field(factory=RequestLog)
 
     @property
@@ -300,6 +297,7 @@ class Context:
 
     @property
     def state(self) -> StateReader:
+        """The reader for code that works on both a local cluster and a Docker swarm."""
         return self.swarm_reader or self.cluster
 
     @property

@@ -64,9 +64,13 @@ def short_id(id: str, no_trunc: bool = False) -> str:
 
 
 def format_ports(endpoint: EndpointSpec, default_address: str = "*") -> str:
-    """Format ports as `*:8080->80/tcp` (`auto/tcp` if each task has its own), and 3 or more in a row as a range."""
+    """Format ports as `*:8080->80/tcp`, and three or more consecutive ones as a range.
+
+    The target is shown as `auto` if each task listens on a port of its own.
+    """
 
     def range_key(item: tuple[int, PortConfig]) -> tuple[str, str, int, int]:
+        # Consecutive ports get the same key, because their numbers rise together with their position.
         position, port = item
         return port.address, port.protocol, port.published_port - position, port.target_port - position
 
@@ -80,9 +84,9 @@ def format_ports(endpoint: EndpointSpec, default_address: str = "*") -> str:
     return ", ".join(words)
 
 
-def promoted_text(node: str, changed: bool) -> str:
-    return f"Node {node} promoted to a manager in the swarm." if changed else f"Node {node} is already a manager."
+def promoted_text(node: str, has_changed: bool) -> str:
+    return f"Node {node} promoted to a manager in the swarm." if has_changed else f"Node {node} is already a manager."
 
 
-def demoted_text(node: str, changed: bool) -> str:
-    return f"Manager {node} demoted in the swarm." if changed else f"Node {node} is already a worker."
+def demoted_text(node: str, has_changed: bool) -> str:
+    return f"Manager {node} demoted in the swarm." if has_changed else f"Node {node} is already a worker."

@@ -34,6 +34,7 @@ from swarmtui.wire.host_calls import PowerAction
 if TYPE_CHECKING:
     from swarmtui.client.status import ClusterStatus
 
+# The reasons why a service's lost tasks would not be replaced (`ServiceOutage.why`).
 NO_NODE = "no other node satisfies the placement constraints"
 NO_RESTART = "it is set not to restart"
 VOLUME_IN_USE = "the paused task may keep its volumes"
@@ -47,7 +48,7 @@ class TargetView(Names):
     nodes: tuple[Node, ...] = ()
     services: tuple[Service, ...] = ()
     tasks: tuple[Task, ...] = ()
-    stale: bool = False
+    stale: bool = False  # whether the records may be out of date
     now: float = 0.0  # in seconds since the epoch
 
 
@@ -65,8 +66,8 @@ class ServiceOutage:
     """A service that would lose all its running tasks. `comes_back` is true if the managers would replace them."""
 
     service: str
-    running: int
-    wanted: int
+    running: int  # its number of running tasks before the command
+    wanted: int  # its number of replicas; in the other modes, the same as `running`
     comes_back: bool = True
     why: str = attrs.field(default="", eq=False)  # why the managers would not replace them
 
@@ -94,7 +95,7 @@ class PredictedEffect:
 def predict_node_loss(
     view: TargetView, names: Collection[str], task_ids: Collection[str] = (), action: PowerAction = "kill"
 ) -> PredictedEffect:
-    """Predict the effect of applying `action` to these nodes and tasks."""
+    """Predict the effect of applying `action` to the nodes with these names, and to the tasks with these IDs."""
     current_links = connectivity_from_status(view.status)
     lost = [name for name in names if name in current_links.live]
     outages = _predict_outages(view, names, task_ids, action, nodes_return=action == "restart")
@@ -113,6 +114,8 @@ def _predict_outages(
 
     Every prediction of whether a service comes back is made here. Services are examined in starting order, because a
     dependency that stays down may keep its dependents down.
+
+    With `nodes_return`, the lost nodes still count as places for the replacements, as they do after a restart.
     """
     node_ids = {node.id for node in view.status.nodes if node.name in names}
     nodes_left = _available_nodes(view, without=() if nodes_return else names)
@@ -137,7 +140,7 @@ def _predict_outages(
             why = str(find_obstacle(service, view, view.now) or "")
         else:
             why = NO_RESTART
-        if why:
+        if why:  # the services that depend on this one must see that it stays down
             view = _with_tasks_ended(view, {task.id for task in lost_tasks})
         if len(lost_tasks) == len(running_tasks):
             wanted_count = service.mode.replicas if isinstance(service.mode, ReplicatedMode) else len(running_tasks)
@@ -185,6 +188,7 @@ def _is_replaced_after(action: PowerAction, task: Task) -> bool:
 def predict_service_stop(
     view: TargetView, services: Collection[Service], duration_text: str = "permanently"
 ) -> PredictedEffect:
+    """Predict the effect of ending all tasks of these services. `duration_text` tells the user for how long."""
     ids = {service.id for service in services}
     task_ids = {task.id for task in view.tasks if task.service_id in ids}
     outages = tuple(attrs.evolve(outage, comes_back=False) for outage in _predict_outages(view, (), task_ids, "stop"))
@@ -277,7 +281,11 @@ def _cut_off_nodes(view: TargetView, links: Connectivity) -> set[str]:
 
 
 def predict_drain(view: TargetView, names: Collection[str], *, stops_first: bool = True) -> PredictedEffect:
-    """Predict the effect of draining these nodes on the services that would stay down."""
+    """Predict which services would stay down if these nodes are drained.
+
+    `stops_first` is false for `--order start-first`, where a task runs until it has a replacement. Only the services
+    that no other node can run are then reported.
+    """
     all_outages = _predict_outages(view, names)
     outages = tuple(
         outage for outage in all_outages if outage.why == NO_NODE or (stops_first and not outage.comes_back)
@@ -322,18 +330,23 @@ def _build_effect(
     recovery: str,
     outages: tuple[ServiceOutage, ...],
 ) -> PredictedEffect:
-    """Describe how the connectivity changes. `recovery` completes the sentence "writes stop until …"."""
+    """Describe the change from `current_links` to `new_links`, together with the services' outages.
+
+    `lost` names the managers that the command takes down or whose links it cuts. `recovery` completes the sentence
+    "writes stop until …".
+    """
     quorum = view.status.quorum
-    # The status may not show a new cut yet.
+    # The status may not show a recent cut yet, so with cuts in place, use the lower of the two counts.
     up_before = min(quorum.reachable, current_links.reach) if current_links.cuts else quorum.reachable
     up_after = max(0, up_before - max(0, current_links.reach - new_links.reach))
     sentences = []
     leader = view.status.leader
-    if leader is not None and leader in lost:
+    loses_leader = leader is not None and leader in lost
+    if loses_leader:
         sentences.append(f"{leader} is the leader")
     loses_quorum = up_after < quorum.needed
     may_stop = bool(lost) and not loses_quorum and new_links.writes is WriteAvailability.MAY_STOP
-    if up_before != up_after or sentences or may_stop:
+    if up_before != up_after or loses_leader or may_stop:
         sentences.append(f"reachable voters {up_before} of {quorum.voters} -> {up_after} of {quorum.voters}")
         outcome = (
             f"writes stop until {recovery}" if loses_quorum else _describe_outlook(quorum.voters, up_after, new_links)
@@ -341,6 +354,7 @@ def _build_effect(
         sentences.append(f"{quorum.needed} needed: {outcome}")
     text = "; ".join(filter(None, [*sentences, _describe_last_task_losses(outages)]))
     change = Voters(up_before, up_after, quorum.voters, quorum.needed) if up_before != up_after else None
+    # The quorum may be lost already. A command that touches no manager is then not to blame.
     causes_quorum_loss = loses_quorum and (up_before != up_after or bool(lost))
     return PredictedEffect(text, causes_quorum_loss, outages, change, may_stop)
 

@@ -19,7 +19,7 @@ class OpenConsole(FollowUp):
 
     directory: Path
     watch: bool = False
-    rest_of_up: RestOfUp | None = attrs.field(default=None, eq=False)
+    rest_of_up: RestOfUp | None = attrs.field(default=None, eq=False)  # runs while the console is open
 
 
 @attrs.frozen
@@ -28,17 +28,21 @@ class MakeRecording(FollowUp):
 
     directory: Path
     file: Path
-    for_s: float | None = None
+    for_s: float | None = None  # None records until Ctrl-C
 
 
 @attrs.frozen
 class OpenDockerConsole(FollowUp):
+    """Open the console of the Docker swarm that the Docker context named `context` points to."""
+
     context: str
     may_write: bool = False
 
 
 @attrs.frozen
 class MakeDockerRecording(FollowUp):
+    """Like `MakeRecording`, for the Docker swarm that the Docker context named `context` points to."""
+
     context: str
     file: Path
     for_s: float | None = None
@@ -49,33 +53,35 @@ class OpenReplay(FollowUp):
     """Play a recording. With `frame` (columns, rows), render a single frame to the file `save` or print it as text."""
 
     file: Path
-    at: str = ""
+    at: str = ""  # where to start, as given to --at
     frame: tuple[int, int] | None = None
     save: Path | None = None
 
 
 @attrs.frozen
 class ListLab(FollowUp):
+    """List the lab's scenes, or with `challenges` its challenges."""
+
     challenges: bool
 
 
 @attrs.frozen
 class OpenLab(FollowUp):
-    """Open a scene, challenge or file; `word` is its name. With `check`, only print the verdict."""
+    """Open the lab. With `check`, only play the scene and print the verdict."""
 
-    scene: str | None
-    disabled_rule: str | None
-    node_count: str | None = None
+    scene: str | None  # the name of a scene or challenge, or a script's path; None starts with an empty script
+    disabled_rule: str | None  # the Raft rule that --without switches off
+    node_count: str | None = None  # the text of --nodes, not yet validated
     check: bool = False
 
 
 @attrs.frozen
 class OpenLesson(FollowUp):
-    """Play a lesson or the demo tour. `word` is the lesson's number, name or path."""
+    """Play a lesson, or with `is_tour` the tour of `demo`."""
 
-    lesson: str
-    only_validates: bool = False
-    check: bool = False
-    notes: bool = False
+    lesson: str  # its number, name or path; "" for the tour
+    only_validates: bool = False  # check the lesson's file, and do not play it
+    check: bool = False  # play it without a terminal, and stop at the first step that fails
+    notes: bool = False  # show the speaker notes
     is_tour: bool = False
-    loops: bool = False
+    loops: bool = False  # repeat the tour

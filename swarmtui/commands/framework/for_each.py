@@ -19,7 +19,8 @@ async def for_each(
 ) -> None:
     """Call `act` for each target, continuing after failures. If any failed, raise with the highest exit code.
 
-    `afterwards` is called after the last target, whether or not any has failed.
+    `afterwards` is called after the last target and before any failure is raised. A command can use it to wait for
+    the targets that succeeded.
     """
     failures: list[ExpectedError] = []
     for target in dict.fromkeys(targets):

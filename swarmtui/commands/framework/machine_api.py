@@ -28,7 +28,11 @@ class Machine(Protocol):
     """Gives commands access to this machine's files and processes, including the host that runs the nodes."""
 
     def find(self, selector: str | None, start: Path, *, stopped_default: bool = False) -> Path:
-        """Return the selected cluster's `.swarmtui/`. Raises NoCluster, or CopiedCluster if it is a copy."""
+        """Return the selected cluster's `.swarmtui/`. Raises NoCluster, or CopiedCluster if it is a copy.
+
+        Without a `selector`, the search goes upwards from `start`, and falls back to the built-in default cluster. That
+        one is found only while it runs, unless `stopped_default` is set.
+        """
         ...
 
     def clusters(self) -> Sequence[FoundCluster]: ...
@@ -36,7 +40,9 @@ class Machine(Protocol):
         """Return the data directory of the built-in default cluster."""
         ...
 
-    def default_project_text(self) -> str: ...
+    def default_project_text(self) -> str:
+        """Return the cluster file of the built-in default cluster."""
+        ...
 
     def create(
         self,
@@ -46,7 +52,11 @@ class Machine(Protocol):
         backup: Backup | None = None,
         former: ClusterRecord | None = None,
     ) -> Manifest | None:
-        """Create a cluster's directory, replacing a copied one. Return None if a concurrent `up` created it first."""
+        """Create `base/.swarmtui/`, replacing a copied one. Return None if a concurrent `up` created it first.
+
+        `files` are the paths that `cluster_file` was read from, and `backup` is the initial state. `former` is a
+        deleted cluster of this directory, whose ID and volumes the new one takes over.
+        """
         ...
 
     def find_copy_source(self, directory: Path) -> Path | None:
@@ -83,8 +93,14 @@ class Machine(Protocol):
         """Terminate the nodes and tasks that outlived the host process, and return a description of each."""
         ...
 
-    async def wait_for_host_exit(self, directory: Path) -> bool: ...
-    def remove(self, directory: Path, record: ClusterRecord | None = None, volumes: Collection[str] = ()) -> None: ...
+    async def wait_for_host_exit(self, directory: Path) -> bool:
+        """Wait for the host process to shut down, and return whether it did so in time."""
+        ...
+
+    def remove(self, directory: Path, record: ClusterRecord | None = None, volumes: Collection[str] = ()) -> None:
+        """Delete a cluster's directory, except for the named `volumes` and the `record` that identifies them."""
+        ...
+
     def survey_managers(self, directory: Path) -> Sequence[ManagerSurvey]:
         """Inspect the stored state of every manager. Running managers are listed without their state."""
         ...
@@ -94,7 +110,9 @@ class Machine(Protocol):
         ...
 
     def connect(self, directory: Path) -> AbstractAsyncContextManager[Cluster]: ...
-    async def is_port_open(self, port: int) -> bool: ...
+    async def is_port_open(self, port: int) -> bool:
+        """Whether a program listens on this port."""
+        ...
 
     def describe_port_holder(self, port: int) -> str:
         """Describe the process that listens on this port, or return "" if it is unknown."""
@@ -114,23 +132,30 @@ class Machine(Protocol):
         *,
         fails_on_signal: bool = False,
     ) -> int:
-        """Run a program and return its exit code. On cancellation, terminate it first.
+        """Run a program and return its exit code. On cancellation, send it SIGTERM, and SIGKILL after `grace_s`.
 
-        `left_s` is polled for the time that the program may still run. With `fails_on_signal`, a program that
-        was interrupted has failed, even if it exits with 0.
+        `left_s` is polled for the time that the program may still run. With `fails_on_signal`, a program that was
+        interrupted has failed, even if it exits with 0.
         """
         ...
 
-    async def wait_for_pid(self, pid: int) -> None: ...
+    async def wait_for_pid(self, pid: int) -> None:
+        """Wait until this process has exited."""
+        ...
 
     async def measure_usage(self, pids: Iterable[int]) -> Mapping[int, Usage]:
         """Return the resource usage of the tasks with these main processes, omitting those that have exited."""
         ...
 
-    def memory_bytes(self) -> int: ...
+    def memory_bytes(self) -> int:
+        """Return this machine's total memory."""
+        ...
 
     async def attach(self, socket: str, *, is_terminal: bool, keys: bytes | None) -> int:
-        """Attach this terminal to a task until it exits or the user types `keys`. Return the exit code."""
+        """Attach this terminal to a task until it exits or the user types `keys`. Return the exit code.
+
+        `is_terminal` says whether the task has a terminal. If `keys` is None, standard input is not read.
+        """
         ...
 
     def command_as_user(self, user: str, command: Sequence[str]) -> tuple[str, ...]:
@@ -145,5 +170,8 @@ class Machine(Protocol):
         project: Project,
         shell: Mapping[str, str],
     ) -> AbstractContextManager[Program]:
-        """Prepare a program to run in the environment of this service's tasks. Raises FailedWith."""
+        """Prepare a program to run in the environment of this service's tasks. Raises FailedWith.
+
+        `shell` holds the environment variables of the user's shell.
+        """
         ...

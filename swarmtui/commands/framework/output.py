@@ -85,7 +85,7 @@ class Note:
     """A warning or remark for standard error, such as `stale: …`."""
 
     text: str
-    is_progress: bool = attrs.field(default=False, eq=False)  # whether it is outdated once the command has ended
+    is_progress: bool = attrs.field(default=False, eq=False)  # a progress report, obsolete once the command ends
 
 
 @attrs.frozen
@@ -104,9 +104,9 @@ class WaitProgress(Struct, frozen=True):
     """The progress of a waiting command. Each item replaces the previous one, and the last has `done` set."""
 
     title: str
-    slots: tuple[SlotProgress, ...]
-    running: int
-    wanted: int
+    slots: tuple[SlotProgress, ...]  # one for each replica that is shown
+    running: int  # how many are done: the 2 in "2 of 3 ready"
+    wanted: int  # the 3 in "2 of 3 ready"
     done: bool = False
     text: str = ""  # describes what the command waits for besides tasks
     unit: str = "tasks"  # as in "2 out of 3 tasks"
@@ -140,6 +140,8 @@ class Output(Protocol):
 
 
 class CollectedOutput(Struct):
+    """An `Output` that stores the items instead of showing them."""
+
     items: list[Item] = field(default_factory=list)
 
     def show(self, item: Item) -> None:

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 REQUESTS_MAX = 10
 CHARACTERS_MAX = 16  # longer keys and values are abbreviated
-UNSET = "unset"
+UNSET = "unset"  # shown as the value of a key that does not exist
 
 
 class RequestState(enum.StrEnum):
@@ -31,10 +31,12 @@ class RequestState(enum.StrEnum):
 
 
 class LoggedRequest(Struct):
-    text: str
+    """One request. Its values are abbreviated for display, and are "" if it has read or written none."""
+
+    text: str  # such as `put colour=red at n1`
     key: str
     state: RequestState = RequestState.PENDING
-    reason: str = ""
+    reason: str = ""  # why it was refused, or why its outcome is unknown
     value_read: str = ""
     value_written: str = ""
 
@@ -73,6 +75,7 @@ class RequestLog:
 
 
 def value_text(record: KeyValue | None) -> str:
+    """Return a key's value, abbreviated for display."""
     return UNSET if record is None else _abbreviate_value(record.value)
 
 

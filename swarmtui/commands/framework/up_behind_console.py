@@ -12,7 +12,10 @@ from swarmtui.commands.framework.output import CollectedOutput, ProjectProgress
 HEALTH_TIMEOUT_S = 5.0  # how long to wait for health; after that, the console shows what is wrong
 
 Steps = Callable[[Context, float, Callable[[], None]], Awaitable[None]]
-"""A function that starts the cluster, applies the project, invokes the callback and waits for health."""
+"""A function `steps(context, health_timeout_s, on_applied)`.
+
+It starts the cluster, applies the project, calls `on_applied` and waits until the project is healthy.
+"""
 
 
 class RestOfUp:

@@ -62,7 +62,11 @@ class DetachFilter:
 
 
 class TaskEndpoint(Protocol):
-    """The task's side of an attachment. It accepts input frames, and yields output (`shown`) frames and then `exit`."""
+    """The task's side of an attachment, which exchanges the launcher's frames.
+
+    It accepts `type` (input), `size` (of the terminal) and `eof`. It yields `shown` (output), `missed` (some output was
+    skipped) and finally `exit`. Bytes travel as Latin-1 text.
+    """
 
     async def send(self, **frame: Any) -> None: ...
     def frames(self) -> AsyncIterator[dict[str, Any]]: ...
@@ -96,15 +100,15 @@ async def attach_terminal(path: str, *, is_terminal: bool, keys: bytes | None) -
 async def relay_terminal(task: TaskEndpoint, *, is_terminal: bool, keys: bytes | None) -> int:
     """Relay until the task exits and return its exit code as a shell would, or return 0 when `keys` are typed.
 
-    If `keys` is None, standard input is not read. Raises Incomplete if output was missed or no exit code arrives,
-    and OSError if output cannot be written.
+    `is_terminal` says whether the task has a terminal. If `keys` is None, standard input is not read. Raises Incomplete
+    if output was missed or no exit code arrives, and OSError if output cannot be written.
     """
     is_keyboard = keys is not None and os.isatty(STANDARD_INPUT)
     mode: contextlib.AbstractContextManager[None] = contextlib.nullcontext()
     if keys is not None and is_keyboard:
         mode = raw_terminal() if is_terminal else line_terminal(keys[-1:])
     status: int | None = None
-    is_detached = True
+    is_detached = True  # stays true if the detach keys cancel the loop below
     has_missed_output = False
     sys.stdout.flush()
     with mode:

@@ -53,6 +53,8 @@ async def remove_stack_network(directory: Path, cluster_id: str, stack: str) -> 
 
 @attrs.frozen
 class _ContainerEndpoint:
+    """A `TaskEndpoint` for a container. It translates between the launcher's frames and the engine's API."""
+
     _engine: Engine
     _id: str
     _attachment: Attachment

@@ -1,8 +1,9 @@
 """Ends the command of an `exec` in a container when `exec` is interrupted or killed, as `lock` requires.
 
-The command is not a child of this process, and the engine has no request to kill it. So its processes are marked with
-a variable, and a guard shell in the container reads one word: `leave` or `stop`. If the shell's input ends without a
-word, `exec` was killed, and the shell kills the marked processes.
+The command is not a child of this process, and the engine has no request to kill it. So the command gets an environment
+variable with a random value, which marks it and every process that it starts. A guard shell in the container then reads
+one word: `leave` lets the marked processes run, and `stop` ends them. If the shell's input ends without a word, `exec`
+was killed, and the shell kills them.
 """
 
 from __future__ import annotations
@@ -43,9 +44,10 @@ class ExecGuard:
 
 @contextlib.asynccontextmanager
 async def guard_command(address: str, container: str, user: str) -> AsyncIterator[ExecGuard]:
-    """Stop the marked processes on exit, and wait for that. Raises TaskUnreachable.
+    """Start the guard shell. When the block ends, stop the marked processes unless the command has ended by itself.
 
-    `user` must be the command's, because even root in a container cannot read another user's environment.
+    The guard must run as the command's `user`, because even root in a container cannot read another user's environment.
+    Raises TaskUnreachable.
     """
     value = secrets.token_hex(8)
     argv = (SHELL, "-c", SCRIPT, SHELL, f"{MARK_VARIABLE}={value}")

@@ -57,7 +57,7 @@ class Project:
     secret_variables: frozenset[str] = frozenset()  # the variables that hold the project's secrets
 
     def task_environment(self, shell: Mapping[str, str]) -> TaskEnvironment:
-        """Return the environment that a task would have on the first node."""
+        """Return the environment that a task would have on the first node. `shell` holds the user's variables."""
         manifest = self.manifest or _placeholder_manifest(self.file)
         node = manifest.nodes[0]
         directory = Layout(self.base / DIRECTORY_NAME).node(node.name).directory
@@ -126,7 +126,11 @@ def _without_health_check(service: ServiceSpec) -> ServiceSpec:
 
 
 def _choose_port(service: ServiceSpec, manifest: Manifest) -> int:
-    """Return $PORT. Where a task gets a port of its own, prefer the published port that would lead to it."""
+    """Return the program's $PORT, or 0 if it needs none.
+
+    Where a task would get a port of its own, clients reach it through the published port. Nothing forwards to a one-off
+    program, so it gets the published port itself if that is free, and otherwise any free port.
+    """
     ports = service.endpoint_spec.ports
     container = service.task_template.container_spec
     fixed = fixed_task_port(ports)

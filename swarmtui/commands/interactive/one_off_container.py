@@ -67,7 +67,9 @@ async def create_one_off_container(
             async with connect_to_engine(find_engine(shell)) as engine:
                 image = await ensure_images(engine, task.spec.container_spec, shell, on_progress)
                 config = _apply_request(make_config(task, env, "", ports, image), request, labels)
-                if not ports:  # A host name such as `db-{{.Task.Slot}}` must keep leading to the first replica.
+                if not ports:
+                    # This container does not stand in for the service. So it gets slot 0, or a host name such as
+                    # `db-{{.Task.Slot}}` would be that of the first replica.
                     config["Hostname"] = make_config(attrs.evolve(task, slot=0), env, "", (), image)["Hostname"]
                 write_files(Path(private, SECRETS_NAME), project.files)
                 add_secrets(config, task, Path(private), image)
@@ -92,6 +94,7 @@ async def create_one_off_container(
 
 
 def _can_publish(port: PortConfig) -> bool:
+    """Whether the published port is free on this machine."""
     host = port.address or loopback.IPV4
     error = bind_error(host, port.published_port, port.protocol)
     if error == errno.EACCES and port.protocol == "tcp":  # the engine may be able to bind this privileged port
@@ -107,7 +110,7 @@ def _apply_request(config: dict[str, Any], request: RunOverrides, labels: Mappin
         **dict.fromkeys(("OpenStdin", "StdinOnce", "AttachStdin", "AttachStdout", "AttachStderr"), True),
         "Tty": request.is_terminal,
         "Env": list(merge_env(config["Env"], variables)),
-        "Labels": {**config["Labels"], **labels, NODE: ""},  # no node, or that node's cleanup would remove it
+        "Labels": {**config["Labels"], **labels, NODE: ""},  # a node would remove a container with its label
     }
 
 

@@ -37,11 +37,13 @@ TAIL = option(
 
 @attrs.frozen
 class LogRequest:
-    span: Span
-    tail: int
+    """The options of `logs` that select and format lines."""
+
+    span: Span  # from --since to --until
+    tail: int  # the number of lines to show from the end of each task's output
     follow: bool
     with_time: bool
-    raw: bool
+    raw: bool  # print the lines without the task's name
     split_streams: bool  # print the task's stderr lines on stderr, not stdout
 
     @classmethod

@@ -32,7 +32,7 @@ class _Backlog:
     source: LogSource
     lines: deque[OutputLine] = attrs.field(factory=deque)
     has_responded: bool = False  # a response has arrived, possibly without lines
-    is_complete: bool = False
+    is_complete: bool = False  # all of the task's past lines have arrived
     latest_time: float = 0.0  # time of the latest line queued for printing
     has_room: trio.Event = attrs.field(factory=trio.Event)  # set when the buffer has room again
 
@@ -90,7 +90,10 @@ class PastMerger:
         await self._all_shown.wait()
 
     async def show_all(self, timeout_s: float) -> list[LogSource]:
-        """Print the past lines of all tasks. Return the tasks that were dropped because they timed out."""
+        """Print the past lines of all tasks. Return the tasks that were dropped because they timed out.
+
+        `timeout_s` applies to a task's first response, and STALL_TIMEOUT_S to the later ones.
+        """
         dropped_sources: list[LogSource] = []
         while self._backlogs:
             if not self._awaited:

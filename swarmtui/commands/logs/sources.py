@@ -31,9 +31,9 @@ class LogSource:
     """A task whose output is requested, with its node and line prefix. Output before the time `since` is skipped."""
 
     task: Task
-    name: str
+    name: str  # such as `web.2`
     node_name: str
-    prefix: str
+    prefix: str  # such as `web.2@n3`; the options may add the task's ID, or replace the node's name
     since: float = 0.0
 
 
@@ -46,7 +46,8 @@ def resolve_sources(
 ) -> list[LogSource]:
     """Return the started tasks that these arguments select, or all of them without arguments, oldest first.
 
-    Output from before `since`, the cluster's start time, is included only for explicitly named tasks and slots.
+    `since` is the time at which the cluster last started. Earlier output is normally skipped, but not for a task or
+    slot that the user has named.
     """
     names = {node.id: node.name for node in view.status.nodes}
     if not words:
@@ -66,7 +67,11 @@ def resolve_sources(
 def with_stacks_expanded(
     words: Sequence[str], view: TargetView, kinds: Collection[TargetKind] = EVERY_KIND
 ) -> list[str]:
-    """Replace each stack name with its services. A node or service of that name wins, except for `stack/NAME`."""
+    """Replace each stack's name with the names of its services.
+
+    If a node or service has the same name as a stack, the word means that node or service. `stack/NAME` always means
+    the stack.
+    """
     if TargetKind.NODE not in kinds:  # `service logs` takes one service or task, as in Docker
         return list(words)
     taken_names = {*NODE_ROLES, *node_names(view).values(), *(service.name for service in view.services)}
@@ -96,6 +101,7 @@ def sources_for_tasks(
 
 
 def make_source(task: Task, names: Mapping[str, str], arguments: Arguments, since: float = 0.0) -> LogSource:
+    """Build a task's source, with the prefix that the options ask for. `names` maps node IDs to names."""
     shown_names = {} if arguments.get_flag("no_resolve") else names
     with_id = arguments.get_flag("no_trunc") and not arguments.get_flag("no_task_ids")
     name = task_display_name(task, shown_names)

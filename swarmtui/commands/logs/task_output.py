@@ -104,12 +104,13 @@ async def show_logs(
         await _show_from_nodes(context, request, sources, printer.show, notes)
     printer.finish()
     notes.raise_if_unread()
-    if started_at and request.tail and not (printer.has_printed or notes.has_noted_running_task):
+    may_hide_earlier_output = bool(started_at and request.tail)
+    if may_hide_earlier_output and not (printer.has_printed or notes.has_noted_running_task):
         context.out.show(Note("no output since the cluster started; for earlier output, use: logs --all"))
 
 
 async def show_stored_logs(context: Context, arguments: Arguments, stream: Stream, started_at: float) -> None:
-    """Run `logs` on a stopped cluster, ignoring -f."""
+    """Run `logs` on a stopped cluster, ignoring -f. `started_at` is the time at which the cluster last started."""
     request = attrs.evolve(LogRequest.of(arguments, context.wall(), split_streams=False), follow=False)
     printer = LinePrinter(context, request)
     view = await fetch_view(context, "node", "service", "task")
@@ -131,6 +132,7 @@ async def _cluster_start_time(context: Context) -> float:
 async def _show_from_nodes(
     context: Context, request: LogRequest, sources: Sequence[LogSource], show: Show, notes: _MissingOutputNotes
 ) -> None:
+    """Print the past output of a running cluster. Paused nodes would not answer, so they only get a note."""
     paused = await paused_nodes(context.cluster)
     skipped = [source for source in sources if source.task.node_id in paused]
     sources = [source for source in sources if source.task.node_id not in paused]
@@ -148,6 +150,7 @@ async def _show_past_output(
     stream: Stream,
     timeout_s: float,
 ) -> None:
+    """Print the output so far in time order. A node that does not begin to answer within `timeout_s` is skipped."""
     past = PastMerger(show, sources)
 
     async def read(source: LogSource) -> None:
@@ -179,6 +182,7 @@ async def _follow_logs(
     printer: LinePrinter,
     notes: _MissingOutputNotes,
 ) -> None:
+    """Print the past output of `sources`, and then follow it. `find` is called repeatedly to discover new tasks."""
     followed_ids = {source.task.id for source in sources}
     past = PastMerger(printer.show, sources)
     live = LiveMerger(printer.show)
@@ -187,6 +191,7 @@ async def _follow_logs(
     started_ids = {task.id for task in view.tasks if task.status.state >= TaskState.RUNNING} | followed_ids
 
     async def follow_task(source: LogSource) -> None:
+        # --tail limits only past output. A task that has started during this command is shown from its first line.
         task_request = request if source.task.id in started_ids else attrs.evolve(request, tail=OUTPUT_TAIL_MAX)
         async for response in _stream_task_output(notes, task_request, source, context.cluster.stream):
             if not past.is_merging(source):
@@ -243,7 +248,7 @@ class _MissingOutputNotes:
     """
 
     _context: Context
-    has_noted_running_task: bool = False
+    has_noted_running_task: bool = False  # a note has explained why a running task has no output
     _read_errors: dict[str, ExpectedError] = attrs.field(factory=dict)  # by task ID
     _printed_notes: set[str] = attrs.field(factory=set)
     _ids_with_output: set[str] = attrs.field(factory=set)  # IDs of the tasks and services that have output
@@ -252,6 +257,7 @@ class _MissingOutputNotes:
     )  # None once the past output has been printed
 
     def report_unread(self, source: LogSource, error: ExpectedError) -> None:
+        """Print, once per task, that its output cannot be read, and remember the error for `raise_if_unread`."""
         if source.task.id not in self._read_errors:
             self._read_errors[source.task.id] = error
             self._context.out.show(Note(f"{source.prefix}: {error}"))
@@ -336,7 +342,7 @@ async def _stream_task_output(
                 notes.forget_unread(source)  # The node was removed, so there is no output left to read.
             if not request.follow or not error.is_temporary:
                 return
-        if position.count:
+        if position.count:  # Resume with every line from the last timestamp on, and skip those already read.
             tail = OUTPUT_TAIL_MAX
             position.expect_repeated_lines()
         await trio.sleep(RETRY_S)

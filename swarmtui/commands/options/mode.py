@@ -43,7 +43,7 @@ def new_service_mode(arguments: Arguments) -> ServiceMode:
 def with_job_options(spec: ServiceSpec, arguments: Arguments) -> ServiceSpec:
     """Apply the job options. Raises WrongUsage if they or any other setting are invalid for this mode."""
     mode = spec.mode
-    if isinstance(mode, JobMode) and arguments.get(SCHEDULE) == "":
+    if isinstance(mode, JobMode) and arguments.get(SCHEDULE) == "":  # removing the schedule also removes its time zone
         mode = with_setting(mode, "timezone", "")
     for parameter in JOB:
         if (value := arguments.get(parameter)) is not None:

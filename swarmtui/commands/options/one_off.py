@@ -71,6 +71,7 @@ def _is_current_user(user: str) -> bool:
 
 
 def with_overrides(service: ServiceSpec, arguments: Arguments, cwd: Path) -> ServiceSpec:
+    """Apply the options of `run` to a service's spec. Relative paths of --volume start at `cwd`."""
     spec = service.task_template.container_spec
     spec = attrs.evolve(spec, user=arguments.get_text("user") or spec.user)
     if service.task_template.is_container:

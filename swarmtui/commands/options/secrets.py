@@ -69,6 +69,7 @@ async def make_id_resolver(context: Context, arguments: Arguments) -> Callable[[
 
 
 def _added_references(kind: str, arguments: Arguments) -> tuple[FileReference, ...]:
+    """Return the values of `--secret` (in `service create`) or `--secret-add` (in `update`), and likewise configs."""
     return tuple(arguments.if_declared(kind) or arguments.if_declared(f"{kind}_add") or ())
 
 

@@ -42,6 +42,7 @@ from swarmtui.project.compose.service import ServiceInputs
 Spec = ServiceSpec
 E = TypeVar("E", bound=enum.StrEnum)
 
+# Matches the ways to ask for any free published port: `0:80`, `ADDRESS::80`, `ADDRESS:0:80` and `published=0`.
 _ANY_PUBLISHED_PORT = re.compile(r"^0:|^[\w.]+:0?:|\bpublished=0\b")
 PUBLISH_RM = option(
     "--publish-rm",
@@ -214,6 +215,7 @@ _CONTAINER_FLAGS = (
     "--user --dns --dns-option --dns-search --oom-score-adj --entrypoint --network "
     "--with-registry-auth --no-resolve-image"
 )
+# Those that `docker service update` has as a pair, such as `--mount-add` and `--mount-rm`.
 _EDITABLE_CONTAINER_FLAGS = (
     "--cap --credential-spec --dns --dns-option --dns-search --generic-resource --group "
     "--host --mount --network --sysctl --ulimit"
@@ -387,6 +389,7 @@ def _parse_ports(texts: Iterable[str], is_container: bool) -> tuple[PortConfig, 
 
 
 def _with_ports(spec: Spec, ports: tuple[PortConfig, ...]) -> Spec:
+    """Replace the spec's ports. Raises WrongUsage if two of them are published at the same place."""
     published = [port.binding for port in ports if not port.published_range]
     duplicate = next((port[0] for port in published if published.count(port) > 1), None)
     if duplicate is not None:
@@ -395,10 +398,10 @@ def _with_ports(spec: Spec, ports: tuple[PortConfig, ...]) -> Spec:
 
 
 def _edited_ports(spec: Spec, arguments: Arguments) -> tuple[PortConfig, ...]:
-    """Apply --publish-add and --publish-rm.
+    """Apply --publish-add and --publish-rm. An added port replaces one with the same published port and protocol.
 
-    Docker's --publish-rm matches the target port. If none matches, ours tries the published port, as few processes set
-    a target.
+    In Docker, --publish-rm names a target port. A process rarely has a fixed target port, so a number that matches no
+    target port is taken as a published port.
     """
     added = [_as_fixed(port) for port in _parse_ports(arguments.repeated(PUBLISH_ADD), spec.task_template.is_container)]
     removed = set(arguments.repeated(PUBLISH_RM))

@@ -20,6 +20,7 @@ class ShareAddress:
 
 
 def parse_share_address(text: str) -> ShareAddress:
+    # The host is an IPv6 address in brackets, or a name or IPv4 address. A bare number, such as a port, is not a host.
     match = re.fullmatch(r"(\[[0-9a-f:.]+\]|(?![0-9]+(?::|$))[a-z0-9.-]+)(?::([0-9]{1,5}))?", text.lower())
     if match is None or int(match[2] or 0) > PORT_MAX:
         raise ValueError("expected HOST or HOST:PORT, such as 0.0.0.0, 192.168.1.5:8000 or [::1]:8000")

@@ -61,8 +61,11 @@ class UpOptions:
     timestamps: bool = False
     no_color: bool = False  # handled by the code that prints the output, not by `up`
 
-    for_run: bool = False  # not a flag: `run` is starting a service's dependencies
-    takes_new_name: bool = False  # not a flag: the file's `name` applies even if the cluster keeps another
+    # Set by other commands, and not from the command line
+    for_run: bool = False  # `run` is starting a service's dependencies
+    # If the file's `name` has changed since the cluster was created, the cluster keeps its old name. With this, the
+    # project is read under the new name.
+    takes_new_name: bool = False
 
     def __attrs_post_init__(self) -> None:
         if self.build and self.no_build:
@@ -99,7 +102,10 @@ class UpOptions:
 
     @property
     def allows_slow_starts(self) -> bool:
-        """Whether health checks and one-shot services may extend the timeout. An explicit timeout is never extended."""
+        """Whether a pending health check or a running one-shot service counts as progress, and so extends the timeout.
+
+        For `up`, that is so only if the user gave no --wait-timeout.
+        """
         return self.wait_timeout is None or self.for_run
 
     @property

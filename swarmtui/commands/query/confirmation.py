@@ -53,7 +53,7 @@ async def _confirm(context: Context, command: Command, arguments: Arguments) -> 
 
 
 async def _fetch_and_predict(context: Context, command: Command, arguments: Arguments) -> PredictedEffect:
-    """Predict the command's effect. If the cluster is unreadable, return an empty effect; the command then fails."""
+    """Predict the command's effect. If the cluster cannot be read in time, the effect is empty and needs no prompt."""
     with trio.move_on_after(PREDICTION_TIMEOUT_S):
         try:
             view = await fetch_view(context, "node", "service", "task")

@@ -33,6 +33,7 @@ def container_state(task: Task, down_nodes: Collection[str]) -> ContainerState:
 
 def without_replaced_tasks(tasks: Iterable[Task]) -> list[Task]:
     """Drop the finished tasks that have a successor in their slot, since Compose has one container per replica."""
+    # The last task of a slot in this order is its current one.
     tasks = sorted(tasks, key=lambda task: (task.desired_state <= TaskState.RUNNING, task.spec_version))
     newest_id_by_slot = {(task.service_id, task.slot or task.node_id): task.id for task in tasks}
     current_ids = set(newest_id_by_slot.values())

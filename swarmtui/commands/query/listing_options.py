@@ -65,7 +65,10 @@ def show_tasks(context: Context, arguments: Arguments, tables: TableSnapshot, ta
 
 
 def _describe_crash_loops(slots: Iterable[SlotAccount], now: float) -> dict[str, str]:
-    """Describe each slot's crash loop, keyed by the ID of its current attempt. An old task may run beside that."""
+    """Describe each slot's crash loop, by the ID of the task that is the slot's current attempt.
+
+    A task with an older spec may still run in the same slot, and must not be shown as crashing.
+    """
     texts = {}
     for slot in slots:
         loop = find_crash_loop([slot], now)

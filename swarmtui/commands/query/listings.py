@@ -26,7 +26,7 @@ from swarmtui.util.natural_order import natural_sort_key
 if TYPE_CHECKING:
     from swarmtui.client.status import ClusterStatus
 
-STALE = {"Stale": True}
+STALE = {"Stale": True}  # added to the JSON of each object that may be out of date
 HEALTH_WORDS = {"starting": "health: starting", "healthy": "healthy", "unhealthy": "unhealthy"}  # as in `docker ps`
 
 NODE_COLUMNS = (
@@ -98,7 +98,11 @@ def node_listing(
 
 
 def _host_name(node: Node) -> str:
-    """Return the node's host name. If nodes share one, return the name that has the start of the ID appended."""
+    """Return the text for a node's HOSTNAME column.
+
+    Nodes of a Docker swarm may share a host name. Each is then named `HOSTNAME-ID`, with the start of its ID, and that
+    name is shown instead.
+    """
     hostname = node.description.hostname
     has_id_suffix = node.id.startswith(node.name.removeprefix(f"{hostname}-"))
     return node.name if not hostname or has_id_suffix else hostname
@@ -164,7 +168,7 @@ def task_listing(
 
     Tasks are sorted by name, then current before finished, then newest first. A slot's later rows are indented.
     `reasons`, keyed by task ID, fills the ERROR column of current tasks that have no error of their own.
-    `closed_ports`, also by task ID, are left out of the PORTS column.
+    `closed_ports`, also by task ID, are left out of the PORTS column. Without `resolve`, nodes are shown by ID.
     """
     tasks = list(tasks)
     nodes = list(nodes)
@@ -234,6 +238,7 @@ def _service_ports(service: Service, row_format: RowFormat) -> str:
 
 
 def format_local_ports(spec: ServiceSpec) -> str:
+    """Format the ports of a local cluster's service: each replica's assigned `PORT`, then the published ports."""
     ports = slot_ports(spec)
     assigned = f"{LOOPBACK}:{format_number_range(ports)}/tcp" if ports else ""
     return ", ".join(filter(None, (assigned, format_ports(spec.endpoint_spec, LOOPBACK))))

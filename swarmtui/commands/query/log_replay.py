@@ -1,6 +1,7 @@
 """Finds the managers that are still starting because their log is long. Releases up to 0.9.0 can leave such logs.
 
-A manager first reads its log, with its port still closed, and then applies the entries. A restart begins both again.
+A manager starts in two phases. It first reads its log from disk, with its port still closed, and then replays it by
+applying the entries. Restarting a slow manager does not help, because both phases begin again.
 """
 
 from __future__ import annotations

@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 
 FORCE_NEW_CLUSTER = "swarmtui swarm init --force-new-cluster"
 RESTORE = "swarmtui down --volumes && swarmtui up --restore FILE"
-OFF = (Power.KILLED, Power.STOPPED, Power.EXITED)
+OFF = (Power.KILLED, Power.STOPPED, Power.EXITED)  # a node in these states has no process, but can be started
 
 
 async def quorum_advice(cluster: Cluster, status: ClusterStatus | None = None) -> str:
@@ -75,13 +75,14 @@ async def recovery_advice(cluster: Cluster) -> str:
 class _VoterStates(Struct, frozen=True):
     """The state of the voters while there is no quorum. The `lost` ones can never rejoin as the same member."""
 
-    needed: int
+    needed: int  # the size of a quorum
     voters: Sequence[NodePower]
     lost: Sequence[ManagerSurvey]
-    has_faults: bool
+    has_faults: bool  # whether injected faults are active, which `heal` would end
 
     @property
     def recovery_text(self) -> str:
+        """How to recover if too few voters are left for a quorum ever to form, or else ""."""
         if len(self.voters) - len(self.lost) >= self.needed:
             return ""
         why = "; ".join(f"{survey.name}: {survey.text}" for survey in self.lost)

@@ -26,7 +26,7 @@ from swarmtui.objects.states import TaskState
 from swarmtui.wire.task_calls import EnterTask, TaskSurroundings
 
 TARGET = positional("target", "A task, or a service to use its first running task", completes=Completes.TASK)
-_RESPONDING = (*LIVE_MANAGER_STATES, "learner", "worker")
+_RESPONDING = (*LIVE_MANAGER_STATES, "learner", "worker")  # the states of a node that answers requests
 
 
 def replica_name(word: str, arguments: Arguments) -> str:
@@ -58,11 +58,14 @@ def _live_tasks(view: TargetView, target: ServiceTarget | TaskTarget) -> list[Ta
 
 
 async def locate_task(context: Context, word: str, attach: bool) -> tuple[Task, str, TaskSurroundings]:
-    """Return the running task that `word` names, its node's name, and its environment."""
+    """Return the running task that `word` names, its node's name, and its environment.
+
+    With `attach`, the node also provides a socket for the task's input and output.
+    """
     view = await fetch_view(context, "node", "service", "task")
     target = resolve(word, view, (TargetKind.TASK, TargetKind.SERVICE))
     assert not isinstance(target, NodeTarget)
-    # Without a quorum, the store still has the tasks of a dead node as running.
+    # Without a quorum, the store still has the tasks of a dead node as running. So prefer a task whose node responds.
     responding = {node.id for node in view.status.nodes if node.state in _RESPONDING}
     task = min(_live_tasks(view, target), key=lambda task: task.node_id not in responding, default=None)
     if task is None:

@@ -50,7 +50,11 @@ def format_status(
     *,
     is_local: bool = True,
 ) -> str:
-    """Format `status` as text. `advice` says how to restore a lost quorum; `waiting` describes starting services."""
+    """Format `status` as text.
+
+    `advice` says how to restore a lost quorum, and `waiting` describes the services that are starting. `is_local` is
+    false for a Docker swarm, which reports no Raft details.
+    """
     quorum = status.quorum
     if status.leader:
         leader = f", leader {status.leader}"
@@ -59,7 +63,8 @@ def format_status(
     else:
         leader = ""
     term = f", term {status.term}" if is_local and status.term else ""
-    is_unread = is_local and status.stale and not status.term and not status.services
+    # If no manager has answered, there is not even a last known state.
+    has_no_state = is_local and status.stale and not status.term and not status.services
     lines = [
         f"{status.name}: {headline_text(status, troubles, faults)}{leader}{term}",
         f"{quorum.reachable} of {quorum.voters} managers reachable, {quorum.needed} needed: {_describe_writes(status)}",
@@ -67,7 +72,7 @@ def format_status(
     is_single_manager = is_local and quorum.voters == 1 and quorum.held  # hide Raft details for a single manager
     if is_single_manager:
         lines = [f"{status.name}: {headline_text(status, troubles, faults)}"]
-    if status.stale and not is_unread:
+    if status.stale and not has_no_state:
         lines.append("stale: showing the last known state, which may be out of date")
     lines += [f"NOTE: {node.disk}" for node in status.nodes if node.disk]
     trouble_texts = {trouble.text for trouble in troubles}
@@ -88,12 +93,12 @@ def format_status(
         lines.append(f"services: {words}")
     lines += [f"  {trouble}" for trouble in troubles if trouble.kind is not TroubleKind.TASK_PAUSED]
     lines += [f"  {line}" for line in waiting]
-    lines.append("tasks: not known, because no manager answers" if is_unread else f"tasks: {tasks}")
+    lines.append("tasks: not known, because no manager answers" if has_no_state else f"tasks: {tasks}")
     lines += [f"fault: {fault}" for fault in status.faults]
     paused = paused_tasks(faults)
     if advice:
         lines.append(advice)
-    elif len(status.faults) > len(paused):
+    elif len(status.faults) > len(paused):  # `heal` ends every fault except a paused task
         lines.append("heal them with: swarmtui heal")
     if paused:
         lines.append(resume_advice(paused))

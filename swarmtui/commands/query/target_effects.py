@@ -35,7 +35,8 @@ from swarmtui.wire.host_calls import PowerAction
 def predict_effect(command: Command, view: TargetView, arguments: Arguments) -> PredictedEffect:
     """Predict a command's effect, or return an empty one if --yes is given.
 
-    A command continues past unknown targets, so the effect of the remaining targets still counts.
+    If one target is unknown, the prediction fails, but the command would still act on the others. So the effect is then
+    predicted again for the valid targets alone.
     """
     effect = command.effect
     if effect is None or arguments.get(YES):
@@ -81,12 +82,16 @@ def restart_effect(view: TargetView, arguments: Arguments, action: PowerAction =
 
 
 def stop_effect(view: TargetView, arguments: Arguments) -> PredictedEffect:
-    """Like `power_off_effect`, but a stopped service stays down, even a global one."""
+    """Predict the effect of `stop`, whose default is all services.
+
+    Nodes and tasks are treated as in `power_off_effect`. A stopped service stays down, even a global one.
+    """
     words = arguments.get_texts("targets") or [service.id for service in view.services]
     targets = [resolve(word, view) for word in words]
     services_effect = predict_service_stop(
         view, [target.service for target in targets if isinstance(target, ServiceTarget)], "until it is started again"
     )
+    # This covers the nodes and tasks, since `restart_effect` ignores the services.
     other_effect = restart_effect(view, arguments, "stop")
     other_outages = tuple(
         outage for outage in other_effect.outages if outage.service not in services_effect.last_replicas
@@ -101,8 +106,8 @@ def removal_effect(view: TargetView, arguments: Arguments) -> PredictedEffect:
 
 def scale_effect(view: TargetView, arguments: Arguments) -> PredictedEffect:
     """Predict the effect of `service scale`, which ends the services that are scaled to zero."""
-    replicas_of = dict(arguments.repeated(SCALES))
-    stopping = [find_service(word, view.services) for word, count in replicas_of.items() if not count]
+    replica_counts = dict(arguments.repeated(SCALES))
+    stopping = [find_service(word, view.services) for word, count in replica_counts.items() if not count]
     return predict_service_stop(view, stopping)
 
 

@@ -24,6 +24,8 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.objects.records import Node, Service
 from swarmtui.parsing.suggestions import LOOSELY_SIMILAR, did_you_mean
 
+NAMES_LISTED_MAX = 8
+
 
 class UnknownTarget(CommandFailed):
     """No object has this name or ID."""
@@ -60,6 +62,7 @@ def resolve_node(word: str, view: TargetView) -> NodeTarget:
 
 
 def find_service(word: str, services: Sequence[Service]) -> Service:
+    """Find a service by name, ID or ID prefix. Raises UnknownTarget or AmbiguousTarget."""
     exact = [service for service in services if word in (service.name, service.id)]
     matches = exact or [service for service in services if word and service.id.startswith(word)]
     if not matches:
@@ -72,6 +75,7 @@ def find_service(word: str, services: Sequence[Service]) -> Service:
 
 
 def find_node(word: str, nodes: Sequence[Node]) -> Node:
+    """Find a node by name, ID, host name or ID prefix. Raises UnknownTarget or AmbiguousTarget."""
     exact = [node for node in nodes if word in (node.id, node.name)]
     if not exact:
         with as_command_errors():
@@ -90,4 +94,4 @@ def _suggest_names(word: str, names: Iterable[str]) -> str:
     suggestion = did_you_mean(word, unique_names, cutoff=LOOSELY_SIMILAR)
     if suggestion:
         return f"; {suggestion}"
-    return f"; available: {', '.join(unique_names[:8])}" if unique_names and len(unique_names) <= 8 else ""
+    return f"; available: {', '.join(unique_names)}" if 0 < len(unique_names) <= NAMES_LISTED_MAX else ""

@@ -41,8 +41,8 @@ class TableSnapshot(Struct, frozen=True):
     tasks: tuple[Task, ...] = ()
     clusters: tuple[Cluster, ...] = ()  # the cluster's settings record, if requested
     responder_id: str = ""  # ID of the manager that responded
-    values: tuple[Secret | Config, ...] = ()
-    frozen: str = ""  # see `Records.frozen`
+    values: tuple[Secret | Config, ...] = ()  # the secrets and configs
+    frozen: str = ""  # why the records are stale despite a quorum: changes to tasks cannot be recorded
 
     @property
     def why_stale(self) -> str:
@@ -63,6 +63,7 @@ class TableSnapshot(Struct, frozen=True):
         return by_service
 
     def verdicts(self) -> list[ServiceVerdict]:
+        """Return each service with its tasks and an assessment of its health."""
         from swarmtui.health.verdict import judge_services  # listings do not need it
 
         return judge_services(self.services, self.tasks, self.nodes)
@@ -88,7 +89,11 @@ async def fetch(
     consistent: bool = False,
     wait_for_leader: bool = True,
 ) -> TableSnapshot:
-    """Fetch tables; warn if stale unless `quiet`. With `wait_for_leader`, a consistent read waits for an election."""
+    """Read these tables from the local cluster or the Docker swarm. Raises TryLater if the read is refused.
+
+    By default the result may be stale, and a warning says so unless `quiet` is set. A `consistent` read is
+    linearizable, so it needs a leader. It waits for an election to end, unless `wait_for_leader` is false.
+    """
     consistency = Consistency.LINEARIZABLE if consistent else Consistency.VIEW
     read = partial(context.state.records, *tables, service_id=service_id, node_id=node_id)
     if consistent and wait_for_leader:

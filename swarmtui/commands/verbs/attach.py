@@ -23,11 +23,13 @@ def parse_keys(text: str) -> bytes:
         letter = word.removeprefix("ctrl-")
         if len(letter) != 1 or not letter.isascii():
             raise ValueError(f"invalid key {word!r}: expected a character or ctrl-LETTER; separate keys with commas")
-        keys.append(ord(letter.upper()) & 0x1F if word != letter else ord(letter))
+        has_ctrl = word != letter
+        keys.append(ord(letter.upper()) & 0x1F if has_ctrl else ord(letter))  # Ctrl keeps a letter's low five bits
     return bytes(keys)
 
 
 def describe_keys(keys: bytes) -> str:
+    """Format a key sequence for people, as in `Ctrl-P Ctrl-Q`."""
     return " ".join(f"Ctrl-{chr(key | 0x40)}" if key < ord(" ") else chr(key) for key in keys)
 
 
@@ -41,7 +43,10 @@ DETACH_KEYS = option(
 
 
 async def _show_last_lines(context: Context, task: Task, *, with_prompt: bool) -> None:
-    """Show what the task printed last, so that the user sees what it is waiting for."""
+    """Show what the task printed last, so that the user sees what it is waiting for.
+
+    `with_prompt` includes an unfinished line, such as `(Pdb) `.
+    """
     with contextlib.suppress(ClientError):  # attaching is still of use without them
         async for printed in context.cluster.tasks.output(task.id, tail=LAST_LINES):
             if with_prompt or not printed.line.partial:
@@ -58,7 +63,7 @@ async def run_attach(context: Context, arguments: Arguments) -> None:
         context.out.show(Note(f"{name} does not accept input; set `tty: true` on the service (in TOML `tty = true`)"))
     if context.place.is_terminal:
         detach_hint = describe_keys(keys) if keys is not None and accepts_input else "Ctrl-C"
-        # A launcher repeats the prompt itself.
+        # For a process, its launcher sends the prompt again on attaching, so it would appear twice.
         await _show_last_lines(context, task, with_prompt=bool(surroundings.container))
         context.out.show(Note(f"attached to {task.name_on(node)}; {detach_hint} detaches and leaves it running"))
     try:

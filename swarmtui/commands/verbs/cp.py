@@ -1,4 +1,8 @@
-"""`cp`: copies files to or from tasks, running or stopped."""
+"""`cp`: copies files to or from tasks, running or stopped.
+
+A task is either a container or a plain process on this machine. A container's files are copied with `docker cp`. A
+process has no file system of its own, so its paths are relative to its working directory, and `cp` copies them.
+"""
 
 from __future__ import annotations
 
@@ -21,8 +25,8 @@ from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
 from swarmtui.wire.task_calls import TaskSurroundings
 
-GRACE_S = 1.0
-STREAM = "-"
+GRACE_S = 1.0  # from SIGTERM to SIGKILL, if the copy is cancelled
+STREAM = "-"  # as in `docker cp`, a tar archive on standard input or output
 
 
 def split_path(text: str) -> tuple[str, str]:
@@ -41,29 +45,40 @@ async def run_cp(context: Context, arguments: Arguments) -> None:
 async def copy_files(context: Context, arguments: Arguments, directory: Path) -> None:
     """Copy files to or from a task of the cluster in `directory`, which need not be running."""
     operands = [split_path(arguments.get_text(name)) for name in ("source", "destination")]
-    (source, source_path), (destination, destination_path) = operands
-    if bool(source) == bool(destination) or not all(path for _, path in operands):
+    (source_service, source_path), (destination_service, destination_path) = operands
+    names_one_service = bool(source_service) != bool(destination_service)
+    if not names_one_service or not source_path or not destination_path:
         raise WrongUsage("expected one local path and one SERVICE:PATH")
-    word = replica_name(source or destination, arguments)
+    word = replica_name(source_service or destination_service, arguments)
     replicas = await running_tasks(context, [word]) or await _stopped_tasks(context, word)
-    if not destination:
+    if source_service:  # Files are copied to every replica, but only from the first.
         replicas = replicas[:1]
     if source_path == STREAM and len(replicas) > 1:
         raise WrongUsage("standard input can be copied to only one replica; select it with --index")
-    copied: set[trio.Path] = set()  # a second copy of a directory to the same path would end up inside the first
+    # Replicas that are processes may share the destination path. It is written only once, because a second copy of a
+    # directory would end up inside the first.
+    written_paths: set[trio.Path] = set()
     for replica in _one_per_working_directory(replicas):
         async with _task_surroundings(context, directory, replica) as surroundings:
             path = os.path.join(os.fsdecode(surroundings.directory), destination_path)
-            if not surroundings.container and await trio.Path(path).resolve() in copied:
+            if not surroundings.container and await trio.Path(path).resolve() in written_paths:
                 continue
             command = _copy_command(context, arguments, surroundings, operands)
-            if await context.machine.run_program(command, context.place.environment, GRACE_S, fails_on_signal=True):
-                raise SomeFailed(1)
-            copied.add(await trio.Path(path).resolve())
+            exit_code = await context.machine.run_program(
+                command, context.place.environment, GRACE_S, fails_on_signal=True
+            )
+            if exit_code:
+                raise SomeFailed(1)  # the program has printed its own error
+            written_paths.add(await trio.Path(path).resolve())
 
 
 def _one_per_working_directory(replicas: list[Task]) -> list[Task]:
-    """Leave out the processes that certainly share an earlier one's directory, so that their nodes need not respond."""
+    """Return the replicas that may need a copy of their own.
+
+    Replicas that are processes with the same working directory see the same files, so only the first is kept. The copy
+    then succeeds even if the nodes of the others do not respond. Every container is kept, and so is a process whose
+    directory is a template, which may expand differently for each task.
+    """
     first_tasks: dict[str, Task] = {}
     for task in replicas:
         directory = task.spec.container_spec.dir
@@ -87,6 +102,7 @@ async def _stopped_tasks(context: Context, word: str) -> list[Task]:
 
 @asynccontextmanager
 async def _task_surroundings(context: Context, directory: Path, task: Task) -> AsyncIterator[TaskSurroundings]:
+    """Yield where the task's files are: its container, or its working directory. `directory` is the cluster's."""
     if has_process(task):
         _, _, surroundings = await locate_task(context, task.id, attach=False)
         yield surroundings
@@ -105,6 +121,7 @@ async def _task_surroundings(context: Context, directory: Path, task: Task) -> A
 def _copy_command(
     context: Context, arguments: Arguments, surroundings: TaskSurroundings, operands: list[tuple[str, str]]
 ) -> list[str]:
+    """Return the command line that makes the copy. `operands` are the source and destination, from `split_path`."""
     archive = arguments.get_flag("archive")
     follow = arguments.get_flag("follow_link")
     if surroundings.container:

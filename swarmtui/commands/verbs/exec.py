@@ -68,6 +68,11 @@ async def run_exec(context: Context, arguments: Arguments) -> None:
 async def _exec_in_container(
     context: Context, surroundings: TaskSurroundings, arguments: Arguments, grace_s: float
 ) -> int:
+    """Run the command with `docker exec` and return its exit code.
+
+    Under `swarmtui lock`, the command must not outlive the lock, so a guard ends it if this process is interrupted.
+    """
+
     async def run(guard_variables: Mapping[str, str]) -> int:
         options, docker_environment = exec_variables(
             {**env_overrides(arguments, context), **guard_variables}, context.place.environment
@@ -85,7 +90,8 @@ async def _exec_in_container(
             if not guard.variables:
                 context.out.show(Note("cannot run /bin/sh in the container, so the command may outlive the lock"))
             code = await run(guard.variables)
-            guard.has_command_ended = code == 0  # Any other code may be the docker command's own.
+            # Only 0 proves that the command has ended. Any other code may come from docker, while the command runs on.
+            guard.has_command_ended = code == 0
     except TaskUnreachable as error:
         raise CommandFailed(str(error)) from None
     return code

@@ -59,7 +59,11 @@ async def run_ask(context: Context, arguments: Arguments) -> None:
 
 
 async def _send_request(context: Context, node: str, request: Callable[[], Awaitable[str]], failure_text: str) -> None:
-    """Send a request and print its result, or a notice after RESPONSE_WAIT_S. In a lesson the request stays open."""
+    """Send a request and print its result, or a notice if there is none after RESPONSE_WAIT_S.
+
+    In a lesson the request then stays open, so that the lesson can show a late answer. `failure_text` is the phrase for
+    a missing answer, such as "not acknowledged".
+    """
     # The status request also opens the connection, so that connecting does not count against RESPONSE_WAIT_S.
     report = await context.cluster.ask(node, GetStatus())
     if not report.raft_role:

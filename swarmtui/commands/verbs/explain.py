@@ -32,7 +32,7 @@ from swarmtui.wire.node_calls import LogRange, NodeReport
 
 WIDTH = 74  # characters; fits the console's output page at 80 columns
 RESPONSE_TIMEOUT_S = 2.0
-DIGITS_MAX = 18
+DIGITS_MAX = 18  # a log index or term has 64 bits
 
 Explainer = Callable[[Facts], Explanation]
 
@@ -40,7 +40,8 @@ Explainer = Callable[[Facts], Explanation]
 async def run_explain(context: Context, arguments: Arguments) -> None:
     facts, view = await _gather_facts(context)
     explain = await _choose_explainer(context, arguments.get_texts("what"), facts, view)
-    value = _as_json(explain(attrs.evolve(facts, shows_days=False)))  # scripts rely on the released form of the times
+    # The text shows the day of an older time. The JSON does not, because scripts rely on the format that it has had.
+    value = _as_json(explain(attrs.evolve(facts, shows_days=False)))
     context.out.show(Document(value, "\n".join(explain(facts).lines(WIDTH))))
 
 
@@ -151,6 +152,7 @@ async def _gather_facts(context: Context) -> tuple[Facts, TargetView]:
 
 
 async def _entry_explainer(context: Context, index: int, facts: Facts) -> Explainer:
+    """Fetch each manager's copy of the log entry at `index`, and return the function that explains them."""
     copies: dict[str, Copy] = {}
 
     async def fetch_entry(name: str) -> None:

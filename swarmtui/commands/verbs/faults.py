@@ -1,4 +1,7 @@
-"""Injects and heals network faults: `partition`, `cut`, `link`, `heal` and `undo`."""
+"""Injects and heals network faults: `partition`, `cut`, `link`, `heal` and `undo`.
+
+A fault separates ends (`End`). An end is a node, a service, a task, or the callers outside the cluster.
+"""
 
 from __future__ import annotations
 
@@ -145,6 +148,7 @@ def cut_effect(view: TargetView, arguments: Arguments) -> PredictedEffect:
 
 
 async def _set_link(context: Context, arguments: Arguments, link_settings: Mapping[str, float], *, cut: bool) -> None:
+    """Put a fault on the link between two ends. `link_settings` holds the pairs from `parse_link_setting`."""
     source, target = _resolve_link_ends(arguments, await _fetch_view_for_targets(context, _link_arguments(arguments)))
     one_way = arguments.value(ONE_WAY)
     text = await context.cluster.host.link(
@@ -274,12 +278,12 @@ async def run_undo(context: Context, arguments: Arguments) -> None:
     await _report_healing(context, before, await context.cluster.host.end_faults(Undo()), "undone")
 
 
-async def _report_healing(context: Context, before: HostReport, answer: Done, default: str) -> None:
-    """Report the faults that ended. Raises CommandFailed if a node did not come back."""
+async def _report_healing(context: Context, before: HostReport, answer: Done, default_summary: str) -> None:
+    """Report the faults that have ended since the report `before`. Raises CommandFailed if a node did not come back."""
     start_errors = answer.text.removeprefix(answer.summary).lstrip("; ")  # the nodes that the host could not start
     exit_errors = await _wait_for_started_nodes(context, before)
     exit_errors = [error for error in exit_errors if error not in start_errors]
-    context.out.show(Line(answer.summary or default, "Text"))
+    context.out.show(Line(answer.summary or default_summary, "Text"))
     await _report_ended_faults(context, before)
     await _report_remaining_tasks(context)
     if failures := "; ".join(filter(None, [start_errors, *exit_errors])):

@@ -57,7 +57,9 @@ async def run_build(context: Context, arguments: Arguments) -> None:
     elif progress:
         context = _with_build_progress(context, progress)
     await with_built_images(context, file, directory, rebuild=True, message_type=Note, flags=flags)
-    if built_images(cluster_file) != built_images(file):  # or the next `up` would run the old build
+    # If the project was renamed, its cluster still uses the images with the old name. Build those too, or the next `up`
+    # would run the old build.
+    if built_images(cluster_file) != built_images(file):
         await with_built_images(context, cluster_file, directory, rebuild=True, message_type=Note, flags=flags)
     if arguments.get_flag("push"):
         await run_push(context, arguments)
@@ -68,7 +70,7 @@ async def run_pull(context: Context, arguments: Arguments) -> None:
     policy = arguments.get_text("policy")
     quiet = arguments.value(QUIET)
     built = built_images(file)
-    if not arguments.get_flag("ignore_buildable"):
+    if not arguments.get_flag("ignore_buildable"):  # These can be built instead, so a failed pull is no error.
         await pull_images(
             context, file, built - local_images(file) - never_pulled_images(file), policy, quiet=quiet, may_fail=True
         )

@@ -43,6 +43,7 @@ LABEL = option("--label", "Set a node label", metavar="KEY=VALUE", repeated=True
 
 
 def _timeout_s(arguments: Arguments) -> float:
+    """Return how long to wait for the change to complete. 0 means only until it is committed."""
     return 0.0 if arguments.get(DETACH) else arguments.value(ROLE_TIMEOUT)
 
 

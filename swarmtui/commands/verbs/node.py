@@ -140,7 +140,7 @@ async def change_node(context: Context, node: Node, change: Callable[[NodeSpec],
 
 
 def node_update_effect(view: TargetView, arguments: Arguments) -> PredictedEffect:
-    """Predict the effect of `node update`, which may drain or demote the node."""
+    """Predict the effect of `node update`, which may drain or demote the node. A risky demotion takes precedence."""
     names = {resolve_node(arguments.value(NODE), view).name}
     demotion = predict_demotion(view, names) if arguments.get(ROLE) is NodeRole.WORKER else PredictedEffect()
     drain = predict_drain(view, names) if arguments.get(AVAILABILITY) is Availability.DRAIN else PredictedEffect()

@@ -81,7 +81,7 @@ async def _apply_action(context: Context, arguments: Arguments, action: PowerAct
     words = arguments.get_texts("targets")
     node_ids = {node.name: node.id for node in context.cluster.manifest.nodes}
     are_all_nodes = words and all(word in node_ids for word in words)
-    if are_all_nodes:
+    if are_all_nodes:  # Nodes can be controlled without a manager, so the view is optional.
         view = await _try_fetch_view(context)
     else:
         view = await _fetch_full_view(context)
@@ -109,7 +109,7 @@ async def _apply_action(context: Context, arguments: Arguments, action: PowerAct
             for_s = arguments.if_declared(FOR)
             if for_s is not None and action == "stop":
                 raise WrongUsage(f"stop --for applies only to nodes; {target.name} is a {target.kind}")
-            # A scheduled job runs early only if it is named.
+            # Restarting a stopped scheduled job also runs it at once. Without names, only resume its schedule.
             target_action = "start" if action == "restart" and not words else action
             apply = partial(_apply_to_service_or_task, context, view, target, target_action, skipped, for_s)
             await stop_with_timeout(context, timeout_s, apply, target.id)
@@ -156,12 +156,16 @@ async def _apply_to_service_or_task(
     skipped: Collection[str],
     for_s: float | None,
 ) -> None:
-    """Carry out the action as `cluster.host.power` does, and then wait for its effect."""
+    """Carry out the action as `cluster.host.power` does, and then wait for its effect.
+
+    `skipped` names the finished services that must not be started along the way. After `for_s`, the action is undone.
+    """
     if view is None:  # cannot happen: without a view, every target is a node
         raise CommandFailed(f"no such node: {target.name}")
     with as_command_errors():
         step = plan_power(view, target, action, context.wall(), skipped)
-        if isinstance(step, Start) and step.first:  # this command may have started them already
+        if isinstance(step, Start) and step.first:
+            # The view has stopped dependencies, but this command may have started them since. So plan with a new one.
             step = plan_power(await _fetch_full_view(context), target, action, context.wall(), skipped)
         spec = None
         if isinstance(step, Start):
@@ -199,7 +203,8 @@ async def _kill_project(context: Context, arguments: Arguments) -> None:
     manifest = context.cluster.manifest
     selection = select_files_of(context, context.cluster.directory)
     is_compose = bool(manifest.compose_project and selection.files)
-    # The console asks for confirmation by a command's targets, so it would not ask here.
+    # The console (`stays_connected`) is refused: it decides from the targets whether to ask for confirmation, so it
+    # would kill every service without asking.
     if not is_compose or context.stays_connected or arguments.get(FOR) is not None:
         raise WrongUsage("kill needs a TARGET; to kill all services: swarmtui stop --timeout 0")
     file_services = read_cluster_project(context, selection, manifest).services
@@ -230,6 +235,7 @@ async def run_docker_restart(context: Context, arguments: Arguments) -> None:
 
 
 def _power_command(action: PowerAction, summary: str, risk: Risk, undo: str, *, takes_for: bool = False) -> Command:
+    """Define the command for one action. `takes_for` gives it the option --for."""
     effects = {"pause": pause_effect, "restart": restart_effect, "stop": stop_effect, "start": None, "resume": None}
     effect = effects.get(action, power_off_effect)
     detail = (

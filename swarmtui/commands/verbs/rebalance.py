@@ -26,7 +26,7 @@ from swarmtui.objects.specs import ReplicatedMode
 from swarmtui.objects.states import Availability, TaskState
 from swarmtui.placement.rebalance import MOVES_MAX, plan_moves, why_no_rebalance
 
-EXIT_UNKNOWN = 3
+EXIT_UNKNOWN = 3  # the exit code for an operation whose outcome is not known yet
 TABLES = ("node", "service", "task")
 MOVE_COLUMNS = (Column("TASK", "Name"), Column("FROM", "From"), Column("TO", "To"), Column("WHY", "Why", shrinks=True))
 TIMEOUT = option(
@@ -104,7 +104,10 @@ def _rows_for_moves(service: Service, moves: Sequence[Move], tables: TableSnapsh
 async def wait_for_drain(
     context: Context, arguments: Arguments, before: TableSnapshot, node_ids: Collection[str]
 ) -> None:
-    """Wait until these nodes are empty and their former tasks run elsewhere, unless --detach is given."""
+    """Wait until these nodes are empty and their former tasks run elsewhere, unless --detach is given.
+
+    `before` is the state from before the drain began.
+    """
     on_nodes = (task for task in before.tasks if task.node_id in node_ids)
     running = [task for task in on_nodes if task.status.state is task.desired_state is TaskState.RUNNING]
     moving: list[Task] = []
@@ -158,6 +161,7 @@ async def _follow_moves(
                 moves.append((old, slot_tasks))
         slots = tuple(_move_progress(old, tasks, tables, context.wall()) for old, tasks in moves)
         moved = sum(slot.mark is SlotMark.RUNNING for slot in slots)
+        # A replacement that follows a failure is no progress, or a crash loop would keep the wait going.
         poller.observe((tasks[-1] for _, tasks in moves if not tasks[-1].failures), moved)
         is_done = is_over(tables, slots)
         gives_up = poller.has_stalled(timeout_s)
@@ -174,6 +178,7 @@ async def _follow_moves(
 
 
 def _move_progress(old: Task, slot_tasks: Sequence[Task], tables: TableSnapshot, now: float) -> SlotProgress:
+    """Describe how far the move of `old` has come. `slot_tasks` are the tasks of its slot, oldest first."""
     names = tables.node_names
     new = slot_tasks[-1]
     source = names.get(old.node_id, "its node")
@@ -195,6 +200,7 @@ def _move_progress(old: Task, slot_tasks: Sequence[Task], tables: TableSnapshot,
 
 
 def _describe_first_blocker(slots: Sequence[SlotProgress]) -> str:
+    """Describe one unfinished move, preferring one that has an error."""
     unfinished = sorted(
         (slot for slot in slots if slot.mark is not SlotMark.RUNNING), key=lambda slot: not slot.trouble
     )

@@ -33,7 +33,11 @@ async def run_rm(context: Context, arguments: Arguments) -> None:
 def choose_services(
     context: Context, arguments: Arguments, directory: Path, cluster: Manifest, services: Sequence[Service]
 ) -> Sequence[Service]:
-    """Return which of these services to remove, once that is confirmed. Raises CommandFailed."""
+    """Return which of these services to remove, once that is confirmed. Raises CommandFailed.
+
+    Several sets of project files can share one directory, and so one cluster. Unless services are named, the
+    command removes only those of its own files and profiles.
+    """
     if not services:
         context.out.show(Note("no stopped services"))
     elif not arguments.repeated(SERVICES):
@@ -66,7 +70,7 @@ def _without_unused_services(
     if read_identity(context, directory, cluster, selection).names_second_file:
         reason = "which other files have"
         rules = without_other_files(context, selection, cluster, rules, ())
-    if rules.protected is None:
+    if rules.protected is None:  # the project's files could not be read
         advice = "nothing was removed; name the services to remove"
         raise CommandFailed(f"{problem or 'the project cannot be read'}\n{advice}")
     unused_names = []

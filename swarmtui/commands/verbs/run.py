@@ -65,7 +65,11 @@ async def run_run(context: Context, arguments: Arguments) -> None:
 
 
 async def _without_file_services(context: Context, project: LoadedProject, name: str) -> LoadedProject:
-    """Drop the file's services: only the stored ones have a temporary cluster's own ports, volumes and networks."""
+    """Return the project without the file's services, so that `run` uses the spec that a temporary cluster has stored.
+
+    The file's specs have the ports, volumes and networks of the development cluster, and a temporary cluster has its
+    own. Raises CommandFailed if it has no service called `name`.
+    """
     if name not in await _running_services(context, project.directory):
         refuse_project_files(project.existing)
     return attrs.evolve(project, file=project.file and attrs.evolve(project.file, services={}))
@@ -124,7 +128,11 @@ async def _run_one_off(context: Context, arguments: Arguments, project: LoadedPr
 
 
 def _entrypoint_of_process(service: ServiceSpec, project: LoadedProject) -> tuple[str, ...]:
-    """Return the file's `entrypoint`, unless a manual change has replaced it. A spec has only the whole command."""
+    """Return the `entrypoint` to put before the user's command.
+
+    A process's spec has only the whole command line, so the entrypoint is read from the file. If the command line no
+    longer begins with it, a manual change has replaced it, and the result is empty.
+    """
     from swarmtui.project.compose.service import written_entrypoint
 
     words = written_entrypoint(project.file.tables, service.name) if project.file is not None else ()
@@ -172,7 +180,7 @@ def _effective_spec(name: str, file_specs: dict[str, ServiceSpec], deployed: dic
         from swarmtui.commands.apply.file_specs import merge_with_file
 
         merged, _ = merge_with_file(service, file_spec)
-        # After a rollback, the name of a built image stands for the version that was rejected.
+        # After a rollback, the image's name still refers to the rejected build. So use the ID of the deployed one.
         image = built_image(merged)
         if image not in ("", built_image(file_spec)):
             return _with_image(merged, image)

@@ -63,7 +63,7 @@ SERVICE = positional("service", completes=Completes.SERVICE)
 async def run_inspect(context: Context, arguments: Arguments) -> None:
     tables = await fetch_for_listing(context, arguments, "service", Cluster.TABLE)
     services, missing = look_up_all(arguments.repeated(SERVICES), lambda word: find_service(word, tables.services))
-    for settings in tables.clusters:
+    for settings in tables.clusters:  # there is at most one
         services = [with_defaults(service, settings) for service in services]
     objects = [{**to_api_json(service), **(STALE if tables.stale else {})} for service in services]
     pretty = "\n\n".join(pretty_service(service) for service in services) if arguments.get_flag("pretty") else ""

@@ -20,6 +20,7 @@ STOP = "stop"
 
 
 def parse_pace(text: str) -> float | str:
+    """Return the factor by which to slow down, or one of the words `slower`, `faster` and `stop`."""
     if text in (*PACE_STEPS, STOP):
         return text
     with suppress(ValueError):
@@ -38,7 +39,7 @@ async def run_pace(context: Context, arguments: Arguments) -> None:
     pace = arguments.get(FACTOR)
     for_s = arguments.get(FOR)
     host = context.cluster.host
-    hold = context.stays_connected and for_s is None
+    hold = context.stays_connected and for_s is None  # the pace lasts until the console disconnects
     if pace == STOP:
         text = await host.pace(stop=True, for_s=for_s, hold=hold)
     elif isinstance(pace, str):

@@ -43,13 +43,19 @@ async def for_all_services(
     skipped: Collection[str] = (),
     afterwards: Callable[[], Awaitable[None]] | None = None,
 ) -> None:
-    """Call `handler` with each service's ID. Skip services that `up` left out, and never run a scheduled job early."""
+    """Call `handler` with each service's ID, in dependency order. Independent services are handled concurrently.
+
+    Services that `up` did not select are skipped, as are those named in `skipped`. `afterwards` is called after the
+    last service and before any failure is raised.
+    """
     all_services = (await fetch(context, "service")).services
     services = {}
     for service in all_services:
         if service.run_state is RunState.LEFT_OUT or service.name in skipped:
             continue
-        if action == "stop" or service.stopped or not service.schedule:
+        # To start or restart a job that is waiting for its schedule would run it early.
+        would_run_early = action != "stop" and not service.stopped and bool(service.schedule)
+        if not would_run_early:
             services[service.name] = service
     errors = []
 

@@ -71,7 +71,7 @@ class HealthOutcome(Struct, frozen=True):
 
     lost_nodes: tuple[str, ...] = ()
     troubles: tuple[Trouble, ...] = ()
-    status: ClusterStatus | None = None  # of the last poll, if it has counted the tasks
+    status: ClusterStatus | None = None  # from the last poll; None if that poll's status lacks the task counts
 
     @property
     def failures(self) -> tuple[Failure, ...]:
@@ -122,13 +122,14 @@ class HealthWait:
     _began_at: float = attrs.field(
         init=False, default=attrs.Factory(lambda self: self._context.wall(), takes_self=True)
     )
-    _healthy_since: float | None = None
+    _healthy_since: float | None = None  # since when there has been no reason to wait, by trio's clock
     _port_wait_began_at: float | None = attrs.field(default=None, init=False)
     # The port that each service has yet to open, keyed by service name.
     _unopened_ports: Mapping[str, int] = attrs.field(factory=dict, init=False)
+    # When each trouble with a published port was first seen, keyed by its text.
     _port_trouble_since: dict[str, float] = attrs.field(factory=dict, init=False)
     _ports: Sequence[tuple[str, int]] = attrs.field(default=(), init=False)  # (service name, published port)
-    _services_with_taken_port: frozenset[str] = attrs.field(default=frozenset(), init=False)  # service names
+    _services_with_taken_port: frozenset[str] = attrs.field(default=frozenset(), init=False)  # by name
     _earlier_exit_ids: set[str] | None = attrs.field(default=None, init=False)  # the tasks that exited before this wait
 
     def __attrs_post_init__(self) -> None:
@@ -155,7 +156,10 @@ class HealthWait:
             await self._poller.pause()
 
     def _report_port_holders(self, troubles: Sequence[Trouble]) -> None:
-        """Report which process holds the port of each service for which the host or the program found it taken."""
+        """For each service that is in trouble because its port is taken, say which process holds the port.
+
+        The host finds that out when it publishes the port. A program that binds the port itself says so in its output.
+        """
         troubled = {trouble.service for trouble in troubles}
         crashed = (trouble for trouble in troubles if trouble.kind is not TroubleKind.UNREACHABLE)
         lacking_port = {trouble.service for trouble in crashed if PROGRAM_FINDS_PORT_TAKEN in trouble.text.lower()}
@@ -178,7 +182,7 @@ class HealthWait:
             self._healthy_since = None
             self._progress.show_cluster_starting("no leader")
             return None
-        # On a busy machine, either may have missed the short timeout of the status.
+        # The status waits only briefly for the host's report and the records. On a busy machine they may be missing.
         report = report or await context.cluster.host.report()
         if records:
             tables = tables_from_records(records)
@@ -268,6 +272,7 @@ class HealthWait:
         return worst_first([trouble for trouble in troubles if trouble is not None])
 
     def _fatal_troubles(self, troubles: Sequence[Trouble], states: Sequence[_ServiceState]) -> Iterator[Trouble]:
+        """Yield the troubles that end the wait at once. A port that cannot be published is always one."""
         by_name = {state.service.name: state for state in states}
         for trouble in troubles:
             if trouble.kind is TroubleKind.UNREACHABLE:
@@ -295,6 +300,7 @@ class HealthWait:
     def _reasons_to_wait(
         self, status: ClusterStatus, report: HostReport, states: Sequence[_ServiceState], nodes: Collection[str]
     ) -> list[str]:
+        """Describe everything that is not ready yet. `nodes` names the unready nodes that may still become ready."""
         powers = {node.name: node for node in report.nodes}
         unready = (node for node in status.nodes if node.name in nodes)
         waiting = [f"{node.name} is {_why_not_ready(node, powers.get(node.name))}" for node in unready]
@@ -407,6 +413,7 @@ def _is_ready(node: NodeStatus) -> bool:
 
 
 def _why_not_ready(node: NodeStatus, power: NodePower | None) -> str:
+    """Describe an unready node, to complete the sentence "n2 is …"."""
     if power is not None and power.power in OFF:
         return f"{power.power}, not ready ({power.text})" if power.text else f"{power.power}, not ready"
     if node.state in ("paused", "stopped", "down", "unknown"):

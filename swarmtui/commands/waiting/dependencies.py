@@ -1,4 +1,7 @@
-"""Finds what a waiting command has to wait for because of `depends_on`."""
+"""Finds what a waiting command has to wait for because of `depends_on`.
+
+A one-shot service is one that others wait for until it has completed, such as a migration.
+"""
 
 from __future__ import annotations
 

@@ -76,7 +76,8 @@ def _changed_variables(env_text: str, defined_names: Collection[str], pid: int) 
         return set()
     shell = {name: value for name, value in process_env.items() if name not in defined_names}
     file_values = read_env_file(env_text, shell).variables
-    # The last line of a wrapped base64 value reads as a variable, whose name is part of that value.
+    # The last line of a wrapped base64 value ends in "=", so it is parsed as a variable. The warning must not name that
+    # variable, because its name is a piece of the value, which may be a secret.
     file_values = {
         name: value for name, value in file_values.items() if not _END_OF_BASE64.fullmatch(f"{name}={value}")
     }

@@ -37,11 +37,13 @@ async def wait_for_job(context: Context, service: Service, *, quiet: bool) -> No
         if service.stopped:
             context.out.show(Note(f"{name} is stopped; start it with: swarmtui start {name}"))
             return
+        # Until the leader has seen the latest spec and started any requested run, the status is of an earlier run.
         is_current = status.spec_version == service.spec_version and not is_run_requested(service)
         waits_for_schedule = service.schedule and status.next_at and status.ordered_by != service.spec_version
         if is_current and waits_for_schedule:
             context.out.show(Note(next_run_text(service)))
             return
+        # A scheduled job is done only once its next run is planned.
         done = run.is_over and is_current and (not service.schedule or status.next_at > 0)
         why = _waiting_reason(run, tables, context.wall())
         if not quiet and (done or not run.is_over):
@@ -83,7 +85,11 @@ def _raise_if_failed(service: Service, run: JobRun, tables: TableSnapshot, wall:
 
 
 def _find_endless_retries(service: Service, slots: Sequence[SlotAccount]) -> CrashLoop | None:
-    """Return the failures of a slot that keeps failing, if `max_attempts` is not set or does not end that."""
+    """Return the crash loop of a slot that is retried without end, if there is one.
+
+    The first run and `max_attempts` restarts make `max_attempts + 1` exits. If a slot has had more, the limit is not
+    set or does not stop the retries.
+    """
     max_attempts = service.spec.task_template.restart_policy.max_attempts
     for slot in slots:
         streak = slot.streak

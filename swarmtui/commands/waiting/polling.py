@@ -18,7 +18,7 @@ from swarmtui.objects.specs import HealthConfig
 from swarmtui.objects.states import TaskState
 
 POLL_S = 0.1
-BACKOFF = 1.2
+BACKOFF = 1.2  # the factor by which the pause grows, up to POLL_S
 STUCK_S = 5.0  # how long to wait for tasks that no node can run
 STALL_TIMEOUT_S = 60.0  # how long to wait without any progress
 IMAGE_CHECK_S = 900.0  # time allowed for an image's built-in health check, whose settings are unknown
@@ -33,13 +33,13 @@ class Poller:
 
     def __init__(self, first_pause_s: float = POLL_S, *, allows_slow_starts: bool = True) -> None:
         self._allows_slow_starts = allows_slow_starts
-        self.progress_at = trio.current_time()
+        self.progress_at = trio.current_time()  # when progress was last observed
         self._pause_s = first_pause_s
         self._has_polled = False
         self._last_snapshot: frozenset[Hashable] = frozenset()
-        self._starting_since: dict[str, float] = {}
+        self._starting_since: dict[str, float] = {}  # by task ID
         self._earlier_exit_ids: set[str] | None = None  # the IDs of the tasks that had exited at the first poll
-        self._exit_ids_by_slot: defaultdict[str, set[str]] = defaultdict(set)  # the later ones, by slot
+        self._exit_ids_by_slot: defaultdict[str, set[str]] = defaultdict(set)  # those that exited later
 
     def __aiter__(self) -> Poller:
         return self
@@ -59,7 +59,8 @@ class Poller:
     def observe(self, tasks: Iterable[Task], *others: Hashable, is_one_shot_running: bool = False) -> None:
         """Record a poll's result. Any change counts as progress, except in a slot whose tasks keep exiting.
 
-        A slow start counts too: a health check that still has time left, or a one-shot service that is still running.
+        `others` are further values whose change is progress, such as the leader's name. A slow start counts too: a
+        health check that still has time left, or a one-shot service that is still running.
         """
         now = trio.current_time()
         tasks = self._without_failing_slots(list(tasks))
@@ -74,6 +75,7 @@ class Poller:
             self.progress_at = now
 
     def _without_failing_slots(self, tasks: Sequence[Task]) -> list[Task]:
+        """Record the new exits, and drop the slots that keep exiting, whose restarts would look like progress."""
         exited = [task for task in tasks if unrequested_exit(task) is not None]
         if self._earlier_exit_ids is None:
             self._earlier_exit_ids = {task.id for task in exited}
@@ -85,10 +87,12 @@ class Poller:
 
 
 def _pull_progress(task: Task) -> str:
+    """Return the message of a task that is being prepared, which changes while its image is pulled."""
     return task.status.message if task.status.state is TaskState.PREPARING else ""
 
 
 def _max_start_time_s(task: Task) -> float:
+    """Return how long a starting task may wait for its health check to pass, or 0 if it has no check to wait for."""
     container = task.spec.container_spec
     if is_unhealthy(task) or task.desired_state is not TaskState.RUNNING:
         return 0.0

@@ -121,8 +121,8 @@ class UpdateOutcome:
     """
 
     def __init__(self, written_version: float = math.inf) -> None:
-        self.is_in_progress = False
-        self.rollback_message = ""
+        self.is_in_progress = False  # whether the managers were still updating the service at the last poll
+        self.rollback_message = ""  # set if the update has failed and was rolled back
         self._written_version = written_version
 
     def observe(self, service: Service, tasks: Sequence[Task], convergence: Convergence) -> None:
@@ -147,9 +147,9 @@ class _ServiceWait:
         self._outcome = outcome
         self._until_updated = until_updated
         self._stall_timeout_s = stall_timeout_s
-        self._last_unstuck_at = trio.current_time()
-        self._steady_since: float | None = None
-        self._earlier_exit_ids: set[str] | None = None
+        self._last_unstuck_at = trio.current_time()  # the service is stuck while only unplaceable tasks are missing
+        self._steady_since: float | None = None  # since when the service has been ready without a break
+        self._earlier_exit_ids: set[str] | None = None  # of the tasks that had exited at the first poll
 
     @property
     def has_converged(self) -> bool:
@@ -171,6 +171,7 @@ class _ServiceWait:
             raise CommandFailed(trouble.text, advice=trouble.see)
 
     def is_done(self, service: Service, convergence: Convergence, is_ready: bool) -> bool:
+        """Record whether the service is ready now, and return whether it has been ready for long enough."""
         now = trio.current_time()
         if not is_ready:
             self._steady_since = None
@@ -182,6 +183,7 @@ class _ServiceWait:
         return now - self._steady_since >= steady_s and not self._awaits_update
 
     def fail_if_stalled(self, service: Service, convergence: Convergence, wait_reason: str) -> None:
+        """Raise CommandFailed if nothing has changed for too long. Tasks that no node can run get only STUCK_S."""
         now = trio.current_time()
         name = service.name
         is_update_blocked = self.has_converged and self._awaits_update and not convergence.wanted

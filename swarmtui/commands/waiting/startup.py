@@ -138,8 +138,9 @@ class StartupWait:
     async def wait_for_holds(self) -> None:
         """Wait until the host has recorded that the cluster is no longer shutting down.
 
-        Before that, it stops and holds services (`markers.left_out`). A hold that came after `up` has released the
-        services would never end.
+        Before it records that, the host holds the services, so that they start no task until `up` has applied the file
+        (`markers.left_out`). If `up` went ahead, it could release the services first, and nothing would end the hold
+        that follows.
         """
         self.reasons = ["the host has not recorded that the cluster is up"]
         async for _ in Poller(FIRST_POLL_S):
@@ -189,7 +190,7 @@ def _explain_node_off(node: NodePower, report: HostReport) -> str:
 
 
 def _is_off_or_cut_off(node: NodePower, report: HostReport) -> bool:
-    """Whether the node is off, or a lasting fault may cut it off from the leader."""
+    """Whether the node is off, or a fault without a time limit may cut it off from the leader."""
     return bool(_explain_node_off(node, report) or _lasting_faults(node, report, "partition", "cut"))
 
 

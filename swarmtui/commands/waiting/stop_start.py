@@ -65,7 +65,10 @@ async def nodes_with_process(context: Context) -> dict[str, str]:
 
 
 async def wait_until_stopped(context: Context, service: Service, hint_command: str) -> None:
-    """Wait until no task of the service runs. Raises CommandFailed shortly after the stop grace period."""
+    """Wait until no task of the service runs.
+
+    Raises CommandFailed shortly after the stop grace period, with the advice to run `hint_command`.
+    """
     if not await stops_in_time(context, service.id, service.spec.task_template):
         raise CommandFailed(f"timed out waiting for {service.name} to stop; see: {hint_command}")
 

@@ -40,6 +40,7 @@ class ExitWatcher:
             await trio.sleep(POLL_INTERVAL_S)
 
     async def _poll(self, context: Context) -> int | None:
+        """Show the new exits. Return the command's exit code, or None to keep watching."""
         try:
             tables = await fetch(context, "service", "task", "node")
         except ExpectedError:
@@ -66,10 +67,16 @@ class ExitWatcher:
         return None
 
     def _attached_exit_code(self, ended: Sequence[Task], tables: TableSnapshot) -> int | None:
-        """As in Compose, succeed once the named or else the attached services have exited for good, with any code."""
+        """Return the exit code of `up --attach`, or None to keep watching.
+
+        The command waits for the services that it names, or else for the attached ones. As in Compose, it succeeds once
+        they have all exited for good, whatever their exit codes. It fails if the project cannot start and none of them
+        ever ran.
+        """
         exited = {verdict.service.name for verdict in tables.verdicts() if verdict.has_exited}
         awaited = set(self._options.names or self._options.attach)
-        if awaited <= exited & {task.service_name for task in ended}:
+        exited_during_command = exited & {task.service_name for task in ended}
+        if awaited <= exited_during_command:
             return 0
         started = {task.service_name for task in (*ended, *filter(has_process, tables.tasks))}
         if self.cannot_start and not awaited & started:
@@ -105,6 +112,7 @@ def awaited_exit_code(options: UpOptions, ended: Sequence[Task], tables: TableSn
 
 
 def _is_awaited(options: UpOptions, task: Task) -> bool:
+    """Whether the options make this task's exit end the command."""
     if options.abort_on_container_failure and task.status.state is not TaskState.COMPLETE:
         return True
     if options.exit_code_from:

@@ -25,6 +25,7 @@ from swarmtui.project.export.conversions import ConversionReason
 from swarmtui.project.export.stack_file import SwarmFile
 from swarmtui.project.export.wider_access import UNSUPPORTED
 
+# Paths of fields: of the mounts within a service's spec, and of the driver within a mount.
 MOUNTS = ("TaskTemplate", "ContainerSpec", "Mounts")
 VOLUME_DRIVER = ("VolumeOptions", "DriverConfig")
 
@@ -90,6 +91,7 @@ def _changed_network_settings(declared: Json, network: Json) -> list[str]:
 
 def volume_warnings(diff: ServiceDiff) -> Iterator[str]:
     """Warn about changed volume drivers. A mount whose source also changes is a different volume and is skipped."""
+    # Each of these paths begins with a mount's target in brackets, and continues with a field of that mount.
     fields = [change.field[len(MOUNTS) :] for change in diff.fields if change.field[: len(MOUNTS)] == MOUNTS]
     for mount in dict.fromkeys(field[0] for field in fields if field[1:3] == VOLUME_DRIVER):
         if (mount, "Source") not in fields:
@@ -100,7 +102,10 @@ def volume_warnings(diff: ServiceDiff) -> Iterator[str]:
 
 
 def check_ignored_restrictions(plan: DeployPlan, file: SwarmFile) -> None:
-    """Add an error for each restriction that Docker would ignore, except in services that are already deployed."""
+    """Add an error for each restriction that Docker would ignore.
+
+    A service that is already deployed is exempt, because it runs without the restriction already.
+    """
     deployed = plan.stack_objects("services")
     for service, key in file.ignored_restrictions:
         if plan.full_name(service) not in deployed:

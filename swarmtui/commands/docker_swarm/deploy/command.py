@@ -142,6 +142,7 @@ async def _prepare_deploy(
     known_credentials = set(credentials.find_in_pairs(project.variables))  # hidden even within a command line
 
     async def compare() -> tuple[Preview, Deployed, list[ServiceDiff]]:
+        """Find out what docker would post for the plan as it is now, and compare that with the deployed services."""
         words = _docker_arguments(arguments, plan)
         preview = await preview_deploy(swarm, plan, values.new, registries, words, _file_for_docker(plan))
         specs = [preview.specs[name] for name in sorted(preview.specs)]
@@ -153,6 +154,7 @@ async def _prepare_deploy(
     try:
         if not plan.errors:
             preview, deployed, diffs = await compare()
+            # Only the diff shows which tasks would keep their old ports. The label changes the specs, so compare again.
             if to_replace := [diff.name for diff in diffs if diff.keeps_old_ports]:
                 label_port_changes(plan, to_replace)
                 preview, deployed, diffs = await compare()
@@ -181,6 +183,7 @@ async def _make_plan(
     services: Mapping[str, Any],
     registries: Registries,
 ) -> tuple[DeployPlan, ValueChanges]:
+    """Check the project against the swarm. `services` is the unredacted JSON of all the swarm's services, by name."""
     swarm = context.swarm
     file = project.file
     prune = arguments.get_flag("prune")
@@ -205,6 +208,7 @@ async def _make_plan(
         plan.warnings += former_stack_warnings(plan, project.former_names)
     check_former_volumes(plan, project.former_volumes)
     plan_services(plan, file, prune=prune)
+    # Keep the labels that earlier deploys have added.
     label_port_changes(plan)
     check_ignored_restrictions(plan, file)
     values = plan_secrets_and_configs(plan, file.sources, reader, swarm.cluster_id, prune=prune)

@@ -27,24 +27,24 @@ Json = Mapping[str, Any]
 
 @attrs.frozen
 class ServiceDiff:
-    """The diff of a service. `replacement` is None for a new one."""
+    """How a deploy changes one service."""
 
     name: str
     fields: tuple[FieldChange, ...]
-    replacement: Replacement | None
-    ignored_fields: tuple[str, ...] = ()
-    keeps_old_ports: bool = False
+    replacement: Replacement | None  # which tasks are replaced; None for a new service
+    ignored_fields: tuple[str, ...] = ()  # those that the engine is too old for
+    keeps_old_ports: bool = False  # a task may be kept although its ports change; see `ports`
 
 
 @attrs.frozen
 class Deployed:
-    """A stack's current state, as unredacted JSON. `outdated` holds the IDs of tasks that an update has not reached."""
+    """A stack's current state, as unredacted JSON."""
 
     services: Mapping[str, Json] = attrs.field(repr=False)  # by name
     tasks: Mapping[str, Sequence[Json]] = attrs.field(repr=False)  # by service ID
-    outdated_task_ids: Collection[str]
-    nodes: Mapping[str, Node]
-    form: StoredForm
+    outdated_task_ids: Collection[str]  # the tasks that an unfinished update has not reached
+    nodes: Mapping[str, Node]  # by ID
+    form: StoredForm  # converts specs to the form in which Docker stores them, so that they can be compared
 
 
 async def read_deployed_stack(swarm: DockerSwarm, services: Mapping[str, Json], networks: Collection[str]) -> Deployed:
@@ -83,10 +83,12 @@ def diff_service(posted: Json, deployed: Deployed, credentials: Collection[str])
     ignored_fields = tuple(dict.fromkeys(map(field_name, deployed.form.unsupported_fields(posted))))
     if (service := deployed.services.get(name)) is None:
         fields = changed_fields({"Name": name}, new, credentials)
+        # Hide the empty objects, except for the mode, where `Global: {}` is the whole setting.
         shown_fields = tuple(change for change in fields if change.new != {} or change.field[0] == "Mode")
         return ServiceDiff(name, shown_fields, None, ignored_fields)
     old = deployed.form.stored_service(service["Spec"])
     tasks = list(_current_tasks(service, deployed))
+    # A task with the old spec need not exist now, but a rollback would create one.
     after_rollback = CurrentTask(old["TaskTemplate"], old.get("EndpointSpec"), None)
     keeps_old_ports = bool(tasks) and may_keep_old_ports(new, [*tasks, after_rollback])
     fields = changed_fields(old, new, credentials)

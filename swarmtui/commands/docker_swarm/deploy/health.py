@@ -27,13 +27,15 @@ _ENDED = (*_FAILED, "complete", "shutdown", "orphaned", "remove")
 
 @attrs.frozen
 class TaskReport:
+    """The fields of a task's JSON that determine its service's health."""
+
     id: str
-    slot: str
+    slot: str  # the slot's number, or for a global service the node's ID
     state: str
-    desired: str
+    desired: str  # the desired state
     error: str
     job_iteration: int
-    is_current: bool
+    is_current: bool  # whether Docker counts the task as up to date with its service's spec
     paused_node: str = ""  # the name of its node, if that is paused and the service is global
 
     @classmethod
@@ -68,27 +70,29 @@ def has_ended(task: Mapping[str, Any]) -> bool:
 
 @attrs.frozen
 class _TaskCounts:
-    """The task counts of one poll. `obstacle` says why the service is stuck; it is "" while tasks start or stop."""
+    """A summary of a service's tasks at one poll."""
 
-    ready_ids: frozenset[str]
-    wanted: int
-    is_converged: bool
-    state_word: str
-    activity: str
-    obstacle: str
+    ready_ids: frozenset[str]  # the up-to-date tasks that are running, or have completed for good
+    wanted: int  # the number of tasks that the service should have
+    is_converged: bool  # the wanted tasks are ready, and no other task is starting or stopping
+    state_word: str  # as in `2/3 running`; or else `completed` or `updated`
+    activity: str  # the tasks that are on their way, as in `1 preparing, 2 stopping`
+    obstacle: str  # why the service is stuck; "" while there is activity
 
 
 def _count_tasks(service: Mapping[str, Any], tasks: Sequence[TaskReport]) -> _TaskCounts:
-    ((mode, sizes),) = service["Spec"]["Mode"].items()
+    ((mode, sizes),) = service["Spec"]["Mode"].items()  # has one entry, such as {"Replicated": {"Replicas": 3}}
     is_job = mode.endswith("Job")
     restart_condition = (service["Spec"]["TaskTemplate"].get("RestartPolicy") or {}).get("Condition") or "any"
     live = [task for task in tasks if task.is_live]
+    # A slot is represented by its newest live task, or else by its newest task.
     latest_by_slot = {task.slot: task for task in (*tasks, *live) if task.desired != "remove"}.values()
     current = [task for task in latest_by_slot if task.is_current]
     ended = [task for task in current if task.state in (*_FAILED, "complete")]
     completed = [task for task in ended if task.state == "complete" and (is_job or restart_condition != "any")]
     running = [task for task in current if task.state == task.desired == "running"]
     used_slots = {task.slot for task in (*live, *ended)}
+    # A global service states no number, so it wants one task for each node on which it has one.
     wanted_count = sizes.get("Replicas", sizes.get("TotalCompletions", len(used_slots)))
     ready = frozenset(task.id for task in (*running, *completed))
 
@@ -127,7 +131,7 @@ class ServiceHealth:
 
     def __init__(self, name: str, earlier_exit_ids: Collection[str]) -> None:
         self.name = name
-        self.healthy_at: float | None = None
+        self.healthy_at: float | None = None  # when the service first became healthy
         self._seen_exit_ids = set(earlier_exit_ids)
         self._exit_counts = Counter[str]()  # by slot; counted here because Docker deletes old tasks
         self._last_exit_at = -math.inf
@@ -163,6 +167,7 @@ class ServiceHealth:
         return SlotProgress(self.name, mark, text)
 
     def _record_exits(self, tasks: Sequence[TaskReport], counts: _TaskCounts, now: float) -> None:
+        """Count the new exits: tasks that failed, or exited with 0 although they should keep running."""
         for task in tasks:
             is_restarted = task.state == "complete" and task.is_current and task.id not in counts.ready_ids
             if (task.state in _FAILED or is_restarted) and task.id not in self._seen_exit_ids:

@@ -17,9 +17,10 @@ _NEEDS_LOGIN = re.compile("credentials|unauthorized|authentication|denied", re.I
 
 
 async def find_login(image: str, environment: Mapping[str, str]) -> Login:
-    """Look up the user's login for the image's registry.
+    """Look up the user's login for the image's registry. Its `header` is empty if the user has none.
 
-    Pass --with-registry-auth only if there is one, or docker replaces the service's stored login with an empty one.
+    Callers must then not pass --with-registry-auth, or docker would replace the service's stored login with an empty
+    one.
     """
     return await trio.to_thread.run_sync(read_registry_login, image, environment, abandon_on_cancel=True)
 
@@ -30,8 +31,8 @@ class Registries:
     def __init__(self, swarm: DockerSwarm, environment: Mapping[str, str]) -> None:
         self._swarm = swarm
         self._environment = environment
-        self._logins: dict[str, Login] = {}
-        self._answers: dict[str, Any] = {}
+        self._logins: dict[str, Login] = {}  # by registry
+        self._answers: dict[str, Any] = {}  # the manager's JSON or the error, by image
 
     async def get_login(self, image: str) -> Login:
         registry = image_registry(image)
@@ -65,6 +66,7 @@ async def check_images(plan: DeployPlan, swarm: DockerSwarm, built: Collection[s
         deployed_service = deployed.get(plan.full_name(key))
         image_in_use = deployed_service["Spec"]["TaskTemplate"]["ContainerSpec"]["Image"] if deployed_service else ""
         is_unchanged = bool({image, f"{image}:latest"} & {image_in_use, image_in_use.partition("@")[0]})
+        # --with-registry-auth applies to the whole stack. It erases a stored login for which the user has none.
         may_lose_login = is_unchanged and plan.sends_logins and may_have_login(image_in_use, refusal)
         if may_lose_login and not (await registries.get_login(image)).header:
             plan.errors.append(
@@ -85,10 +87,11 @@ async def check_images(plan: DeployPlan, swarm: DockerSwarm, built: Collection[s
 
 
 def may_have_login(image_in_use: str, refusal: str) -> bool:
-    """Whether a service whose image we cannot pull probably has a login for it. Docker does not show that login.
+    """Guess whether a deployed service has a stored login for an image that the user cannot pull.
 
-    A digest proves that someone reached the image, but a current docker command does not always add one. Docker Hub
-    also asks for a login for the images that exist only on the nodes, so its refusal proves nothing.
+    Docker does not show that login, so there are only two hints. If the image has a digest, someone was able to reach
+    it, although a current docker command does not always add one. If the registry's `refusal` asks for a login, the
+    image is private. That does not hold for Docker Hub, which also asks for one if the image exists only on the nodes.
     """
     is_private = image_registry(image_in_use) != DOCKER_HUB and bool(_NEEDS_LOGIN.search(refusal))
     return "@" in image_in_use or is_private

@@ -36,12 +36,12 @@ class DeployPlan:
     stack: str
     tables: dict[str, Any] = attrs.field(repr=False)
     existing: Mapping[str, Mapping[str, Any]] = attrs.field(repr=False)
-    conversions: list[Conversion] = attrs.field(factory=list)
+    conversions: list[Conversion] = attrs.field(factory=list)  # where the deploy differs from docker's own
     changes: list[str] = attrs.field(factory=list)
     warnings: list[str] = attrs.field(factory=list)
     errors: list[str] = attrs.field(factory=list)
     removals: list[tuple[str, Mapping[str, Any]]] = attrs.field(factory=list)  # kind and JSON
-    sends_logins: bool = False
+    sends_logins: bool = False  # whether docker is run with --with-registry-auth
 
     @property
     def env_to_redact(self) -> dict[str, list[str]]:
@@ -50,6 +50,7 @@ class DeployPlan:
         return {"Env": [f"{name}={value}" for table in tables for name, value in table.items()]}
 
     def full_name(self, key: str) -> str:
+        """Return the name that the swarm has for a key of the file: `shop_web` for `web`."""
         return prefix_of(self.stack) + key
 
     def volume_name(self, key: str, declared: Mapping[str, Any]) -> str:
@@ -73,6 +74,7 @@ def get_labels(docker_object: Mapping[str, Any]) -> Mapping[str, str]:
 
 
 def plan_services(plan: DeployPlan, file: SwarmFile, *, prune: bool) -> None:
+    """Check the file's services against the swarm's. With `prune`, plan to remove those that the file no longer has."""
     deployed = plan.stack_objects("services")
     # Prune here, because Docker's own --prune would also remove the services of an inactive profile.
     for name in sorted(deployed.keys() - map(plan.full_name, (*plan.tables["services"], *file.left_out))):
@@ -151,6 +153,7 @@ def _mount_warnings(plan: DeployPlan, service: Mapping[str, Any], deployed: Mapp
             if name not in mounted:
                 yield f"no data is copied from this machine to volume {source}"
             is_local = volume.get("driver", "local") == "local" and not volume.get("driver_opts")
+            # Warn only at the deploy that creates the risk, by adding the volume or by removing the constraints.
             needs_warning = name not in mounted or had_constraints
             if is_local and needs_warning and not service.get("deploy", {}).get("placement", {}).get("constraints"):
                 yield f"each node has its own volume {name}, empty at first; add a placement constraint to stay on one"
@@ -216,6 +219,7 @@ def _read_port(port: str | Mapping[str, Any]) -> tuple[str, str, str]:
 
 
 def _port_numbers(published: str) -> range:
+    """Return the numbers in `8080` or `8080-8082`, and none for any other text."""
     ends = published.split("-")
     is_valid = all(end.isdecimal() and len(end) <= PORT_DIGITS_MAX for end in ends)
     return range(int(ends[0]), int(ends[-1]) + 1) if is_valid else range(0)

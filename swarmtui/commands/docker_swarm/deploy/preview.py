@@ -76,6 +76,7 @@ class _Recorder:
         self._swarm = swarm
         self._plan = plan
         self._registries = registries
+        # Include the values that the real deploy creates before it runs docker, or docker would miss them here.
         self._names = {
             kind: {*plan.existing[kind], *(value.name for value in values if f"{value.kind}s" == kind)}
             for kind in ("secrets", "configs")
@@ -118,6 +119,7 @@ class _Recorder:
         try:
             return await self._swarm.get(path, query)
         except SwarmError as error:
+            # A refusal, such as "not found", is a normal answer that docker handles itself.
             self.failure = None if isinstance(error, SwarmRefused) else error
             raise
 

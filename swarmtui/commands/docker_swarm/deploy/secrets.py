@@ -32,8 +32,8 @@ from swarmtui.project.compose.secrets import ValueSource
 
 DIGEST_LABEL = "swarmtui.digest"
 NAME_LENGTH_MAX = 64
-OUTDATED_DIGEST = "unknown"  # the digest label of a secret whose value is known to be outdated
-VALUE_DIFFERS_ERROR = "only updates to Labels are allowed"
+OUTDATED_DIGEST = "unknown"  # given to a secret whose value turned out to differ; it equals no real digest
+VALUE_DIFFERS_ERROR = "only updates to Labels are allowed"  # Docker's answer to an update with another value
 
 
 @attrs.frozen
@@ -56,6 +56,8 @@ class NewLabels:
 
 @attrs.frozen
 class ValueChanges:
+    """The secrets and configs that a deploy creates, and the existing ones whose labels it changes."""
+
     new: Sequence[NewSwarmValue]
     relabelled: Sequence[NewLabels]
 
@@ -77,18 +79,21 @@ class _DeclaredValue:
         return (*(f"--label={key}={text}" for key, text in labels.items() if key != DIGEST_LABEL), *driver)
 
     def digest(self, labels: Mapping[str, str]) -> str:
+        """Return the digest label for this value. It also depends on the cluster, the name and the other `labels`."""
         salt = (self.cluster_id, self.base, *sorted(self.docker_options(labels)))
         if salt not in self._digests:
             self._digests[salt] = _digest(self.data, salt)
         return self._digests[salt]
 
     def can_compare(self, stored: Mapping[str, Any]) -> bool:
+        """Whether the stored value can be compared without a write. Docker returns a config's data, but no secret's."""
         return self.kind == CONFIG or DIGEST_LABEL in get_labels(stored)
 
     def is_known_to_equal(self, stored: Mapping[str, Any]) -> bool:
         return self.can_compare(stored) and self.may_equal(stored)
 
     def may_equal(self, stored: Mapping[str, Any]) -> bool:
+        """Whether the stored value equals this one, or is a secret without a digest, which cannot be told apart."""
         spec = stored["Spec"]
         labels = get_labels(stored)
         if spec.get("Driver") or (spec.get("Templating") or {}).get("Name", "") != self.template_driver:
@@ -143,9 +148,10 @@ def _declared_value(plan: DeployPlan, source: ValueSource, data: bytes, cluster_
 
 
 def _reusable_versions(plan: DeployPlan, value: _DeclaredValue) -> list[Mapping[str, Any]]:
-    """Return the stored values that may be reused. Values already used by the stack come first.
+    """Return the stored versions of a value that may be reused. Those that the stack already uses come first.
 
-    Another owner's secret without a digest is left out, because comparing it would change its labels.
+    A secret without a digest can be compared only by changing its labels. So it is left out if the stack neither owns
+    nor uses it.
     """
     used_names = _referenced_names(plan.stack_objects("services"), value.kind, "Spec")
     stack_values = plan.stack_objects(f"{value.kind}s")
@@ -169,7 +175,7 @@ def _is_version_of(base: str, name: str) -> bool:
 
 
 def _other_user_warnings(plan: DeployPlan, value: _DeclaredValue, name: str) -> Iterator[str]:
-    """Name the services outside the file that keep another version than `name`."""
+    """Warn about each service outside this deploy that uses another version of the value than the one called `name`."""
     updated = set(map(plan.full_name, plan.tables["services"]))
     stored = plan.existing[f"{value.kind}s"]
     for service_name, service in sorted(plan.existing["services"].items()):
@@ -185,7 +191,11 @@ def _other_user_warnings(plan: DeployPlan, value: _DeclaredValue, name: str) -> 
 
 
 def _outdated_external_warnings(plan: DeployPlan, kind: str) -> Iterator[str]:
-    """Warn of each external value of which another stack has stored, and now uses, a different version."""
+    """Warn about each external value whose owner has moved on to a new version.
+
+    If another stack changes `shop_token`, it stores `shop_token.v2`. A file that declares `shop_token` as external
+    keeps getting the old value.
+    """
     for key, declared in plan.tables.get(f"{kind}s", {}).items():
         if not (name := external_name(key, declared)):
             continue
@@ -224,6 +234,7 @@ def _plan_new_value(plan: DeployPlan, value: _DeclaredValue) -> NewSwarmValue:
 
 
 def _plan_value_reuse(plan: DeployPlan, value: _DeclaredValue, stored: Mapping[str, Any]) -> list[NewLabels]:
+    """Plan to use a stored value. Return the change to its labels, or an empty list if they are right already."""
     kind = value.kind
     name = stored["Spec"]["Name"]
     old_labels = get_labels(stored)
@@ -245,6 +256,7 @@ def _plan_value_reuse(plan: DeployPlan, value: _DeclaredValue, stored: Mapping[s
 
 
 def _declare_as_external(plan: DeployPlan, source: ValueSource, name: str) -> None:
+    """Make the stack file refer to the stored value called `name`, so that docker does not create one itself."""
     declared = plan.tables[f"{source.kind}s"]
     declared[source.key] = {"external": True, "name": name}
     if source.kind != CONFIG:

@@ -30,7 +30,7 @@ class StackWatch:
         self._quiet = quiet
         self._label_filter = [f"{STACK_LABEL}={stack}"]
         self._earlier_exit_ids: set[str] = set()
-        self._states: list[SlotProgress] = []
+        self._states: list[SlotProgress] = []  # of the services, at the last successful poll
         self._outage_error = ""
 
     async def record_earlier_exits(self) -> None:
@@ -54,6 +54,7 @@ class StackWatch:
         self._out.show(Line(f"stack {self._stack} is healthy"))
 
     async def _poll_until_settled(self, services: Sequence[ServiceHealth]) -> None:
+        """Poll until every service is healthy or has failed, or the swarm has not answered for OUTAGE_MAX_S."""
         answered_at = trio.current_time()
         while trio.current_time() - answered_at < OUTAGE_MAX_S:
             try:
@@ -71,11 +72,11 @@ class StackWatch:
                 marks = [state.mark for state in states]
                 previous_marks = [state.mark for state in self._states]
                 # A failure must last for two polls, because the service may recover once another one is healthy.
-                has_failed = {*marks} <= {SlotMark.RUNNING, SlotMark.FAILED} and marks == previous_marks
+                is_settled = {*marks} <= {SlotMark.RUNNING, SlotMark.FAILED} and marks == previous_marks
                 self._states = states
                 self._outage_error = ""
                 answered_at = trio.current_time()
-                if has_failed or {*marks} == {SlotMark.RUNNING}:
+                if is_settled or {*marks} == {SlotMark.RUNNING}:
                     return
             await trio.sleep(POLL_S)
 
