@@ -1,6 +1,7 @@
 """The node process, which connects the other packages and runs them in one nursery.
 
-    run           starts a node from its directory; power_pipe kills it when the host exits
+    run           starts a node from its directory
+    power_pipe    the pipe from the host (the nodes' parent process), whose closing kills the node
     node          the parts of every node; manager_side adds a manager's parts, which role_switch starts and stops
     answers       handles client calls
     replication/  drives the Raft core: proposals, reads, the disk, snapshots and the connections to peers

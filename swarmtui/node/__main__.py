@@ -1,4 +1,6 @@
-"""The process of one node: `python -m swarmtui.node DIRECTORY`, started by the host with the power pipe on stdin.
+"""The process of one node: `python -m swarmtui.node DIRECTORY`, started by the host.
+
+Standard input is a pipe from the host, which delivers the startup data and kills the node if it closes (`power_pipe`).
 
 The task launcher is started first, before any thread and before trio. The exit status is 0 after a clean stop, 3 if the
 directory is unusable (the last line of output says why), 5 after a failed disk write (the host then restarts the node),

@@ -30,13 +30,13 @@ class MemberView(Protocol):
 
 
 class ManagerAddresses:
-    """The managers' addresses, keyed by node ID."""
+    """The managers' addresses, keyed by node ID. `from_host` are those that the host passed at startup."""
 
     def __init__(self, handed_over: Mapping[str, str]) -> None:
-        self._announced: dict[str, str] = dict(handed_over)
-        self._announced_at = (0, 0)
+        self._announced: dict[str, str] = dict(handed_over)  # as last listed by a leader; at first, by the host
+        self._announced_at = (0, 0)  # the term and index of that list
         self._from_host = dict(handed_over)
-        self._from_log: dict[str, str] = {}
+        self._from_log: dict[str, str] = {}  # the log's addresses when they were last read, to notice a change
 
     def update(self, message: Assignment | SessionEnded) -> bool:
         """Adopt the managers listed in a message, unless a newer list is known. Return whether they changed."""
@@ -59,7 +59,8 @@ class ManagerAddresses:
             return dict(self._announced)
         logged = membership.addresses()
         for node_id, address in logged.items():
-            if self._from_log.get(node_id, address) != address:
+            has_changed_in_log = self._from_log.get(node_id, address) != address
+            if has_changed_in_log:
                 self._from_host.pop(node_id, None)
         self._from_log = logged
         host_addresses = {id: address for id, address in self._from_host.items() if id in logged}

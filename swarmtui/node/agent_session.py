@@ -30,6 +30,7 @@ class NodeAgentSession:
     """The agent's end of one session: `send` sends to the leader, and iterating yields the leader's messages."""
 
     def __init__(self, send: Callable[[DispatchMessage], bool]) -> None:
+        """`send` passes a message to the manager, and returns False if that is not possible."""
         self._send = send
         self._inbox: deque[DispatchMessage] = deque()
         self._arrived = trio.lowlevel.ParkingLot()
@@ -86,7 +87,10 @@ class ManagerSearch:
         self._answered = trio.lowlevel.ParkingLot()
 
     async def find(self, managers: list[str], is_urgent: bool) -> str:
-        """Probe among these managers and return one. Raises SessionLost, and may then be called again."""
+        """Probe among these managers and return one. Raises SessionLost, and may then be called again.
+
+        `is_urgent` means that this node may soon be marked Down, so that all managers may be probed at once.
+        """
         if self._chosen_manager in managers:
             return self._chosen_manager
         self._chosen_manager = ""
@@ -101,6 +105,7 @@ class ManagerSearch:
         return self._chosen_manager
 
     def _managers_to_probe(self, managers: list[str], is_urgent: bool) -> list[str]:
+        """Return all managers if that is urgent and allowed, or else a random one, preferably not a silent one."""
         if not managers:
             return []
         now = trio.current_time()
@@ -111,7 +116,11 @@ class ManagerSearch:
         return [random.choice(responsive or managers)]
 
     def on_answer(self, manager: str, answer: SessionEnded) -> None:
-        """Record a manager's answer to a probe. Only the leader answers that the probe's session is unknown."""
+        """Record a manager's answer to a probe.
+
+        A probe is a heartbeat for a session that does not exist. The leader answers that the session is unknown, so
+        that answer shows that this manager reaches the leader. Any other answer says why it does not.
+        """
         self._silent.discard(manager)
         if answer.is_unknown_to_leader or older_wording.is_unknown_to_leader(answer.reason):
             self._chosen_manager = self._chosen_manager or manager
@@ -121,7 +130,10 @@ class ManagerSearch:
 
 
 class AgentConnector:
-    """Opens sessions for this node's agent. `managers` returns the IDs of the managers that can carry one."""
+    """Opens sessions for this node's agent. `managers` returns the IDs of the managers that can carry one.
+
+    `send` passes a message to the manager with a given ID, and returns False if that is not possible.
+    """
 
     def __init__(
         self, node_id: str, send: Callable[[str, DispatchMessage], bool], managers: Callable[[], list[str]]

@@ -45,7 +45,7 @@ from swarmtui.wire.rules import NO_QUORUM, NOT_A_MANAGER, NOT_LEADER
 from swarmtui.wire.task_calls import EnterTask, SignalTask, TaskOutput
 
 REACHABLE_WITHIN_S = 1.5  # a peer is unreachable after this much silence (at least two election timeouts)
-SMALL_VALUE_BYTES = 1024  # sending such a value takes less time than copying its key without it
+SMALL_VALUE_BYTES = 1024  # `omit_values` keeps a value up to this size: sending it is faster than removing it
 
 
 @attrs.define
@@ -55,7 +55,7 @@ class ManagerParts:
     consensus: Consensus
     writes: WriteRouter
     take_snapshot: Callable[[], None]
-    disk_problem: Callable[[], str]
+    disk_problem: Callable[[], str]  # what is wrong with the disk; "" if nothing is
     why_not_removable: Callable[[str], str]  # why a node cannot be removed from Raft now; "" if it can
     release: Callable[[Frozen], None]  # releases a frozen state in the background
     role_since: Callable[[], float] = trio.current_time  # when the Raft role last changed, in real time
@@ -236,17 +236,19 @@ class Answers:
     # ---- reads ----
 
     async def _confirm_read(self, manager: ManagerParts, consistency: node_calls.Consistency, timeout_s: float) -> str:
-        """Confirm that the local state is current. Return "" on success, otherwise the reason."""
+        """Confirm with a quorum that the local state is current. Return "", or else why it is not confirmed."""
         if consistency is node_calls.Consistency.STALE:
             return "a stale read was requested"
         limit_s = min(timeout_s, 2 * self.election_timeout_s)
         if consistency is node_calls.Consistency.VIEW:
             # In slow motion, wait only a normal-speed election timeout plus two round trips.
             limit_s = self.election_timeout_s / NODE_CLOCK.factor + 4 * NODE_CLOCK.transit_s
-            return await manager.consensus.reads.confirm(limit_s, NODE_CLOCK.links)  # that clock never stops
+            # Slow motion can stop the node's clock, and the read would never time out. The links' clock keeps running.
+            return await manager.consensus.reads.confirm(limit_s, NODE_CLOCK.links)
         return await manager.consensus.reads.confirm(limit_s)
 
     async def _list_records(self, call: node_calls.ListRecords) -> node_calls.Records:
+        """Return the requested records. An unconfirmed read is refused if linearizable, and else marked stale."""
         manager = self._require_manager()
         refusal = await self._confirm_read(manager, call.consistency, call.timeout_s)
         store = manager.consensus.store
@@ -256,6 +258,7 @@ class Answers:
             tuple[AnyRecord, ...],
             tuple(record for table in call.tables for record in _select_records(store, table, call)),
         )
+        # A manager that refuses all writes cannot record the agents' reports, so its tasks may be out of date.
         write_refusal = manager.consensus.proposals.refusal_reason if Task.TABLE in call.tables else ""
         is_stale = bool(refusal or write_refusal)
         return node_calls.Records(store.index, store.term, is_stale, records, "", self.node.id, write_refusal)
@@ -273,12 +276,14 @@ class Answers:
     async def _get_keys(self, call: GetKeys) -> KeyRows:
         """Return the keys' rows. For a quorum read, attach an attestation; otherwise confirm the read here."""
         _check_count(len(call.keys), KEYS_PER_CALL_MAX, "keys")
-        if call.asked:
+        if call.asked:  # the nodes that the client asks in a quorum read
             # Do not await between these two lines: the attestation and the rows must come from the same state.
             attestation = self._attest(call)
             rows = self._build_key_rows_answer(call, "")
-            # If this leader knows that its attestation would be rejected (no quorum, unapplied entries), confirm below.
-            if attestation.leader != attestation.member or (attestation.quorum and rows.index >= attestation.commit):
+            # The client rejects the attestation of a leader that lacks a quorum or has not applied all committed
+            # entries. Such a leader confirms the read itself instead, below.
+            is_leader = attestation.leader == attestation.member
+            if not is_leader or (attestation.quorum and rows.index >= attestation.commit):
                 rows.attestation = attestation
                 return rows
         refusal = await self._confirm_read(self._require_manager(), node_calls.Consistency.LINEARIZABLE, call.timeout_s)

@@ -16,7 +16,7 @@ from swarmtui.storage.journal import Journal, Timed
 from swarmtui.wire.node_calls import Mark
 
 WRITE_DELAY_S = 0.05  # the delay after an event, so that journal writes do not slow down an election
-# The time between marks. A longer gap would look like an outage.
+# The time between two summaries of the node's state (`Mark`). To a reader, a longer pause would look like an outage.
 MANAGER_INTERVAL_S = 0.5
 WORKER_INTERVAL_S = 2.0
 LOG_LINES_MAX = 12  # only the newest entries are journalled, which bounds the cost under load
@@ -29,9 +29,9 @@ class NodeJournal:
         self._journal = journal
         self._events = events
         self._answers = answers
-        self._seq = 0
+        self._seq = 0  # the sequence number of the last event that was written
         self._mark: Mark | None = None
-        self._members: object = None
+        self._members: object = None  # the Raft configuration when the last full report was written
 
     async def run(self) -> None:
         """Write to the journal after events, and periodically, until cancelled."""
@@ -54,6 +54,7 @@ class NodeJournal:
         yield time.time(), self._answers.report()
 
     def _new_items(self) -> Iterator[Timed]:
+        """Yield what is new since the last call: events, a summary of the Raft state, and log entries."""
         observers = self._answers.observers
         manager = self._answers.manager
         while events := observers.events_after(self._seq, report_gap=True):

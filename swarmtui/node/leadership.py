@@ -112,6 +112,7 @@ class ConsensusMembers:
         return current_memberships(self._consensus.core)
 
     def is_ready(self, node_id: str) -> bool:
+        """Whether the node can join Raft: it is this node, or is connected with a manager's certificate."""
         return node_id == self._own_id or self._is_connected_manager(node_id)
 
     def watch(self, callback: Callable[[], None] | None) -> None:
@@ -154,7 +155,7 @@ class LeadershipKeeper:
         self._events = events
         self._election_timeout_s = election_timeout_s
         self._wakeup = Wakeup()
-        self._elected: RoleChanged | None = None
+        self._elected: RoleChanged | None = None  # the change that made this node the leader; None if it is not
         self._scope: trio.CancelScope | None = None
         self.open_term = 0  # the term whose loops are running; 0 if none are
 
@@ -165,6 +166,7 @@ class LeadershipKeeper:
         self._wakeup.set()
 
     def on_applied(self, _index: int) -> None:
+        """Wake `run` if it is waiting for the new leader's first entry to be applied."""
         if self._elected is not None and not self.open_term:
             self._wakeup.set()
 

@@ -45,9 +45,10 @@ from swarmtui.store.snapshot import MalformedSnapshot, read_snapshot
 from swarmtui.stretched_clock import NODE_CLOCK
 
 READ_ONLY_RESERVE_SHARE = 1 / 8  # on a read-only disk, this share of the last log segment is reserved for votes
-VOTES_RESERVE_SHARE = 1 / 4  # of `disk_reserve`; the rest keeps existing services and locks going
+VOTES_RESERVE_SHARE = 1 / 4  # this share of `disk_reserve` is for votes; the rest keeps services and locks going
 DISK_CHECK_INTERVAL_S = 5.0
-GENESIS_LAST_INDEX = 1
+SUSPENSION_NOTICES_MAX = 8  # queued for the manager's loops
+GENESIS_LAST_INDEX = 1  # a new cluster's log has one entry, which lists its voters
 CLIENTS_FIRST_S = 0.02  # how long a new leader serves waiting clients before it starts its control loops
 STARTUP_GRACE_S = 3.0  # after a cold start, a refused dial may only mean that the peer is not listening yet
 
@@ -56,7 +57,7 @@ class Refuses(enum.Enum):
     """The writes that a manager refuses because of its disk."""
 
     NOTHING = enum.auto()
-    NEW_DATA = enum.auto()
+    NEW_DATA = enum.auto()  # the transactions for which `store.validation.adds_data` is true
     EVERYTHING = enum.auto()
 
 
@@ -165,6 +166,7 @@ class ManagerSide:
         self._campaigns_first = self._should_campaign_first(restored)
         # Drop this reference to the recovered entries, so that the core can free them.
         recovered.storage.restored = attrs.evolve(restored, entries=())
+        # While leading: tells the loops when a suspension ended.
         self._gaps: trio.MemorySendChannel[float] | None = None
         self._on_status_change: Callable[[], None] = lambda: None  # called when the Raft status may have changed
 
@@ -188,6 +190,7 @@ class ManagerSide:
             self.consensus,
             writes,
             take_snapshot=self.compaction.request_snapshot,
+            # Both values change later, as does `_role_since`, so they are read at each call.
             disk_problem=lambda: self._disk_problem or self.disk.refusal,
             why_not_removable=self.members.why_not_removable,
             release=self.compaction.release,
@@ -357,7 +360,7 @@ class ManagerSide:
             index=self.store.index,
             data={"milestone": "leading"},
         )
-        gap_sender, gaps = trio.open_memory_channel[float](8)
+        gap_sender, gaps = trio.open_memory_channel[float](SUSPENSION_NOTICES_MAX)
         self._gaps = gap_sender
         port = self._sessions.open_leader_port()
         try:
@@ -373,6 +376,7 @@ class ManagerSide:
                         port,
                         gaps,
                         manifest=self.manifest,
+                        # If another node has led since this one started, this is no cold start.
                         trust_refusals_from=0.0 if self._has_followed else self._started + STARTUP_GRACE_S,
                         members=self.members,
                     )
@@ -382,6 +386,7 @@ class ManagerSide:
             self._sessions.close_leader_port()
 
     async def _watch_disk(self) -> None:
+        """Check the disk periodically. Report a new problem or a recovery, and tell `proposals` what to refuse."""
         while True:
             problem, refuses = await self._log_worker.run(self._check_disk)
             if bool(problem) != bool(self._disk_problem):

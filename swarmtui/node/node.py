@@ -58,7 +58,7 @@ from swarmtui.wire.listener import serve
 from swarmtui.wire.node_calls import Propose, Proposed
 from swarmtui.wire.responder import Responder, answer_calls
 
-GAP_CHECK_INTERVAL_S = 0.25
+GAP_CHECK_INTERVAL_S = 0.25  # how often to check whether this process was suspended
 TRANSFER_MESSAGES = 5  # messages in a transfer: last entries, their reply, TimeoutNow, vote request, vote
 
 
@@ -153,6 +153,7 @@ class RunningNode:
             nursery.cancel_scope.cancel()
 
     async def _listen(self, task_status: trio.TaskStatus[str] = trio.TASK_STATUS_IGNORED) -> None:
+        cluster_directory = self._directory.path.parent.parent  # a node's directory is nodes/NAME within it
         try:
             await serve(
                 self.entry.address,
@@ -160,7 +161,7 @@ class RunningNode:
                 self._serve,
                 faults=self._faults,
                 on_refused=self._refusals.report,
-                admin_pem=self._directory.path.parent.parent / "admin.pem",
+                admin_pem=cluster_directory / "admin.pem",
                 task_status=task_status,
             )
         except OSError as error:
@@ -174,6 +175,7 @@ class RunningNode:
         if self._manager_side is not None and self._manager_side.should_transfer_leadership():
             answered = trio.Event()
             with trio.move_on_after(TRANSFER_TIMEOUTS * self.manifest.raft.election_timeout_s):
+                # With no target, Raft chooses the most up-to-date member. The node stops even if the transfer fails.
                 self._manager_side.consensus.transfer("", lambda _reason: answered.set())
                 await answered.wait()
             # In slow motion, outgoing messages are delayed in this process and would be lost if it exited now.
@@ -190,6 +192,7 @@ class RunningNode:
                 self._on_gap(late_s)
 
     def _on_gap(self, seconds: float) -> None:
+        """Report a gap, a period in which this process did not run, and restart the timeouts that ran on during it."""
         gap_text = f"gap {format_age(round(seconds))}: this node was paused or its machine slept"
         self.events.emit("gap", gap_text, data={"seconds": round(seconds, 3)})
         self.agent.on_gap()
@@ -211,6 +214,7 @@ class RunningNode:
         return ""
 
     def _become_manager(self, side: ManagerSide) -> Callable[[], None]:
+        """Connect a new manager to this node's other parts. Return the callback for changes of its Raft status."""
         callbacks = MembershipCallbacks(members_changed=self._update_wanted_peers, expelled=self._role_switch.expel)
         self.answers.manager = side.attach(
             self.peers, self.sessions, self._forward, lambda: self.answers.reachable(), callbacks
@@ -242,19 +246,26 @@ class RunningNode:
         )
 
     def _can_spare_a_peer(self) -> bool:
-        """A worker needs only one manager. Quick redials by all workers would slow down an election."""
+        """Whether redialling a lost peer can wait, because this is a worker and it still has a connection.
+
+        A worker needs only one manager. If all workers redialled a dead leader quickly, they would slow down the
+        election of its successor.
+        """
         return self._manager_side is None and bool(self.peers.connected())
 
     async def _probe(self, node_id: str, address: str) -> bool:
+        """Return whether the node refuses connections, which shows that its process is gone."""
         return await wire_dial.probe(address, node_id=node_id, faults=self._faults)
 
     async def _serve(self, connection: Connection) -> None:
+        """Serve an incoming connection, from another node or from a client, until it closes."""
         if connection.identity.is_node:
             await self.peers.adopt(connection, dialled_here=False)
         else:
             await answer_calls(connection, self.answers, on_refused=self._refusals.report)
 
     async def _serve_peer(self, connection: Connection) -> None:
+        """Receive from another node until the connection closes. Meanwhile `_forward` can make calls over it."""
         peer_id = connection.identity.node_id
         caller = rpc.Caller(connection, Channel.FORWARD)
         self._callers[peer_id] = caller
@@ -281,6 +292,7 @@ class RunningNode:
                 responder.handle(message, channel)
 
     def _receive_for_agent(self, peer_id: str, message: Message) -> None:
+        """Route a message of the AGENT channel to the local agent, the dispatcher or a relayed session."""
         if isinstance(message, Relay):
             self.sessions.on_relayed_message(peer_id, message)
         elif self._manager_side is None and isinstance(message, Register | Beat) and _seeks_leader(message):
@@ -309,6 +321,7 @@ class RunningNode:
             self._manager_side.on_peer_refused(node_id)
 
     async def _forward(self, node_id: str, call: Propose, timeout_s: float) -> Proposed:
+        """Forward a write to the leader. Raises WriteNotSent if it was certainly not appended, or else Lost."""
         caller = self._callers.get(node_id)
         if caller is None:
             raise WriteNotSent("there is no connection to the leader")
@@ -336,6 +349,7 @@ class RunningNode:
         return [node_id for node_id in self.peers.connected() if node_id in managers or self.peers.is_manager(node_id)]
 
     def _send_from_agent(self, via: str, message: DispatchMessage) -> bool:
+        """Send the local agent's message through the manager `via`, which may be this node. Return False on failure."""
         if via != self.entry.id:
             return self.peers.send_agent_message(via, message)
         if self._manager_side is None:
@@ -353,5 +367,8 @@ class RunningNode:
 
 
 def _seeks_leader(message: Register | Beat) -> bool:
-    """Whether an agent sent this message. Any other heartbeat that arrives at a worker is the leader's echo."""
+    """Whether the message is a registration or a probe, which an agent sends while it is looking for the leader.
+
+    A worker also receives heartbeats that are not probes. Those are the leader's replies to its own agent.
+    """
     return isinstance(message, Register) or message.session == PROBE_SESSION

@@ -1,6 +1,7 @@
 """The "power" pipe from the host. It delivers startup data, and closing it kills the node like a power cut.
 
-The host holds the write end, so the pipe closes however the host exits. The first line is a `Handover` in JSON.
+The pipe is the node's standard input. The host (the nodes' parent process) holds the write end, so the pipe closes
+however the host exits, and no node outlives it. The first line is a `Handover` in JSON.
 """
 
 from __future__ import annotations

@@ -85,6 +85,7 @@ class RoleSwitch:
         return entry.member_id if is_manager else ""
 
     def _report_role_applied(self, task_status: trio.TaskStatus[None]) -> None:
+        """Wake whoever is waiting for the role to take effect: `apply_role` or, at startup, the caller of `run`."""
         self._role_applied.set()
         task_status.started()
 
@@ -108,7 +109,7 @@ class RoleSwitch:
                 while self._wanted_member_id() == entry.member_id:
                     await self._wakeup.wait()
                     if self._wanted_member_id() == entry.member_id:
-                        self._role_applied.set()
+                        self._role_applied.set()  # the reloaded role is the one that is already running
                 nursery.cancel_scope.cancel()
         finally:
             self.side = None

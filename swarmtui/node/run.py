@@ -33,7 +33,8 @@ from swarmtui.util.exception_groups import primary_error
 from swarmtui.wire.certificates import NotCertified
 from swarmtui.wire.codec import prepare
 
-POWER_FD = 0
+POWER_FD = 0  # standard input, which is the pipe from the host (`power_pipe`)
+# The errors that mean that the node cannot start until the user fixes something.
 UNUSABLE = (
     Damaged,
     DamagedState,

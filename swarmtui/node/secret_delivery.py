@@ -18,8 +18,8 @@ class _Unavailable(Exception):
 def provide_value(store: Store, directory: Path, node_id: str, request: ValueWanted) -> ValueGiven | None:
     """Return the requested secret or config, decrypted with the key in this manager's `directory`.
 
-    If the node is not entitled to it, return None. A refusal would make the task fail, and this manager may be a
-    deposed leader that does not know the task yet.
+    If this store shows no live task on the node that references the value, return None, so that nothing is sent. This
+    manager may be a deposed leader that does not know the task yet, and a refusal would make the task fail.
     """
     task = store.get(Task, request.task_id)
     if task is None or task.node_id != node_id or task.status.state.is_terminal:

@@ -59,6 +59,7 @@ class LeaderPort:
         return await self._probe(node_id, address)
 
     def receive(self, key: SessionKey, message: DispatchMessage) -> None:
+        """Handle an agent's message. Requests for secrets and configs are answered here, the rest by the dispatcher."""
         if isinstance(message, SessionEnded):
             is_stopping = message.is_stopping or older_wording.is_node_stopping(message.reason)
             self.on_session_broken(key, message.reason, is_stopping)
@@ -79,6 +80,7 @@ class LeaderPort:
             self.send(key, SessionEnded(key.session, "this manager is no longer the leader"))
 
     def on_session_broken(self, key: SessionKey, reason: str, is_stopping: bool = False) -> None:
+        """Tell the dispatcher that a session has ended. `is_stopping` means that its node is stopping gracefully."""
         if key not in self.sessions:
             return
         self.sessions.discard(key)
@@ -185,6 +187,7 @@ class SessionRouter:
         if self._port is not None:
             affected_keys = [key for key in self._port.sessions if peer_id in (key.via, key.node_id)]
             for key in affected_keys:
+                # A session that a third manager relays does not use this connection, even if it is the peer's own.
                 if key.via == peer_id or key.via == self._node_id:
                     self._port.on_session_broken(key, "connection closed")
         elif peer_id == self._leader:
@@ -194,6 +197,7 @@ class SessionRouter:
             self._send_to_peer(self._leader, Relay(peer_id, ended))
 
     def _end_relays(self, reason: str) -> None:
+        """End all sessions that this node relays, so that their agents look for the leader again."""
         relayed = self._relayed
         self._relayed = {}
         for node_id, session in relayed.items():

@@ -38,7 +38,7 @@ class Promise(Generic[T]):
 
     def __init__(self) -> None:
         self._event = trio.Event()
-        self._value: list[T] = []
+        self._value: list[T] = []  # empty until the value is set; a list, because None is a valid value
 
     def set(self, value: T) -> None:
         if not self._value:

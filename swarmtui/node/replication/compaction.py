@@ -51,12 +51,12 @@ class Compaction:
         self._events = events
         self._settings = settings
         newest = snapshots.newest()
-        self._last_index = newest.index if newest else 0
+        self._last_index = newest.index if newest else 0  # of the last snapshot, even if the disk refused it
         self._last_bytes = newest.size_bytes if newest else 0
-        self._last_transactions = 0
+        self._last_transactions = 0  # `Consensus.transactions_applied` at the last snapshot
         self._last_time = -math.inf  # when this process began its last snapshot
         self._recovered_index = 0  # the commit index that was read from the disk
-        self._margin = 1.0
+        self._margin = 1.0  # the factor by which this manager raises the limits at which a snapshot is due
         self._wakes_at = math.inf  # when `run` wakes up by itself
         self._wakeup = Wakeup()
         self._is_requested = False
@@ -75,6 +75,7 @@ class Compaction:
             self._margin = 1 + STAGGER_SHARE * ids.index(core.node_id) / len(ids)
 
     def on_applied(self, index: int) -> None:
+        """Wake `run` if the applied entries make a snapshot due sooner than it had planned."""
         if self._due_at(index) < self._wakes_at:
             self._wakeup.set()
 

@@ -88,7 +88,7 @@ class Consensus:
         self._wiring: Wiring | None = None
         self._error: Exception | None = None  # raised by the core in another task; `run` re-raises it
         self._no_block_until = -math.inf  # when the event loop may block on the disk again
-        self._sleep = trio.CancelScope()  # cancelled to wake the driver
+        self._sleep = trio.CancelScope()  # the driver waits in this scope, whose deadline is its timer
 
     def feed(self, input: Input) -> None:  # noqa: A002 - the core's own term
         """Feed an input to the core, and let the driver's task carry out the effects.
@@ -106,7 +106,10 @@ class Consensus:
         self.core.feed(proposed, NODE_CLOCK.now())
 
     def _on_proposal(self) -> None:
-        """Schedule `_step`, which calls `Proposals.flush`, unless a disk result will trigger a step anyway."""
+        """Wake the driver, so that it flushes a new proposal to the core.
+
+        During a disk write that is unnecessary, because the write's result triggers the next step.
+        """
         if not self._is_writing:
             self._wakeup.set()
         elif (deadline := NODE_CLOCK.real(self.proposals.deadline)) < self._sleep.deadline:
@@ -177,7 +180,10 @@ class Consensus:
         return await promise.wait()
 
     def transfer(self, target: str, callback: Callable[[str], None]) -> None:
-        """Transfer leadership to `target`, and call `callback` with "" on success or with the reason for failure."""
+        """Transfer leadership to the node `target`, or to the most up-to-date member if that is "".
+
+        `callback` is called with "" once the transfer has begun, or with the reason why it was refused.
+        """
 
         def on_result(refused: Refused | None) -> None:
             if refused is None:
@@ -220,6 +226,7 @@ class Consensus:
         return self.proposals.deadline if due is None else min(due, self.proposals.deadline)
 
     def _tick(self) -> None:
+        """Fire the core's timers, if one is due."""
         now = NODE_CLOCK.now()
         due = self.core.deadline
         if due is None or now < due:
@@ -248,7 +255,8 @@ class Consensus:
         effects = self._drain()
         if effects:
             self._carry_out(effects, wiring)
-        while (written := wiring.start_disk_writes(self._may_block_on_disk)) is not None:  # finished while blocking
+        # `start_disk_writes` returns a result if it waited for the write. Feeding that may produce another write.
+        while (written := wiring.start_disk_writes(self._may_block_on_disk)) is not None:
             self.core.feed(written, NODE_CLOCK.now())
             self._carry_out(self._drain(), wiring)
         if self._to_apply:
@@ -259,6 +267,7 @@ class Consensus:
                 self._wakeup.set()  # apply the rest after other tasks have run
         deadline = NODE_CLOCK.real(self._deadline())
         timer_at = self._sleep.deadline
+        # An earlier deadline moves the timer at once. A later one moves it only if it is about to fire.
         should_postpone = deadline > timer_at and timer_at < NODE_CLOCK.real(self.core.now) + TIMER_IMMINENT_S
         if deadline < timer_at or should_postpone:
             self._sleep.deadline = deadline

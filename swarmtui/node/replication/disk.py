@@ -44,9 +44,9 @@ DiskEffect = Write | Compact | ReadChunk | WriteChunk | InstallSnapshot
 class Disk:
     """The queue of a manager's disk effects.
 
-    `written` is called when Writes are durable. `discarded` is called with the entries dropped from memory, after old
-    files were unlinked. `on_refusal` is called for each new temporary error, and when the disk works again. `refusal`
-    is the current temporary error, or "".
+    `written` is called when Writes are durable, and `installed` when the log on disk follows a leader's snapshot.
+    `discarded` is called with the entries dropped from memory, after old files were unlinked. `on_refusal` is called
+    for each new temporary error, and when the disk works again. `refusal` is the current temporary error, or "".
     """
 
     def __init__(
@@ -71,8 +71,8 @@ class Disk:
         self._on_installed = installed
         self._on_discarded = discarded
         self._queue: deque[DiskEffect] = deque()
-        self._is_busy = False
-        self._no_block_until = float("-inf")
+        self._is_busy = False  # an effect is in progress or waiting for a retry, so the next one may not start
+        self._no_block_until = float("-inf")  # after a slow write: when the event loop may block on a write again
         self._failure: Exception | None = None
         self._wakeup = Wakeup()  # wakes the task of `run`
 

@@ -58,20 +58,23 @@ class UnflushedConnections:
 
 @attrs.define
 class _Peer:
+    """Another node, and the current connection to it, if any."""
+
     node_id: str
     address: str
     connection: Connection | None = None
-    dialled_here: bool = False
-    since: float = 0.0
-    scope: trio.CancelScope = attrs.field(factory=trio.CancelScope)
-    redial: Wakeup = attrs.field(factory=Wakeup)
+    dialled_here: bool = False  # whether this node, and not the peer, opened the connection
+    since: float = 0.0  # when the connection was adopted
+    scope: trio.CancelScope = attrs.field(factory=trio.CancelScope)  # cancelling it ends the connection
+    redial: Wakeup = attrs.field(factory=Wakeup)  # set when the connection ends or the address changes
     has_dial_task: bool = False  # a task is running that redials this peer
 
 
 class Peers:
     """The connections of one node to all others. `serve` runs the receive loop of a connection.
 
-    While `can_spare_a_peer` returns true, a failed dial is repeated only at the longest interval.
+    `can_spare_a_peer` returns whether the node can do without the peers that it has lost. While it can, a failed dial
+    is repeated only at the longest interval.
     """
 
     def __init__(
@@ -102,6 +105,7 @@ class Peers:
             self.outgoing.add(peer.connection)
 
     def send_agent_message(self, node_id: str, message: AgentMessage) -> bool:
+        """Send a message on the AGENT channel without blocking. Return False if it could not be queued."""
         peer = self._peers.get(node_id)
         if peer is None or peer.connection is None:
             return False
@@ -210,6 +214,7 @@ class Peers:
                 if peer.connection is None:
                     self._events.refused(peer.node_id)
             except HungUp:
+                # The peer may be exiting. If so, the next dial is refused, which proves that, so make it soon.
                 if pause_s == REDIAL_FIRST_S:
                     pause_s = REDIAL_HUNG_UP_S
             except DialFailed:

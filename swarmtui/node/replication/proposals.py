@@ -44,7 +44,7 @@ class PendingCall:
     """A call with undecided transactions. `on_decided` is called once, when all of them have an outcome."""
 
     outcomes: list[Outcome | None]
-    undecided: int
+    undecided: int  # how many of `outcomes` are still None
     on_decided: OutcomesCallback
 
 
@@ -83,13 +83,14 @@ class _OpenEntry:
 class Proposals:
     """Batches calls into log entries, and gives each call its result when its entry is applied.
 
-    Entries are tracked by index and term.
+    An entry is *open* while it collects transactions, *flushed* once it was fed to the Raft core, and *appended* once
+    the core has given it an index and a term.
 
     `on_queued` is called when there is something to `flush`. `wall` is the clock for the entries' timestamps. The
     simulator has no trio, and uses only the synchronous methods.
 
-    The driver calls `expire_overdue` at `deadline`, because a cancel scope for each call would take a tenth of the
-    leader's time when many clients write.
+    Calls do not time themselves out, because a cancel scope for each would take a tenth of the leader's time when many
+    clients write. Instead, the driver (`Consensus.run`) calls `expire_overdue` at `deadline`.
     """
 
     def __init__(
@@ -156,7 +157,7 @@ class Proposals:
             return await promise.wait()
         finally:
             del self._timeouts[call]
-            self.expire(call, timeout_s)
+            self.expire(call, timeout_s)  # if the caller was cancelled, the call is still undecided
 
     def begin(self, bundle: Bundle, term: int, on_decided: OutcomesCallback) -> PendingCall:
         """Queue transactions for `term`. `on_decided` gets their outcomes, possibly before this returns."""

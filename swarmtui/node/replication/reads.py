@@ -1,7 +1,7 @@
 """Tracks linearizable reads until the Raft core responds with ReadReady or ReadRefused.
 
-Reads that start between two drains of the core share one ticket, and the core confirms many tickets in one quorum
-round.
+A *ticket* is the number by which the core's response is matched with a request. Reads that start between two drains of
+the core share one ticket, and the core confirms many tickets in one quorum round.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ class Reads:
     def __init__(self, feed: Callable[[ReadAsked], None]) -> None:
         self._feed = feed
         self._waiting: dict[int, list[ReadCallback]] = {}  # keyed by ticket
-        self._open_batch: list[ReadCallback] | None = None
+        self._open_batch: list[ReadCallback] | None = None  # the reads under the newest ticket, while more may join
         self._ticket = 0
 
     async def confirm(self, timeout_s: float, clock: StretchedClock | None = None) -> str:

@@ -46,7 +46,7 @@ Forward = Callable[[str, Propose, float], Awaitable[Proposed]]
 
 
 class WriteRouter:
-    """Handles the Propose calls that one manager receives."""
+    """Handles the Propose calls that one manager receives. `reachable` returns the IDs of the reachable voters."""
 
     def __init__(
         self,
@@ -82,7 +82,10 @@ class WriteRouter:
                 await self._consensus.wait_for_leader_change()
 
     async def _wait_if_leader_reported_dead(self, call: Propose) -> None:
-        """If the client saw the leader die before this node did, wait briefly for the leader to change."""
+        """If the client saw the leader die before this node did, wait briefly for the leader to change.
+
+        `call.lost` is the ID of the node that the client saw die, or "".
+        """
         if call.lost and call.lost != self._node_id:
             with trio.move_on_after(LOST_LEADER_S):
                 while self._consensus.leader_id == call.lost:

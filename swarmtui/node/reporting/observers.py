@@ -1,8 +1,8 @@
 """Streams events, marks and record changes to observers.
 
-A mark is a summary of the node's Raft state. One is saved for each step of an election, so that the election can be
-replayed; others are built only for connected observers. A slow observer delays no other: it reads the event buffer at
-its own pace, and gets a `gap` event if it misses some.
+An observer is a client that watches this node, such as the console. A mark is a summary of the node's Raft state. One
+is saved for each step of an election, so that the election can be replayed; others are built only on demand. A slow
+observer delays no other: it reads the event buffer at its own pace, and gets a `gap` event if it misses some.
 """
 
 from __future__ import annotations
@@ -61,7 +61,7 @@ class Observers:
         self._mark_listeners: set[Callable[[], None]] = set()
         self._watchers: set[Wakeup] = set()  # one per WatchRecords stream
         self._event_marks: dict[int, Mark] = {}  # keyed by the event's sequence number
-        self._last_checked_seq = 0
+        self._last_checked_seq = 0  # `status_changed` has looked at the events up to this sequence number
 
     def set_manager(
         self,
@@ -126,14 +126,16 @@ class Observers:
         self._events.listen(wakeup.set)
         if call.marks:
             self._mark_listeners.add(notify_changed)
+        # An `after_seq` of 0 asks for new events only, and -1 for all that are still buffered.
         seq = self._events.seq if call.after_seq == 0 else max(0, call.after_seq)
         mark: Mark | None = None
-        mark_due = trio.current_time() if call.marks else float("inf")
+        mark_due = trio.current_time() if call.marks else float("inf")  # when to check next whether the state changed
         repeat_due = mark_due  # when a mark is sent even if nothing has changed
         try:
             while True:
                 batch = self.events_after(seq, report_gap=call.after_seq >= 0)
                 for event in batch:
+                    # A saved mark is sent only if it is newer than the last one that the observer got.
                     if mark is not None and event.time > mark.time:
                         saved_mark = self.mark_saved_for(event)
                         if saved_mark is not None:

@@ -29,6 +29,7 @@ class RaftEvents:
         self._refusals.report(subject, why, self._core.term)
 
     def narrate(self, effect: Narrate) -> None:
+        """Emit the event for one of the core's reports. A dropped message is reported as a rate-limited refusal."""
         if effect.what == "dropped" and effect.why is not None:
             subject = f"{effect.operands['kind']} from {self._node_name(effect.operands['source'])}"
             self._refusals.report(subject, effect.why, effect.term)
@@ -42,7 +43,7 @@ class RaftEvents:
 
     def with_target_node_name(self, why: Why) -> Why:
         """Return the reason for a refused transfer, with the ID of its target replaced by the node's name."""
-        heir = why.operands.get("heir")
+        heir = why.operands.get("heir")  # the core's name for the target of a transfer
         return why if heir is None else Why(why.name, **{**why.operands, "heir": self._node_name(heir)})
 
     def _node_name(self, id: str) -> str:

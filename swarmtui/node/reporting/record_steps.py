@@ -23,6 +23,7 @@ def all_records(store: Store, tables: frozenset[str], prefix: str) -> list[Recor
             matching += [record for record in candidates if record.id.startswith(prefix)]
     records = cast(tuple[AnyRecord, ...], tuple(matching))
     answers = []
+    # One answer is sent even if there are no records.
     for start in range(0, max(1, len(records)), RECORDS_PER_ANSWER_MAX):
         end = start + RECORDS_PER_ANSWER_MAX
         answers.append(RecordsChanged(store.index, start == 0, records[start:end], more=end < len(records)))
@@ -30,7 +31,11 @@ def all_records(store: Store, tables: frozenset[str], prefix: str) -> list[Recor
 
 
 def wanted_changes(changes: Sequence[Change], call: WatchRecords) -> list[Change]:
-    """Return the changes that the call asks for. A node that is behind also applies some from before `after`."""
+    """Return the changes that the call asks for.
+
+    A node that lags behind the watcher has yet to apply some entries up to `call.after`. The watcher already has their
+    changes, so they are dropped.
+    """
     return [change for change in changes if change.index > call.after and change.id.startswith(call.prefix)]
 
 
@@ -62,6 +67,7 @@ def each_change(changes: Sequence[Change], index: int) -> Iterator[RecordsChange
                 values_bytes += len(change.after.value)
         following = changes[position + 1] if position + 1 < len(changes) else None
         is_full = len(written) + len(removed) >= RECORDS_PER_ANSWER_MAX or values_bytes >= VALUES_BYTES_MAX
+        # The watcher applies an answer's removals after its writes, so a write that follows a removal needs a new one.
         if following is None or is_full or (removed and following.after is not None):
             more = following is not None and following.index == change.index
             reached_index = change.index if following is not None else index

@@ -23,7 +23,7 @@ class Refusals:
 
     def __init__(self, events: Events) -> None:
         self._events = events
-        self._second = 0
+        self._second = 0  # the whole second of trio's clock to which the two counts belong
         self._reported = 0
         self._suppressed = 0
 
@@ -64,6 +64,7 @@ def in_real_time(why: Why) -> Why:
 
 def _slow_motion_factor(why: Why) -> float:
     """Return the factor by which time was slowed during the period that the reason reports as elapsed."""
+    # `left_ms` is the time that remains on a timer. Any other duration has already elapsed.
     passed_ms = next((ms for key, ms in why.operands.items() if key.endswith("_ms") and key != "left_ms"), 0)
     return round(NODE_CLOCK.factor_of_last(passed_ms / 1000), 3)
 
@@ -101,6 +102,7 @@ class ConsensusRefusals:
 
 
 def event_data(effect: Narrate | RoleChanged) -> Mapping[str, Any]:
+    """Return the `data` of the event that reports this effect."""
     if isinstance(effect, Narrate):
         return {"what": effect.what, **effect.operands, **reason_data(effect.why)}
     return {"role": str(effect.role), "leader": effect.leader, "cause": effect.cause, **reason_data(effect.why)}

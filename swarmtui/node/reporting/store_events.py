@@ -68,6 +68,7 @@ def _brief_text(text: str, record: Record) -> str:
 
 
 def _availability_change(before: Record | None, after: Record | None) -> dict[str, str]:
+    """Return the event data that records a node's new availability, or {} for any other change."""
     if isinstance(before, Node) and isinstance(after, Node) and before.spec.availability is not after.spec.availability:
         return {"availability": after.spec.availability.value}
     return {}
@@ -108,6 +109,7 @@ def _describe_service(_store: Store, before: Record | None, after: Record | None
 
 
 def _is_restart(before: Service, after: Service) -> bool:
+    """Whether a change of the service's spec only replaces its tasks with new ones of the same version."""
     if after.restarted:
         return after.spec.task_template != before.spec.task_template
     return after.spec == with_forced_update(before.spec) and after.image_id == before.image_id
@@ -147,6 +149,7 @@ def _describe_value(store: Store, before: Record | None, after: Record | None) -
     return f"{before.TABLE} {before.name} removed"
 
 
+# Each function gets a record before and after a change, and returns the event's text, or "" if no event is needed.
 _DESCRIBERS: dict[type[Record], Callable[[Store, Record | None, Record | None], str]] = {
     Node: _describe_node,
     Service: _describe_service,
