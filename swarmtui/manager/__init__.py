@@ -17,7 +17,7 @@ simulator runs it in virtual time.
   store again instead of retrying.
 - Running a loop again proposes nothing if nothing has changed.
 - Loops communicate with each other only through the store. The `Dispatcher` is not a `ControlLoop`: it proposes
-  nothing, and directly calls two loops that do, `Reports` and `NodeHealthMonitor`.
+  nothing, and directly calls two loops that do, `ReportWriter` and `NodeHealthMonitor`.
 
 `roles` promotes and demotes nodes, `leases` expires locks, and `genesis` creates a new cluster's records. `leadership`
 and `membership` are the interfaces to the node: this package does not access sockets, disks or Raft directly. Modules

@@ -39,6 +39,7 @@ class Driver:
 
     @property
     def deadline(self) -> float | None:
+        """When `step` must run next. None while no batch may be proposed, because an outcome must come first."""
         return self.reconciler.deadline if self._in_flight < IN_FLIGHT_MAX else None
 
     def step(self, moment: Moment) -> Iterator[Batch | None]:

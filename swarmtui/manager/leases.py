@@ -27,7 +27,7 @@ class LeaseKeeper(Reconciler):
 
     def __init__(self, store: Store, new_id: Callable[[], str]) -> None:
         super().__init__(store, new_id)
-        self._silence = SilenceClock()
+        self._silence = SilenceClock()  # times each lease since its last renewal, keyed by lease ID
         self._expired: dict[str, float] = {}  # expired leases, with the seconds since their last renewal
 
     def on_change(self, change: Change, moment: Moment) -> None:
@@ -51,6 +51,7 @@ class LeaseKeeper(Reconciler):
 
     def step(self, moment: Moment) -> Iterator[Decision | None]:
         deadline = self._silence.deadline
+        # No lease expires during a cluster shutdown. When one is about to, all TTLs start again.
         if deadline is not None and deadline <= moment.now and is_shutting_down(self.store):
             self._silence.on_gap(moment.now)
         for id, silent_s in self._silence.pop_expired(moment.now):

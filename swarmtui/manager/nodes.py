@@ -2,6 +2,8 @@
 
 If a node is removed, Down or drained, the orchestrators restart its tasks elsewhere. If the node returns, its agent
 stops the old tasks. A paused, unknown or disconnected node keeps its tasks.
+
+An ORPHANED task is one whose node is not expected to report its end any more. The state is Docker's.
 """
 
 from __future__ import annotations
@@ -16,7 +18,8 @@ from swarmtui.objects.states import Availability, NodeState, TaskState
 from swarmtui.store import Change, Store
 
 ORPHANED_AFTER_S = 24 * 3600.0
-ENDS_MAX = (OPERATIONS_MAX - 1) // 2  # tasks ended per transaction; each takes two operations
+# How many tasks one transaction can end. Each takes two operations, and one is left for a condition on the node.
+ENDS_MAX = (OPERATIONS_MAX - 1) // 2
 
 
 def is_paused(node: Node) -> bool:

@@ -83,13 +83,14 @@ class ControlLoop(abc.ABC):
     tables: ClassVar[frozenset[str]]
 
     def __init__(self, store: Store, new_id: Callable[[], str]) -> None:
+        """`new_id` generates the IDs of new records. It is injected so that simulations are repeatable."""
         self.store = store
         self.new_id = new_id
-        self._dirty: dict[str, None] = {}
+        self._dirty: dict[str, None] = {}  # an ordered set of keys
         self._pending_keys: set[str] = set()
         self._pending_operations = 0
         self._deadlines: dict[str, float] = {}
-        self._failures: dict[str, int] = {}
+        self._failures: dict[str, int] = {}  # how many transactions about each key have failed in a row
 
     @abc.abstractmethod
     def on_change(self, change: Change, moment: Moment) -> None:
@@ -142,8 +143,8 @@ class ControlLoop(abc.ABC):
         """Handle a decision's outcome, which the store already reflects.
 
         `verdict` is None if the proposal was refused or its result was lost. In both cases it is no longer in flight.
-        After a failure the keys are reconciled again with backoff, except that the store's first rejection is retried
-        at once.
+        After a failure the keys are reconciled again. If the store rejected the transaction, its contents had usually
+        just changed, so the first retry is immediate. All other retries wait, with exponential backoff.
         """
         is_done = verdict is Verdict.DONE
         self._pending_keys.difference_update(decision.keys)

@@ -42,14 +42,14 @@ HANDOVER_PAUSE_FIRST_S = 5.0  # the pause after the second failed handover; doub
 HANDOVER_PAUSE_MAX_S = 30.0
 POLL_INTERVAL_S = 1.0  # how often to recheck a change in progress or a node that is not ready
 TRANSIENT_RULES = frozenset({"own-term", "in-flight", "transfer", "leader-leaves", "wrong-term", "not-leader"})
-"""Refusal codes for temporary conditions. Other refusals last until the cluster changes."""
+"""The refusal codes (`raft.reasons`) for temporary conditions. Other refusals last until the cluster changes."""
 
 
 @attrs.define
 class _RefusalHistory:
     """The recent refusals of requests about one node."""
 
-    reason: str
+    reason: str  # the last reason that was logged
     lasting_count: int = 0  # how many refusals in a row were not for a temporary condition
     handovers: int = 0  # how often this leader has tried to transfer its leadership
 
@@ -63,10 +63,10 @@ class RoleManager(Reconciler):
     def __init__(self, store: Store, new_id: Callable[[], str], members: MembersView) -> None:
         super().__init__(store, new_id)
         self._members = members
-        self._in_flight: tuple[str, MembershipRequest] | None = None
+        self._in_flight: tuple[str, MembershipRequest] | None = None  # the unanswered request, with its node's ID
         self._unsent: list[MembershipRequest] = []
         self._refused: dict[str, _RefusalHistory] = {}
-        self._not_before: dict[str, float] = {}
+        self._not_before: dict[str, float] = {}  # when a refused request about each node may be repeated
         self._waiting_for: dict[str, str] = {}  # the last "waiting" message logged for each node
         self.narrations: list[Narration] = []
 
@@ -106,13 +106,16 @@ class RoleManager(Reconciler):
         self.requeue_at(key, moment.now + POLL_INTERVAL_S)
 
     def _on_refusal(self, key: str, request: MembershipRequest, refusal: MembershipRefusal, moment: Moment) -> None:
+        """Log a refusal unless it is routine or was logged before, and schedule the request's retry."""
         history = self._refused.setdefault(key, _RefusalHistory(""))
-        if refusal.rule == "leader-leaves":
+        if refusal.rule == "leader-leaves":  # the leader was asked to remove itself, and first hands over
             history.handovers += 1
             if history.handovers > 1:
                 self._postpone_transfer(key, request, refusal, moment)
                 return
+        # "transfer" means that the handover is still under way, which was logged when it began.
         is_logged = refusal.reason == history.reason or (history.handovers and refusal.rule == "transfer")
+        # "in-flight" and "own-term" only mean that an earlier entry must be committed first.
         if not is_logged and refusal.rule not in ("in-flight", "own-term"):
             is_transient = refusal.rule in TRANSIENT_RULES
             retry_note = "retrying" if is_transient else "retrying until it succeeds or is cancelled"
@@ -125,6 +128,7 @@ class RoleManager(Reconciler):
     def _postpone_transfer(
         self, key: str, request: MembershipRequest, refusal: MembershipRefusal, moment: Moment
     ) -> None:
+        """Log that another leadership handover has failed, and wait longer before the next attempt."""
         handovers = self._refused[key].handovers
         wait_s = min(HANDOVER_PAUSE_FIRST_S * 2 ** min(handovers - 2, 10), HANDOVER_PAUSE_MAX_S)
         text = f"postponed: {request}: {refusal.reason}; no manager has taken over yet, retrying in {wait_s:g} s"
@@ -149,6 +153,7 @@ class RoleManager(Reconciler):
         return self._demote(node, moment)
 
     def _promote(self, node: Node, moment: Moment) -> Decision | None:
+        """Take the next step for a node that should be a manager. Only recording its role needs a decision."""
         memberships = self._members.memberships()
         current_member = next((member for member in memberships.for_node(node.id) if member.id == node.member_id), None)
         if node.role is NodeRole.WORKER:
@@ -182,6 +187,7 @@ class RoleManager(Reconciler):
             self._not_before.pop(node.id, None)
 
     def _demote(self, node: Node, moment: Moment) -> Decision | None:
+        """Take the next step for a node that should be a worker. Only recording its role needs a decision."""
         memberships = self._members.memberships()
         node_members = memberships.for_node(node.id)
         if node_members:
@@ -207,6 +213,7 @@ class RoleManager(Reconciler):
             self._request(key, RemoveMember(memberships[0]), moment)
 
     def _request(self, key: str, request: MembershipRequest, moment: Moment) -> None:
+        """Queue a membership request about the node `key`, unless it must wait for a backoff or for another request."""
         not_before = self._not_before.get(key, moment.now)
         if moment.now < not_before:
             self.requeue_at(key, not_before)
@@ -216,6 +223,7 @@ class RoleManager(Reconciler):
         # Otherwise another request is in flight, and `on_membership_result` marks this key dirty again.
 
     def _log_wait(self, node: Node, text: str, moment: Moment) -> None:
+        """Log what a promotion is waiting for, unless that was just logged, and check the node again later."""
         if self._waiting_for.get(node.id) != text:
             self._waiting_for[node.id] = text
             self.narrations.append(Narration("node", text, object=node.id, data={"member": node.member_id}))

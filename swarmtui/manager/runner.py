@@ -28,7 +28,7 @@ RETRY_S = 0.1
 TIME_SLICE_S = 0.005
 """The longest time that the control loops run before other tasks get a turn."""
 
-MESSAGE_BATCH_MAX = 500
+MESSAGE_BATCH_MAX = 500  # how many queued agent messages are handled before the replies are sent
 
 PROBE_TIMEOUT_S = 1.0
 """How long to wait for a probe. A timeout does not show that the node is dead, so the probe is repeated later."""
@@ -72,6 +72,7 @@ async def _await_earlier_outcomes(leadership: Leadership) -> None:
 
     The log is applied in order, so it is enough to wait for the result of one more transaction that writes nothing.
     """
+    # This requires that a task with a new ID does not exist, which is always true.
     barrier = Transaction((Require(Task.TABLE, leadership.new_id()),))
     while True:
         try:
@@ -209,7 +210,7 @@ class _ManagerRunner:
         async for first in incoming:
             queued_count = min(incoming.statistics().current_buffer_used, MESSAGE_BATCH_MAX)
             moment = self._moment()
-            has_replies = False
+            has_replies = False  # whether a reply is due that no wake-up of the control loops will send
             messages = [first, *(incoming.receive_nowait() for _ in range(queued_count))]
             for key, message in messages:
                 if self._manager.feed(key, message, moment):

@@ -37,7 +37,7 @@ from swarmtui.store import Change, Store
 TASKS_PER_DECISION = OPERATIONS_MAX // 2
 """Each task takes up to two operations: its assignment and a check of its node's version."""
 
-_PLANNED = TaskStatus(TaskState.ASSIGNED)
+_PLANNED = TaskStatus(TaskState.ASSIGNED)  # the status with which a task is counted while its assignment is proposed
 
 TaskCounts = Mapping[str, tuple[int, int]]
 """Maps a task ID to the task counts of its node at the time of placement: (same service, all services)."""
@@ -72,6 +72,7 @@ class Scheduler(ControlLoop):
                 self._retry_unplaced()
 
     def _on_task_change(self, before: object, task: Task, removed: bool, moment: Moment) -> None:
+        """Update the nodes' usage for a task that changed or was `removed`, and mark the tasks to schedule."""
         if removed:
             self._usage.drop(task.id)
             self._unplaced.discard(task.id)
@@ -135,6 +136,11 @@ class Scheduler(ControlLoop):
         return shutdowns + self._place_all(list(filter(_is_pending, tasks)), moment)
 
     def _place_all(self, tasks: Sequence[Task], moment: Moment) -> list[Decision]:
+        """Return the decisions that assign pending tasks to nodes, or that record why they fit none.
+
+        A task that has a preset node, or that fits its preferred one, is assigned by itself. The others are placed in
+        groups with the same service and spec.
+        """
         if not tasks or get_cluster(self.store).shutting_down:
             self._unplaced.update(task.id for task in tasks)
             return []
@@ -272,6 +278,7 @@ def _narrate_assignment(placed: Sequence[tuple[Task, NodeUsage]], task_counts: T
     """Describe a group's assignment in one event, including the task counts on which the choice was based."""
     task, usage = placed[0]
     ids = [task.id for task, _ in placed]
+    # "had" is flat: two counts for each task, in the order of "tasks". `explain` reads them.
     data = {"name": task.service_name, "tasks": ids, "had": [count for id in ids for count in task_counts[id]]}
     if len(placed) == 1:
         of_service, in_total = task_counts[task.id]

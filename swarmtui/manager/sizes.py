@@ -11,6 +11,9 @@ from swarmtui.objects.specs import TaskSpec
 OPERATION_BYTES = 400
 """An operation's size without its variable-length strings."""
 
+SPARE_OPERATIONS = 10
+"""The room that a transaction full of new tasks leaves for other operations, such as the check of their service."""
+
 ESTIMATED_BYTES_MAX = TRANSACTION_BYTES_MAX // 2
 """Half the transaction size limit, because an estimate may be too low by a factor of two."""
 
@@ -31,7 +34,8 @@ def estimate_bytes(operation: Operation) -> int:
 def tasks_per_transaction(spec: TaskSpec, operations_each: int) -> int:
     """Return how many tasks of this spec one transaction can create, if each takes `operations_each` operations."""
     by_size = ESTIMATED_BYTES_MAX // (OPERATION_BYTES * operations_each + _estimate_spec_bytes(spec))
-    return max(1, min((OPERATIONS_MAX - 10) // operations_each, by_size))
+    by_count = (OPERATIONS_MAX - SPARE_OPERATIONS) // operations_each
+    return max(1, min(by_count, by_size))
 
 
 def _estimate_spec_bytes(spec: TaskSpec) -> int:

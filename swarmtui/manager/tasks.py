@@ -62,6 +62,7 @@ def preferred_node(store: Store, task: Task) -> str:
         return task.node_hint
     placed_tasks = (other for other in slot_tasks(store, slot_key(task)) if other.node_id)
     last = max(placed_tasks, key=creation_order, default=None)
+    # The slot's last container is of no use if the new task's container spec differs from it.
     if last is None or without_values(last.spec.container_spec) != without_values(task.spec.container_spec):
         return ""
     return last.node_id
@@ -76,6 +77,7 @@ def new_task(
     oldest_first = sorted(history, key=creation_order)
     for task in oldest_first:
         last_port = task.status.port or task.port_hint or last_port
+        # Both counts start again after a task of another version, and `failures` also after one that was stopped.
         failures = consecutive_failures(task) if ended_by_itself(task) and matches_spec(task, service) else 0
         restarts = 0
         if is_attempt(task, service):
@@ -99,7 +101,7 @@ def new_task(
         image_id=service.image_id,
         container_token=service.container_token,
         volumes_token=service.volumes_token,
-        needs_pin=bool(service.image_id) and is_rolling_back(service),
+        needs_pin=bool(service.image_id) and is_rolling_back(service),  # a rollback must run exactly the earlier image
         job_iteration=job_status_of(service).iteration,
         status=pending_status(wall),
         desired_state=desired,

@@ -80,10 +80,10 @@ class Dispatcher:
         self._sessions: dict[str, DispatcherSession] = {}
         self._limit = RegistrationLimit()
         self._effects: list[Effect] = []
-        self._unconfirmed: list[SessionKey] = []
+        self._unconfirmed: list[SessionKey] = []  # new sessions, for which no leadership check was requested yet
         self._dirty_nodes: dict[str, None] = {}  # nodes that may have assignments to send, oldest first
         self._bucket_full_at = float("-inf")  # the time at which the token bucket is full again
-        self._is_throttled = False
+        self._is_throttled = False  # whether assignments are waiting for the rate limit
         self.narrations: list[Narration] = []
 
     # ---- feed
@@ -154,7 +154,11 @@ class Dispatcher:
             self._dirty_nodes[node_id] = None
 
     def may_have_ended(self, task: Task) -> bool:
-        """Whether the task may have ended although the store does not say so, as after its node was restarted."""
+        """Whether the task may have ended although the store does not say so.
+
+        That is possible until its node has reported to this leader, because the node may have been restarted. It is
+        also possible while a report of the task's end is on its way to the store.
+        """
         session = self._sessions.get(task.node_id)
         return session is None or not session.has_sent_heartbeat or self._reports.is_end_unstored(task.id)
 

@@ -50,19 +50,22 @@ class NodeHealthMonitor(Reconciler):
     """Writes each node's status to the store. Keys are node IDs.
 
     A node that has a session is Ready, unless this monitor has decided that it is Down or Disconnected.
+
+    Just after the cluster starts, a node may not be listening yet. If a node has had no session with this leader, a
+    refused connection to it therefore counts only from the monotonic time `trust_refusals_from`.
     """
 
     name: ClassVar[str] = "health"
     tables: ClassVar[frozenset[str]] = frozenset({Node.TABLE, Cluster.TABLE})
 
     def __init__(self, store: Store, moment: Moment, *, trust_refusals_from: float = 0.0) -> None:
-        super().__init__(store, lambda: "")
+        super().__init__(store, lambda: "")  # this loop creates no records, so it needs no new IDs
         self.silence = SilenceClock()
         self.timed_out: list[str] = []
         """Nodes whose heartbeat timed out. The dispatcher ends their sessions and clears the list."""
-        self._registered: dict[str, Register] = {}
+        self._registered: dict[str, Register] = {}  # the nodes that have a session, each with its Register message
         self._missing: dict[str, _MissingNode] = {}
-        self._verdicts: dict[str, tuple[NodeState, str]] = {}
+        self._verdicts: dict[str, tuple[NodeState, str]] = {}  # the nodes judged Down or Disconnected, with the reason
         self._trust_refusals_from = max(trust_refusals_from, moment.now)
         self._no_quorum_s = moment.no_quorum_s  # as of the last step
 
@@ -149,6 +152,7 @@ class NodeHealthMonitor(Reconciler):
         return super().step(moment)
 
     def _expire_heartbeats(self, moment: Moment) -> None:
+        """Judge nodes as Down after too long a silence. Time without a quorum or in a shutdown does not count."""
         if moment.no_quorum_s > self._no_quorum_s:
             self.silence.discount(moment.no_quorum_s - self._no_quorum_s, moment.now)
             self._no_quorum_s = moment.no_quorum_s
@@ -220,6 +224,7 @@ class NodeHealthMonitor(Reconciler):
         return self._decide_unknown(node, moment)
 
     def _decide_ready(self, node: Node, register: Register) -> Decision | None:
+        """Return the decision that marks a registered node Ready with its address and description, unless it is so."""
         status = NodeStatus(NodeState.READY, "", register.address or node.status.address)
         if (node.status.state, node.status.address) == (status.state, status.address):
             status = node.status
@@ -227,6 +232,7 @@ class NodeHealthMonitor(Reconciler):
         return None if ready == node else self._write(ready, node)
 
     def _decide_unknown(self, node: Node, moment: Moment) -> Decision | None:
+        """Return the decision that marks a Ready node Unknown, once it has had no session for `UNKNOWN_AFTER_S`."""
         missing = self._missing.get(node.id)
         if missing is None or node.status.state is not NodeState.READY or is_shutting_down(self.store):
             return None

@@ -52,11 +52,11 @@ class ReportWriter(ControlLoop):
     tables: ClassVar[frozenset[str]] = frozenset()
 
     def __init__(self, store: Store) -> None:
-        super().__init__(store, lambda: "")
-        self._waiting: dict[str, _PendingStatus] = {}
-        self._in_flight: dict[str, dict[str, _PendingStatus]] = {}
+        super().__init__(store, lambda: "")  # this loop creates no records, so it needs no new IDs
+        self._waiting: dict[str, _PendingStatus] = {}  # the statuses that are in no batch yet, keyed by task ID
+        self._in_flight: dict[str, dict[str, _PendingStatus]] = {}  # the proposed batches, by their key
         self._batches = 0
-        self._not_before = 0.0
+        self._not_before = 0.0  # the earliest time for the next batch
         self._write_singly = False  # set after an invalid batch, to find the bad status by writing one at a time
         self.to_acknowledge: list[tuple[SessionKey, int]] = []
         """The session and serial number of each report to acknowledge. The dispatcher clears the list."""
@@ -69,7 +69,8 @@ class ReportWriter(ControlLoop):
 
     def enqueue(self, key: SessionKey, report: StatusReport) -> None:
         """Queue a report's new statuses for the next batch."""
-        pending = _PendingReport(key, report.serial, unstored=1)  # the extra 1 is taken off after the loop
+        # The count starts at 1 and is lowered after the loop, so that a report with nothing to store is acknowledged.
+        pending = _PendingReport(key, report.serial, unstored=1)
         cluster_is_shutting_down = is_shutting_down(self.store)
         for task_id, reported in report.statuses:
             status = with_exit_as_shutdown(reported) if cluster_is_shutting_down else reported
@@ -146,7 +147,10 @@ class ReportWriter(ControlLoop):
             self._on_status_stored(pending)
 
     def on_outcome(self, decision: Decision, verdict: Verdict | None, moment: Moment) -> None:
-        """Acknowledge a stored batch, or requeue a failed one."""
+        """Acknowledge a stored batch, or requeue a failed one.
+
+        If a batch is invalid, its statuses are retried one at a time. A status that is invalid by itself is dropped.
+        """
         batch = self._in_flight.pop(decision.keys[0])
         if verdict is Verdict.DONE or (verdict is Verdict.INVALID and len(batch) == 1):
             if verdict is Verdict.DONE or not self._waiting:

@@ -51,6 +51,7 @@ class DispatcherSession:
             return
         if not was_assigned(after):
             return
+        # The agent needs to hear of a new task and of a new desired state. Status changes come from the agent itself.
         if before is None or not was_assigned(before) or before.desired_state is not after.desired_state:
             self._changed[after.id] = after
 

@@ -17,7 +17,7 @@ OVERSLEPT_S = 0.5
 
 @attrs.define
 class _Timeout:
-    since: float
+    since: float  # when the silence began
     timeout_s: float
     suspected_at: float | None = None  # when a check first found that the timeout had passed
 
@@ -30,7 +30,10 @@ class _Timeout:
 
 
 class SilenceClock:
-    """A timeout for each node, which a message from that node restarts."""
+    """A timeout for each node, which a message from that node restarts.
+
+    `leases` uses it in the same way, with lease IDs in place of node IDs.
+    """
 
     def __init__(self) -> None:
         self._nodes: dict[str, _Timeout] = {}
@@ -42,6 +45,7 @@ class SilenceClock:
         self._check_at = due if self._check_at is None else min(self._check_at, due)
 
     def reset(self, node_id: str, now: float) -> None:
+        """Restart a node's timeout, because it was heard from. A node without a timeout is ignored."""
         timeout = self._nodes.get(node_id)
         if timeout is not None:
             timeout.since = now

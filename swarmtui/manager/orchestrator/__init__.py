@@ -4,6 +4,10 @@ A *slot* is the place of one replica: the sequence of tasks that succeed each ot
 a global service. A task is *runnable* while its desired state is at most RUNNING, even if it has exited. It is *up to
 date* if it matches its service's current spec, and *outdated* otherwise.
 
+A task that an update creates is *monitored*: it must stay healthy for the monitor period, or it counts as a failure of
+the update. A replacement without a health check is also *on trial*: it counts as healthy only once its node reports
+that it has run for `HEALTHY_AFTER_S`. A task's `spec_version` is the index of the log entry that created it.
+
     replicated, global_, jobs   decide which slots a service has, one module per service mode
     slots, restart_delay        replace a slot's task when it exits or loses its node
     update_and_rollback         replaces outdated tasks, using update_slots, update_outcomes and update_status

@@ -34,7 +34,8 @@ class Enforcer(Reconciler):
     tables: ClassVar[frozenset[str]] = frozenset({Node.TABLE, Cluster.TABLE})
 
     def on_change(self, change: Change, moment: Moment) -> None:
-        if isinstance(change.after, Cluster):  # nothing is evicted while the cluster shuts down
+        # Nothing is evicted while the cluster shuts down, so check all nodes in case a shutdown has just ended.
+        if isinstance(change.after, Cluster):
             self.rescan(moment)
         elif isinstance(change.after, Node) and (
             not isinstance(change.before, Node) or _placement_fields(change.before) != _placement_fields(change.after)

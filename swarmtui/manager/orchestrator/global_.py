@@ -51,7 +51,7 @@ class GlobalOrchestrator(Orchestrator):
         restarting: list[Slot] = []  # slots that are being filled or restarted
         nodes = {node.id: node for node in self.store.all(Node)}
         for node in sorted(nodes.values(), key=lambda node: (node.name, node.id)):
-            slot = grouped.get((0, node.id)) or Slot(0, node.id, (), (), (), None)
+            slot = grouped.get((0, node.id)) or Slot.empty(0, node.id)
             step = step_for_node(slots, slot, node)
             if step is None:
                 step = slots.restart(slot)
@@ -87,6 +87,7 @@ def node_change_affects_tasks(before: object, after: object) -> bool:
 
 
 def _node_fields(node: Node) -> tuple[object, ...]:
+    """Return the node's fields that decide which global services run on it."""
     return (
         is_down_or_drained(node),
         node.spec.availability,

@@ -42,7 +42,10 @@ class ImagePinner(Reconciler):
 
 
 def _runs_other_image(task: Task, service: Service | None) -> bool:
-    """Whether an up-to-date task reports an image ID other than the one pinned in its service, if any."""
+    """Whether an up-to-date task reports an image ID that its service should be pinned to instead.
+
+    That happens if the service has no pin yet, or if the pinned image was gone when the task started.
+    """
     if service is None or task.status.image_id in ("", service.image_id):
         return False
     return task.image_id == service.image_id and task.spec == service.spec.task_template

@@ -34,6 +34,7 @@ from swarmtui.objects.specs import GlobalJobMode, JobMode, ReplicatedJobMode
 from swarmtui.objects.states import TaskState
 
 Grouped = Mapping[tuple[int, str], Slot]
+"""A service's slots, as `Slots.group` returns them."""
 
 
 class JobOrchestrator(Orchestrator):
@@ -74,6 +75,7 @@ class JobOrchestrator(Orchestrator):
     # ---- runs
 
     def _start_run_if_due(self, service: Service, mode: JobMode, moment: Moment) -> Decision | None:
+        """Return the decision to begin a scheduled run if one is due, or else to bring the job's status up to date."""
         status = job_status_of(service)
         text = ""
         if timetable.is_due(status, mode, moment.wall):
@@ -92,10 +94,12 @@ class JobOrchestrator(Orchestrator):
             status, iteration=status.iteration + 1, started_at=moment.wall, ended_at=0.0, ordered_by=ordered_by
         )
         text = f"run {status.iteration} started" if ordered_by else f"run {status.iteration} started on schedule"
+        # Running an unscheduled job again counts as an update of it, so its dependents may have to restart.
         is_update = status.iteration > 1 and not mode.schedule
         return self._write_status(service, status, text, is_update=is_update)
 
     def _final_status(self, service: Service, moment: Moment) -> JobStatus:
+        """Return the job's status with its current run ended now, and that run's results."""
         progress = run_progress(service, self.store.tasks(service_id=service.id))
         return attrs.evolve(
             job_status_of(service),
@@ -126,6 +130,7 @@ class JobOrchestrator(Orchestrator):
         slots = self.slots(service, moment)
         tasks = list(self.store.tasks(service_id=service.id))
         takes_new_nodes = isinstance(mode, GlobalJobMode) and not mode.schedule
+        # A global job's last run stays open to nodes that join later. For any other finished job, no run is current.
         current_iteration = status.iteration if status.is_running or takes_new_nodes else None
         steps = [SlotStep(set_desired(task, TaskState.REMOVE)) for task in tasks if _is_surplus_task(task, slots)]
         if not steps:
@@ -144,7 +149,7 @@ class JobOrchestrator(Orchestrator):
     def _global_steps(self, slots: Slots, grouped: Grouped) -> list[SlotStep]:
         steps = []
         for node in sorted(self.store.all(Node), key=lambda node: (node.name, node.id)):
-            slot = grouped.get((0, node.id)) or Slot(0, node.id, (), (), (), None)
+            slot = grouped.get((0, node.id)) or Slot.empty(0, node.id)
             steps.append(step_for_node(slots, slot, node) or slots.restart(slot))
         return steps
 
@@ -156,7 +161,7 @@ def _replicated_steps(slots: Slots, grouped: Grouped, mode: ReplicatedJobMode) -
     unused_numbers = (number for number in range(1, mode.replicas + 1) if number not in used_numbers)
     start_count = max(0, min(mode.at_once - len(steps), OPERATIONS_MAX))
     for number in islice(unused_numbers, start_count):
-        slot = grouped.get((number, "")) or Slot(number, "", (), (), (), None)
+        slot = grouped.get((number, "")) or Slot.empty(number, "")
         steps.append(SlotStep((Create(slots.next_task(slot)),)))
     return steps
 

@@ -32,7 +32,10 @@ REBALANCED = "rebalanced"
 
 
 def drain_step(slots: Slots, slot: Slot) -> SlotStep | None:
-    """Return the next step to move a slot off a drained node with start-first, or None if that does not apply."""
+    """Return the next step to move a slot off a drained node with start-first, or None if that does not apply.
+
+    `NO_STEP` means that the drain applies but has nothing to do now, so the old task keeps running.
+    """
     if not slot.runnable:
         return None
     old = slot.runnable[0]
@@ -54,7 +57,10 @@ def drain_step(slots: Slots, slot: Slot) -> SlotStep | None:
 
 
 def _is_out_of_restarts(slots: Slots, slot: Slot, drained_at: int) -> bool:
-    """Whether a replacement task has failed during this drain and the restart policy allows no further attempt."""
+    """Whether a replacement task has failed during this drain and the restart policy allows no further attempt.
+
+    `drained_at` is the log index at which the node's spec last changed.
+    """
     last = slot.tasks[-1]
     return (
         last.spec_version > drained_at
@@ -125,7 +131,7 @@ def rebalance(slots: Slots, occupied: Iterable[Slot]) -> Rebalance:
             return Rebalance(end_reason=f"aborted: {reason}")
         old = slot.runnable[0]
         new = slot.runnable[-1]
-        if new.id == move.task_id:
+        if new.id == move.task_id:  # the task to move is still the slot's newest, so the move has not begun
             target = slots.node(move.node_id)
             if target is not None and is_available(target):
                 waiting.append((slot, move))

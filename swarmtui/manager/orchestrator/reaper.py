@@ -9,7 +9,8 @@ restart attempts or to decide an update's outcome, and a finished slot keeps its
 conditional on the task's version, so a task that has just been assigned is not deleted.
 
 While a slot keeps failing, one of the tasks that it keeps is the one that failed first, because its output has the
-cause. A slot also keeps the task that last ran its reusable container, because the node removes the container with it.
+cause. A slot also keeps the task that last ran its reusable container, because deleting that task would make the node
+remove the container.
 """
 
 from __future__ import annotations
@@ -32,6 +33,7 @@ from swarmtui.store import Change
 
 SLOT = "slot"
 TASK = "task"
+# The lowest history limit that has room to keep a slot's first failure.
 LIMIT_FOR_FIRST_FAILURE = 4  # the first failure, the last two, and the current task
 
 
@@ -120,12 +122,15 @@ class Reaper(Reconciler):
         if first_failure is not None and first_failure in history:
             history.remove(first_failure)
             if service is not None and service.spec.task_template.restart_policy.window_ns:
-                limit = max(limit, _max_attempts(service) + 2)  # it must not displace an attempt in the window
+                # Restart attempts within the window are counted from the kept tasks. The first failure must not take
+                # the place of one of them, so keep one more task than `_history_limit` requires.
+                limit = max(limit, _max_attempts(service) + 2)
         holder = _container_holder(tasks)
         excess_count = max(0, len(tasks) - limit)
         return [task for task in history[:excess_count] if task is not holder]
 
     def _task_that_decides_update(self, service: Service, oldest_first: list[Task]) -> Task | None:
+        """Return the task whose outcome is the slot's result in the service's update, or None if there is none yet."""
         since = service.update_status.since if service.update_status is not None else 0
         not_removed = [task for task in oldest_first if task.desired_state < TaskState.REMOVE]
         monitored = monitored_tasks(

@@ -39,7 +39,7 @@ RECHECK_S = 0.1
 
 
 class Releaser(Reconciler):
-    """Starts delayed tasks once they may run. Keys are task IDs."""
+    """Starts delayed tasks once they may run. Keys are task IDs. See `Dispatcher.may_have_ended` for that argument."""
 
     name: ClassVar[str] = "release"
     tables: ClassVar[frozenset[str]] = frozenset({Task.TABLE, Service.TABLE, Node.TABLE, Cluster.TABLE})
@@ -70,6 +70,7 @@ class Releaser(Reconciler):
                 self.mark_dirty(task_id for ids in self._waiting.values() for task_id in sorted(ids))
 
     def _on_task_change(self, task: Task, removed: bool) -> None:
+        """Track the waiting tasks, and recheck those of a slot when another of its tasks ends or is `removed`."""
         slot = slot_key(task)
         if not removed and _is_waiting(task):
             if task.id not in self._waiting.setdefault(slot, set()):
@@ -135,6 +136,7 @@ class Releaser(Reconciler):
             for dependency in (*service.awaited, *missing):
                 self._blocked_by.setdefault(dependency.service, {})[task.id] = None
         elif service is not None and unmet_dependencies(service.awaited, replace(lookup, tasks=self._verified_tasks)):
+            # The store says that the dependencies are met, but by tasks whose nodes have not confirmed that yet.
             blocked_s = RECHECK_S
         if 0 < blocked_s < math.inf:
             self.requeue_at(task.id, moment.now + blocked_s)

@@ -51,7 +51,7 @@ class Orchestrator(Reconciler):
     def __init__(self, store: Store, new_id: Callable[[], str]) -> None:
         super().__init__(store, new_id)
         self._updater = Updater()
-        self._ended_since: dict[str, float] = {}
+        self._ended_since: dict[str, float] = {}  # see `Slots`
 
     def on_change(self, change: Change, moment: Moment) -> None:
         before = change.before
@@ -81,6 +81,7 @@ class Orchestrator(Reconciler):
         service = self.store.get(Service, service_id)
         if service is None:
             return False
+        # A node that was down or paused during a global service's update may still have the old task afterwards.
         may_have_late_nodes = isinstance(service.mode, GlobalMode) and service.update_status is not None
         return has_open_update(service) or service.restarted or may_have_late_nodes
 
@@ -93,7 +94,9 @@ class Orchestrator(Reconciler):
     def on_node_change(self, before: object, after: object, node_id: str) -> None:
         old = before if isinstance(before, Node) else None
         new = after if isinstance(after, Node) else None
-        if (is_down_or_drained(new) or is_drained(old)) and _down_and_drain_state(old) != _down_and_drain_state(new):
+        # Tasks must leave a node that is down or drained, and the end of a drain affects the moves that it began.
+        may_move_tasks = is_down_or_drained(new) or is_drained(old)
+        if may_move_tasks and _down_and_drain_state(old) != _down_and_drain_state(new):
             self.mark_dirty(task.service_id for task in self.store.tasks(node_id=node_id))
 
     def rescan(self, moment: Moment) -> None:
@@ -133,6 +136,7 @@ class Orchestrator(Reconciler):
             narrations += step.narrations
         if plan.deadline is not None:
             self.requeue_at(service.id, plan.deadline)
+        # The start of an update is recorded with its first steps. Any other change to the service waits for the last.
         if plan.service is not None and (plan.begins or not more):
             operations.append(Update(plan.service, version=service.version))
         elif operations:
@@ -145,10 +149,11 @@ class Orchestrator(Reconciler):
         return Decision((service.id,), tuple(operations), tuple(narrations), more=more)
 
     def _restart_dependents(self, service: Service) -> list[Operation]:
-        """Return the updates that restart this service's dependents, if their dependency has `restart` set.
+        """Return the updates that restart the services that depend on this one, because it is being updated.
 
-        Those that inherit its mounts are also restarted if the mounts may change. A dependent is skipped if all its
-        tasks are already outdated or waiting, or if its update is paused halfway.
+        A dependent is restarted if its `depends_on` entry has `restart` set, or if it inherits this service's mounts
+        (`volumes_from`) and those may change. It is skipped if all its tasks are already outdated or waiting, or if its
+        own update is paused halfway.
         """
         heirs = (
             services_inheriting_mounts(service, list(self.store.all(Service)))
@@ -178,7 +183,10 @@ class Orchestrator(Reconciler):
         )
 
     def _may_change_mounts(self, service: Service) -> bool:
-        """Whether the service's next container may have other mounts than its newest one. An image can add some."""
+        """Whether the service's next container may have other mounts than its newest one.
+
+        The image counts too, because an image can declare volumes.
+        """
         started = (task for task in self.store.tasks(service_id=service.id) if task.status.container_id)
         if (last := max(started, key=creation_order, default=None)) is None:
             return False
@@ -234,6 +242,7 @@ class ReplicatedOrchestrator(Orchestrator):
         return self.to_decision(service, steps, moves.merge_into(plan, slots))
 
     def _remove_all(self, service_id: str) -> Decision | None:
+        """Return the decision that marks the tasks of a removed service for removal."""
         tasks = [task for task in self.store.tasks(service_id=service_id) if task.desired_state < TaskState.REMOVE]
         if not tasks:
             return None
@@ -242,13 +251,16 @@ class ReplicatedOrchestrator(Orchestrator):
 
 
 def _slots_to_fill(grouped: dict[tuple[int, str], Slot], missing_count: int) -> dict[int, Slot]:
-    """Return up to `missing_count` unoccupied slots. Stopped slots come first, because they have the volumes."""
+    """Return up to `missing_count` unoccupied slots, by number.
+
+    Slots whose tasks were stopped come before new ones, so that their volumes are used again.
+    """
     free: dict[int, Slot] = {}
     stopped = sorted(slot.number for slot in grouped.values() if slot.number and slot.tasks and not slot.is_occupied)
     numbers = chain(stopped, count(1))
     while len(free) < min(missing_count, OPERATIONS_MAX):
         number = next(numbers)
-        slot = grouped.get((number, "")) or Slot(number, "", (), (), (), None)
+        slot = grouped.get((number, "")) or Slot.empty(number, "")
         if not slot.is_occupied:
             free[number] = slot
     return free

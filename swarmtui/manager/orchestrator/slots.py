@@ -47,12 +47,17 @@ class Slot:
     occupies the slot until an update replaces it.
     """
 
-    number: int
-    node_id: str
+    number: int  # 0 in a global service
+    node_id: str  # "" in a replicated service
     tasks: tuple[Task, ...]
     leaving: tuple[Task, ...]
     runnable: tuple[Task, ...]
     finished: Task | None
+
+    @classmethod
+    def empty(cls, number: int, node_id: str) -> Slot:
+        """Return a slot that has no tasks."""
+        return cls(number, node_id, tasks=(), leaving=(), runnable=(), finished=None)
 
     @property
     def is_occupied(self) -> bool:
@@ -76,7 +81,11 @@ NO_STEP = SlotStep()
 
 
 class Slots:
-    """A view of one service's slots for a single reconciliation, with methods that plan changes to them."""
+    """A view of one service's slots for a single reconciliation, with methods that plan changes to them.
+
+    `ended_since` outlives the view, which adds to it. It holds when this leader first saw each task that had ended
+    before it was told to start (see `_throttled_until`).
+    """
 
     def __init__(
         self,
@@ -94,7 +103,7 @@ class Slots:
         self._new_id = new_id
         self._ended_since = ended_since
         self._nodes: dict[str, Node | None] = {}
-        self._grouped: Iterable[Slot] = ()
+        self._grouped: Iterable[Slot] = ()  # the slots that `group` returned
 
     def node(self, node_id: str) -> Node | None:
         if node_id not in self._nodes:
@@ -159,7 +168,8 @@ class Slots:
             if is_replaced or (has_live_task and not self._is_only_up_to_date_task(task, slot)):
                 continue  # another task already fills the slot
             if not may_restart(task, cause, slot.tasks, self.service):
-                if not (self.service.is_job and task.status.state is TaskState.COMPLETE):
+                is_job_success = self.service.is_job and task.status.state is TaskState.COMPLETE
+                if not is_job_success:
                     narrations.append(self._narrate_finished(task, cause, slot))
                 continue
             task_node = self.node(task.node_id)
@@ -179,6 +189,7 @@ class Slots:
         return matches_spec(task, self.service, self.node(task.node_id))
 
     def _was_throttled(self, task: Task) -> bool:
+        """Whether the restart delay was already spent before the replacement's creation (see `_throttled_until`)."""
         return task.id in self._ended_since
 
     def _throttled_until(self, task: Task, cause: ReplacementCause) -> float:
@@ -233,14 +244,18 @@ class Slots:
     def _is_on_trial(self, slot: Slot, *, is_replacement: bool) -> bool:
         """Whether the slot's next task must prove healthy by running for a while.
 
-        That is the case if an update or a move waits for the task, and it has no health check.
+        That is the case if an update or a move waits for the task, and it has no health check. `is_replacement` means
+        that an update creates the task, or that it starts while the old one still runs.
         """
         if self.service.is_job or enabled_health_check(self.service.spec.task_template.container_spec):
             return False
         return is_replacement or self._is_updating or not all(map(self.is_lost, slot.runnable))
 
     def _replaces_server(self, slot: Slot) -> bool:
-        """Whether the service is a server and the next task replaces a running task, or retries such a replacement."""
+        """Whether the next task replaces the running task of a server (`_is_server`), or retries such a replacement.
+
+        If so, it has failed if it exits at once, even with exit code 0.
+        """
         if not slot.tasks:
             return False
         last = slot.tasks[-1]
@@ -269,6 +284,7 @@ class Slots:
 
     @cached_property
     def _data_owner(self) -> DataOwner:
+        """Which earlier tasks must end before a new task may use their volumes: the service's, the slot's or none."""
         spec = self.service.spec
         if spec.update_config.order is UpdateOrder.START_FIRST:  # the old and new tasks overlap, so they share the data
             return DataOwner.ANYONE
@@ -288,6 +304,8 @@ class Slots:
             return True
         if not isinstance(service.mode, GlobalMode) or status is None or has_open_update(service):
             return False
+        # The leader has written the service since its spec last changed, and its finished update was to this spec.
+        # A task that is still outdated is therefore on a node that missed the update.
         return service.version != service.spec_version and status.tasks == tasks_digest(service.spec)
 
     @cached_property

@@ -23,6 +23,7 @@ POLL_INTERVAL_S = 10.0  # the wall clock is polled, because there is no notifica
 
 
 def is_due(status: JobStatus, mode: JobMode, wall: float) -> bool:
+    """Whether the planned time of the next run has come, and was planned for the job's current schedule."""
     return status.planned_for == _schedule_key(mode) and 0 < status.next_at <= wall
 
 
@@ -50,4 +51,5 @@ def next_poll_in_s(status: JobStatus, wall: float) -> float:
 
 
 def _schedule_key(mode: JobMode) -> str:
+    """Return the text that identifies a schedule in `JobStatus.planned_for`, so that a change of it is noticed."""
     return f"{mode.schedule} {mode.timezone}".strip()

@@ -94,8 +94,8 @@ class Updater:
     def plan(self, slots: Slots, occupied_slots: Iterable[Slot], restarting: Sequence[Slot]) -> UpdatePlan:
         """Plan the next steps of a service's update.
 
-        `occupied_slots` are in update order. `restarting` are the slots in which a task is being created,
-        restarted or moved. Neither includes slots that are being removed.
+        `occupied_slots` are the occupied slots that need no other step, in update order. `restarting` are the slots in
+        which a task is being created, restarted or moved. Neither includes slots that are being removed.
         """
         service = slots.service
         if service.wants_none:
@@ -141,11 +141,12 @@ class _Rollout:
         begun = [(slot, stage) for slot, stage in stages if stage in (Stage.STARTING, Stage.HANDING_OVER)]
         has_outdated_tasks = bool(self._outdated_restarting) or any(has_old_task(slots, slot) for slot, _ in begun)
         self.is_all_new = not self._next_slots and not has_outdated_tasks
+        # The new tasks that have started running or ended, each with the time at which it did.
         self._finished = [
             (task, self._finish_time(task)) for task in self._tasks_created_by_update() if _has_started_or_ended(task)
         ]
         self._is_new_version_proven = any(self._is_healthy_new_task(task) for task, _ in self._finished)
-        self._steps: list[SlotStep] = []
+        self._steps: list[SlotStep] = []  # the steps that shut down old tasks whose successors already exist
         self._busy_slots: list[Slot] = []  # the slots that count against `parallelism`
         for slot, stage in begun:
             is_on_trial = self._keeps_old_task_for_trial(slot)
@@ -174,6 +175,7 @@ class _Rollout:
             busy |= {slot for slot in self._all_slots if is_failing(slots, slot)}
         busy |= {slot for slot in self._restarting if any(map(slots.matches_spec, slot.runnable))}
         steps, deadline = self._start_replacements(len(busy))
+        # The restart begins with these steps if no slot's newest task is up to date yet.
         is_first = not any(slots.matches_spec(task) for slot in self._all_slots for task in slot.tasks[-1:])
         return UpdatePlan(steps, deadline=deadline, begins=is_first)
 
@@ -182,6 +184,7 @@ class _Rollout:
         slots = self._slots
         placed_count = _count_placed_slots(slots.service, self._all_slots)
         unplaced_max = max(0, len(self._all_slots) - placed_count)
+        # As many slots may lack a node as did before the update. Those do not count against `parallelism`.
         busy_count = len(self._busy_slots) - min(sum(map(fits_no_node, self._busy_slots)), unplaced_max)
         busy_count += sum(_is_interrupted(slots, slot) for slot in self._restarting)
         outdated_count = len(self._next_slots) + len(self._outdated_restarting)
@@ -224,7 +227,10 @@ class _Rollout:
         return SlotStep(set_all_desired(surplus, TaskState.SHUTDOWN)) if surplus else NO_STEP
 
     def _start_replacements(self, busy_count: int) -> tuple[tuple[SlotStep, ...], float | None]:
-        """Start as many replacements as `parallelism` allows. Return all steps and the time to start more, if any."""
+        """Start as many replacements as `parallelism` allows. Return all steps and the time to start more, if any.
+
+        `busy_count` is the number of replacements that are already under way.
+        """
         delay_end_times = self._update_delay_end_times()
         busy_count += self._count_overdue_trials()
         start_count = len(self._next_slots)

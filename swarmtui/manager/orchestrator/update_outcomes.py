@@ -38,7 +38,9 @@ def monitored_tasks(oldest_first: Sequence[Task], since: int, matches_spec: Call
 
     def belongs_to_update(task: Task) -> bool:
         is_alive = is_runnable(task) and not has_ended(task)
-        return task.spec_version > since or is_alive or (task is oldest_first[-1] and task.version > since)
+        is_created_later = task.spec_version > since
+        # An older task that has ended counts only if it is the slot's newest and has changed since the update began.
+        return is_created_later or is_alive or (task is oldest_first[-1] and task.version > since)
 
     return [task for task in oldest_first if task.monitor_s and belongs_to_update(task) and matches_spec(task)]
 
@@ -59,7 +61,7 @@ def collect_outcomes(slots: Slots, service_slots: Sequence[Slot], since: int) ->
         elif monitored and _is_lost_without_replacement(slots, slot, monitored[-1]):
             failed.append(monitored[-1])
         elif monitored or not slot.is_occupied or any(map(has_ended, slot.runnable)):
-            pending.append(slot)
+            pending.append(slot)  # its task is still being monitored, or the slot is about to get a new one
     return Outcomes(pending, failed)
 
 
@@ -71,6 +73,7 @@ def _is_lost_without_replacement(slots: Slots, slot: Slot, task: Task) -> bool:
 
 
 def why_failed(slots: Slots, task: Task) -> str:
+    """Return why a task counts as a failure of its update, for the update's message."""
     if task.status.state is TaskState.COMPLETE:
         return SERVER_EXITED
     if task_outcome(task) is AttemptOutcome.FAILED or was_evicted(task.status):

@@ -110,6 +110,7 @@ def has_node(slot: Slot) -> bool:
 
 
 def fits_no_node(slot: Slot) -> bool:
+    """Whether the scheduler has tried to place the slot's task and found no node. It then sets the task's error."""
     return not has_node(slot) and any(task.status.error for task in slot.runnable)
 
 
@@ -151,6 +152,7 @@ def _is_done(slots: Slots, slot: Slot) -> bool:
 
 
 def _most_advanced_task(tasks: Sequence[Task]) -> Task:
+    """Return the task that has come furthest without ending. Of equals, return the oldest."""
     return max(tasks, key=lambda task: (not has_ended(task), task.status.state, -task.spec_version))
 
 

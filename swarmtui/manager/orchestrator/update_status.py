@@ -41,7 +41,8 @@ PAUSED = {
 def begin_update(slots: Slots, status: UpdateStatus | None, outdated: int, placed: int) -> Service | None:
     """Return the service with the update's start and slot counts recorded, or None if they already are.
 
-    A user's command may open the update earlier, before the number of outdated slots is known.
+    `outdated` is the number of slots to update, and `placed` the number of slots that have a node. `status` is the open
+    update, if any. A user's command may have opened it before those numbers were known.
     """
     service = slots.service
     if status is not None and status.slots:
