@@ -87,7 +87,7 @@ def _describe_put(put: Put) -> str:
 
 def _describe_value(value: bytes) -> str:
     try:
-        text = value[: VALUE_LENGTH_MAX * 4].decode()
+        text = value[: VALUE_LENGTH_MAX * 4].decode()  # a character takes up to 4 bytes in UTF-8
     except UnicodeDecodeError:
         return f"{len(value)} bytes"
     if not text.isprintable():
@@ -111,6 +111,7 @@ def _describe_create(record: Record, store: Store | None) -> str:
 
 
 def _describe_mode(service: Service) -> str:
+    """Describe a job's latest run, a replicated service's number of replicas, or else the service's mode."""
     job = service.job_status
     if job is not None and job.iteration:
         return f"run {job.iteration}" if job.is_running else f"run {job.iteration} finished"

@@ -72,7 +72,7 @@ def describe_changes_since(stored: Record, expected: int, proposed: Record | Non
     `proposed` is the rejected record. It was built from the older version, so comparing the two reveals the changed
     fields.
     """
-    if expected > stored.version:
+    if expected > stored.version:  # versions only rise, unless the cluster was recreated or restored
         return "that version is of another life of the cluster"
     if stored.spec_version <= expected:
         written = differences_text(_without_spec(proposed), _without_spec(stored)) if proposed is not None else ""

@@ -42,9 +42,9 @@ class ClientSession:
     """One client's session. `results` is keyed by serial, from `lowest` up. `used` is the time of its last request."""
 
     id: int
-    since: int
+    since: int  # a log index that the client had seen when it created the session
     used: float
-    lowest: int = 1
+    lowest: int = 1  # the lowest serial whose result the client has not acknowledged
     results: dict[int, StoredResult] = attrs.field(factory=dict)
     text: int = 0  # total length of the results' texts
 
@@ -53,8 +53,8 @@ class Sessions:
     """All client sessions, least recently used first."""
 
     def __init__(self) -> None:
-        self.clock = 0.0
-        self.floor = 0
+        self.clock = 0.0  # the highest timestamp of any entry so far
+        self.floor = 0  # the highest `since` of any expired session
         self._results = 0
         self._by_id: OrderedDict[int, ClientSession] = OrderedDict()
 
@@ -73,6 +73,8 @@ class Sessions:
 
         Return the session if the request should be applied; the caller then passes the result to `keep`. Otherwise
         return the Result to send: the stored one for a duplicate, or EXPIRED.
+
+        `serial`, `lowest` and `since` come from the request, and `index` is that of the entry being applied.
         """
         session = self._by_id.get(id)
         if session is None:
@@ -104,7 +106,7 @@ class Sessions:
         self._results += 1
         if len(results) > SESSION_RESULTS_MAX or session.text > SESSION_TEXT_MAX:
             serials = sorted(session.results)
-            self._discard_results(session, 1 + serials[(len(serials) - 1) // 2])
+            self._discard_results(session, 1 + serials[(len(serials) - 1) // 2])  # up to and including the median
         while self._results > RESULTS_MAX and len(self._by_id) > 1:
             self._expire(self._oldest_session())
 

@@ -21,7 +21,7 @@ from swarmtui.store.watch import WATCH_CHANGES_MAX, Change, History, Watch
 
 R = TypeVar("R", bound=Record)
 
-FEATURE_LEVEL = 1
+FEATURE_LEVEL = 1  # recorded in snapshots; nothing depends on it yet
 
 
 class OutOfOrder(Exception):
@@ -215,4 +215,5 @@ class Store:
 
 
 def _row_fields(row: KeyValue) -> tuple[Any, ...]:
+    """Return a `kv` row's fields without its key."""
     return astuple(row)[1:]

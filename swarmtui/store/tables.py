@@ -105,7 +105,8 @@ class ValueTable(Table[V]):
 class ServiceTable(NamedTable[Service]):
     """Services, indexed by published port.
 
-    A second service on the same port is refused with Docker's message. Docker would accept it but never start it.
+    Two services may not publish the same port. Docker accepts the second service and then never starts it. Here it is
+    refused when it is written, with the error message of Docker's port allocator.
     """
 
     def __init__(self, name: str) -> None:

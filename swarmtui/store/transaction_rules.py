@@ -51,11 +51,9 @@ class Draft:
         self.tables = tables
         self.index = index
         self.time = time
-        self.skipped = 0
-        self._written: list[tuple[Table[Any], Any, Any]] = []
-        self._written_ids: set[tuple[str, str]] = (
-            set()
-        )  # the (table, ID) of each object that this transaction has written
+        self.skipped = 0  # how many `Advance` operations had no effect
+        self._written: list[tuple[Table[Any], Any, Any]] = []  # (table, before, after) of each write, in order
+        self._written_ids: set[tuple[str, str]] = set()  # the (table, ID) of each object that was written
         self._released_services: list[Service] = []  # the services whose ports `release_ports` has freed
 
     def table(self, name: str) -> Table[Any]:
@@ -65,6 +63,7 @@ class Draft:
         return table
 
     def write(self, table: Table[Any], id: str, before: Record | None, after: Record | None) -> None:
+        """Replace `before` with `after`, where None means absent. Raises TransactionRefused if that breaks a rule."""
         name = (table.name, id)
         if before is not None and before.version == self.index and name not in self._written_ids:
             text = f"update out of sequence: another transaction of entry {self.index} wrote {table.name} {id}"
@@ -82,7 +81,9 @@ class Draft:
     def _check_references(self, before: Record | None, after: Service) -> None:
         """Refuse a service that starts using a secret or config that does not exist.
 
-        An automatic rollback (recognized by its missing previous spec) is exempt, because no user would see the error.
+        References that the service already had are not checked. Neither are those of the spec that an automatic
+        rollback restores, because the leader makes that write and no user would see the error. Such a rollback is
+        recognized by the missing `previous_spec` in `after`.
         """
         referenced_ids = set()
         if isinstance(before, Service):
@@ -130,7 +131,7 @@ def apply_transaction(tables: Tables, transaction: Transaction, index: int, time
     """Apply a transaction atomically, and return its Result and its changes."""
     draft = Draft(tables, index, time)
     try:
-        if len(transaction.operations) > 1:
+        if len(transaction.operations) > 1:  # a single operation cannot swap ports
             draft.release_ports(transaction)
         for operation in transaction.operations:
             _RULES[type(operation)](draft, operation)
@@ -158,6 +159,7 @@ def _create(draft: Draft, operation: Create) -> None:
 
 
 def _update(draft: Draft, operation: Update) -> None:
+    """Replace a record. If the operation names only a `spec_version`, replace only the record's spec."""
     record = operation.record
     table = draft.table(record.TABLE)
     stored = table.get(record.id)
@@ -231,6 +233,7 @@ def _check_unused(draft: Draft, value: Secret | Config) -> None:
 
 
 def _check_precondition(draft: Draft, operation: Require) -> None:
+    """Require that the object is at the given version or, if no version is given, that it does not exist."""
     stored = draft.table(operation.table).get(operation.id)
     if operation.version is None and operation.spec_version is None:
         if stored is not None:
@@ -256,6 +259,7 @@ def _advance_task(draft: Draft, operation: Advance) -> None:
 
 
 def _apply_advance(task: Task, operation: Advance) -> Task:
+    """Return the task with the operation's newer status and desired state, or `task` itself if nothing is newer."""
     status = operation.status
     desired = operation.desired_state
     node_id = operation.node_id

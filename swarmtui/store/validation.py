@@ -55,6 +55,7 @@ _ID = re.compile(r"[A-Za-z0-9_.:-]+")
 _NODE_NAME = re.compile(r"[A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?")
 
 Faults = Iterator[str]
+"""The messages that a check yields, one for each problem."""
 
 FindService = Callable[[str], Service | None]
 """Returns the stored service with an ID."""
@@ -80,7 +81,8 @@ def check(
             return str(error)
     if encoded_bytes > TRANSACTION_BYTES_MAX:
         return f"a transaction can be at most {TRANSACTION_BYTES_MAX} bytes, not {encoded_bytes}"
-    if 2 * encoded_bytes > SERVICE_BYTES_MAX:  # otherwise no service in it can be too large
+    # `_check_service_size` counts a spec twice, which at most doubles the size. A smaller transaction cannot fail it.
+    if 2 * encoded_bytes > SERVICE_BYTES_MAX:
         faults = (_check_service_size(operation, find_service) for operation in transaction.operations)
         return next(chain.from_iterable(faults), None)
     return None
@@ -120,10 +122,11 @@ def _check_update(operation: Update) -> Faults:
 
 
 def _check_service_size(operation: Operation, find_service: FindService) -> Faults:
-    """Check that a service can be changed again, which stores its spec a second time, for a rollback.
+    """Check that a service leaves room for its next change, which keeps a second copy of the spec for a rollback.
 
     A service that does not grow passes, so that an oversized one from an earlier release can be stopped and shrunk. A
-    rollback passes too, because the leader must be able to make it if the smaller version fails.
+    rollback passes too, even to an oversized spec, because the leader must be able to roll back if the smaller version
+    fails.
     """
     if not isinstance(operation, Create | Update) or not isinstance(operation.record, Service):
         return
@@ -172,6 +175,7 @@ def _check_put(operation: Put) -> Faults:
 
 
 def _check_key(key: str, value: bytes) -> Faults:
+    # A character takes at most 4 bytes in UTF-8, so a short key need not be encoded to be measured.
     if not key:
         yield "a key cannot be empty"
     elif len(key) * 4 > KEY_BYTES_MAX and len(key.encode(errors="replace")) > KEY_BYTES_MAX:

@@ -51,7 +51,7 @@ class Resync:
 
 
 class Watch:
-    """One watcher's queue of changes."""
+    """One watcher's queue of changes. If more than `limit` are queued, they are replaced with a Resync."""
 
     def __init__(
         self, close: Callable[[Watch], None], tables: Collection[str] | None, limit: int = WATCH_CHANGES_MAX
@@ -136,11 +136,12 @@ class History:
     """The most recent changes, so that a watch can start in the past."""
 
     def __init__(self) -> None:
+        # (index, changes, size in bytes), oldest first.
         self._entries: deque[tuple[int, Sequence[Change], int]] = deque()
         self._changes = 0
         self._bytes = 0
         self.begins_after = 0  # all changes after this index are retained
-        self.without_effect: dict[int, Sequence[int]] = {}  # by the index of a retained entry
+        self.without_effect: dict[int, Sequence[int]] = {}  # `add`'s argument of that name, by the entry's index
 
     def add(self, index: int, changes: Sequence[Change], size: int, without_effect: Sequence[int] = ()) -> None:
         """Retain an entry's changes, evicting the oldest beyond the limits.
@@ -166,6 +167,7 @@ class History:
         return [(index, changes) for index, changes, _ in newest_first][::-1]
 
     def restart(self, index: int) -> None:
+        """Drop all retained changes, because a snapshot at `index` has replaced the store."""
         self._entries.clear()
         self.without_effect.clear()
         self._changes = self._bytes = 0
