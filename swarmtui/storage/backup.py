@@ -171,6 +171,7 @@ def read_state(path: Path) -> Iterator[bytes]:
 
 @contextlib.contextmanager
 def _open_for_reading(path: Path) -> Iterator[tuple[BinaryIO, int]]:
+    """Open a backup, and provide the file and its size. An OSError becomes BackupRefused."""
     try:
         with path.open("rb") as file:
             yield file, os.fstat(file.fileno()).st_size

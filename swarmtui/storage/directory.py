@@ -32,8 +32,8 @@ class NodeDirectory:
     """
 
     path: Path
-    birth: NodeBirth
-    _lock: int
+    birth: NodeBirth  # the contents of `node.json`: this node's ID and the cluster's manifest
+    _lock: int  # the descriptor that holds the lock; -1 once it is closed
 
     @property
     def node(self) -> NodeEntry:
@@ -87,6 +87,7 @@ def open_node_directory(path: Path) -> NodeDirectory:
 
 
 def _lock(path: Path) -> int:
+    """Lock the directory, and return the descriptor that holds the lock. Raises DirectoryInUse."""
     lock = os.open(path / LOCK_FILE, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
     try:
         fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)

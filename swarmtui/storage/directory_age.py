@@ -7,9 +7,9 @@ Such a manager has forgotten votes and entries that others rely on, so it must n
     nodes/.n2.noted.json      the latest term and commit index, outside; written periodically without a sync, and
                               a separate file so that a power loss cannot take the start count with it
 
-These numbers never decrease, so a directory that is behind the outside files was restored. If the copy is newer than
-`.noted.json`, the leader detects the loss instead (`raft.replication`). A directory without outside files is trusted,
-and restoring the whole machine goes unnoticed.
+These numbers never decrease, so a directory that is behind the outside files was restored. A copy that was made after
+`.noted.json` was last written passes this check; the leader then detects the lost entries (`raft.replication`). A
+directory without outside files is trusted. Restoring the whole machine goes unnoticed, because it restores them too.
 """
 
 from __future__ import annotations

@@ -65,9 +65,8 @@ class Damaged(StorageError):
     """The bytes on disk differ from those that were written."""
 
     def __init__(self, file: Path, offset: int, reason: str) -> None:
-        super().__init__(
-            f"{file} is damaged at byte {offset}: {reason}", advice=REJOIN.format(name=file.parent.parent.name)
-        )
+        node_name = file.parent.parent.name  # the file is in the Raft directory, within the node's
+        super().__init__(f"{file} is damaged at byte {offset}: {reason}", advice=REJOIN.format(name=node_name))
         self.file = file
         self.offset = offset
         self.reason = reason
@@ -82,7 +81,7 @@ class DamagedSnapshot(Damaged):
 
 
 class NewerFormat(StorageError):
-    """A file was written by a newer version. It is left untouched."""
+    """A file was written by a newer version, and is left untouched. It has format `found`; this one reads `known`."""
 
     def __init__(self, file: Path, kind: str, found: int, known: int) -> None:
         super().__init__(f"{file} has {kind} format {found}, this version reads {known}: use a newer swarmtui")
@@ -98,7 +97,7 @@ class DirectoryMissing(StorageError):
     """A node's directory is missing. A manager's is never recreated: forgetting a vote could elect two leaders."""
 
     def __init__(self, path: Path) -> None:
-        name = path.parent.name if path.name.startswith("raft") else path.name
+        name = path.parent.name if path.name.startswith("raft") else path.name  # `path` may be its Raft directory
         super().__init__(
             f"{path} does not exist: swarmtui up recreates a worker's directory",
             advice=f"to replace a manager, run: "

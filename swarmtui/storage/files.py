@@ -93,6 +93,7 @@ def _open(path: Path, flags: int) -> int:
 
 
 def _open_and_reserve_descriptors(path: Path, flags: int) -> int:
+    """Open a file, then refill the reserve of descriptors as far as possible."""
     descriptor = os.open(path, flags | os.O_CLOEXEC, 0o600)
     with contextlib.suppress(OSError):
         while len(_spare) < SPARE_DESCRIPTORS:
@@ -192,7 +193,8 @@ def replace_file(
 ) -> None:
     """Replace a small file atomically. Only its owner can read it, unless `set_access` changes the new file.
 
-    Without `durable`, a power loss may leave the old content or none. Concurrent writers each need a `suffix`.
+    Without `durable`, a power loss may leave the old content or none. The data is first written to `path` plus
+    `suffix`, so writers that may run at the same time need different suffixes.
     """
     temporary = path.with_name(path.name + suffix)
     file = files.create(temporary, 0)

@@ -72,7 +72,10 @@ def frame_size(body_length: int) -> int:
 
 
 def encode_frame(parts: Sequence[bytes], number: int, previous: int, seed: int) -> tuple[bytes, int]:
-    """Return the frame's bytes without padding, and its header checksum."""
+    """Return the frame's bytes without padding, and its header checksum.
+
+    `parts` make up the body, and `number` is the frame's position in its segment, from 0.
+    """
     body = b"".join(parts)
     mask = 0
     while _ZEROS in body:
@@ -85,6 +88,7 @@ def encode_frame(parts: Sequence[bytes], number: int, previous: int, seed: int) 
 
 
 def _apply_mask(body: bytes, mask: int) -> bytes:
+    """XOR the body with pseudo-random bytes generated from `mask`. Doing so again restores it."""
     noise = hashlib.shake_128(mask.to_bytes(4, "big")).digest(len(body))
     mixed = int.from_bytes(body, "big") ^ int.from_bytes(noise, "big")
     return mixed.to_bytes(len(body), "big")
@@ -155,7 +159,10 @@ def _next_sector(offset: int) -> int:
 
 
 def _find_later_header(data: bytes, start: int, number: int, seed: int) -> int | None:
-    """Return the offset of a valid header with a higher frame number, or None. User data never looks like one."""
+    """Return the offset of a valid header with a higher frame number, or None.
+
+    Data within a frame's body is not mistaken for a header, because a header's checksum depends on the segment's seed.
+    """
     position = data.find(_MAGIC, start)
     while position >= 0:
         if position % ALIGNMENT == 0 and len(data) - position >= HEAD_BYTES:

@@ -19,9 +19,10 @@ from swarmtui.objects.timed_lines import encode_line
 NEWER = "journal.jsonl"
 OLDER = "journal.old.jsonl"
 JOURNAL_BYTES_MAX = 16_000_000  # for both files together
-PIECE_BYTES = 64 * 1024
+PIECE_BYTES = 64 * 1024  # about how much `read_journal` reads for one batch
 
 Timed = tuple[float, object]
+"""An item of the journal, such as an event or a status report, with its wall-clock time."""
 
 
 class Journal:
@@ -32,7 +33,7 @@ class Journal:
         self._reserve_bytes = reserve_bytes
         self._file_bytes_max = bytes_max // 2
         self._file: BinaryIO | None = None
-        self._began = 0.0
+        self._began = 0.0  # the time of the current file's first line
         self._size = 0
 
     def write(self, now: float, new_events: Iterable[Timed], state: Callable[[], Iterable[Timed]]) -> None:
@@ -64,6 +65,7 @@ class Journal:
                 file.close()
 
     def _needs_rotation(self, now: float, data: bytes) -> bool:
+        """Whether the current file is too old, or too full for `data`. A clock that was set far back counts as age."""
         return self._size > 0 and (self._size + len(data) > self._file_bytes_max or abs(now - self._began) > KEPT_S)
 
     def _open(self, now: float) -> None:

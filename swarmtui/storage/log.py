@@ -34,7 +34,7 @@ from swarmtui.storage.segments import (
 from swarmtui.storage.snapshots import SnapshotFiles
 
 FILLED_AHEAD_BYTES = 256 * 1024  # zeros to write ahead of the frames; see `_write_frame`
-GENESIS_TERM = 1
+GENESIS_TERM = 1  # the term of a new cluster's first entry
 
 
 @attrs.define
@@ -44,9 +44,9 @@ class Tail:
     file: File
     offset: int
     size: int
-    frames: int
-    chain: int
-    seed: int
+    frames: int  # how many frames it has, which is also the next frame's number
+    chain: int  # the last frame's header checksum, which the next frame records (see `frames`)
+    seed: int  # the segment's seed for header checksums
     filled: int = 0  # the offset up to which blocks have been written, not just allocated
 
 
@@ -72,7 +72,7 @@ class RaftStorage:
         self._last = 0  # the index of the last entry on disk
         self._head = 0  # the entries up to this index are compacted
         self._head_written = 0  # the last `_head` that was recorded on disk
-        self._introduction: Configuration | None = None
+        self._introduction: Configuration | None = None  # see `open`
         self.restored: Restored
 
     # ---- creation and recovery
@@ -162,7 +162,8 @@ class RaftStorage:
         entries = tuple(image.entries)
         path = self._segments[0].path
         if mark is None:
-            if not entries and not image.base and not image.hard_state.commit and self._introduction is not None:
+            has_never_had_entries = not entries and not image.base and not image.hard_state.commit
+            if has_never_had_entries and self._introduction is not None:
                 return Restored(image.hard_state, None, self._introduction)
             if not entries or entries[0].index != 1:
                 raise DamagedLog(path, 0, f"the log starts after index {image.base} and its snapshot is missing")
@@ -171,6 +172,7 @@ class RaftStorage:
             reason = f"the log starts after index {image.base}, but the newest snapshot is at index {mark.index}"
             raise DamagedLog(path, 0, reason)
         self.snapshots.set_base(mark)
+        # Of the snapshot's last entry in `entries`; -1 if they begin right after it.
         position = mark.index - image.base - 1
         log_has_snapshot_entry = position < len(entries) and (position < 0 or entries[position].term == mark.term)
         if not log_has_snapshot_entry:
@@ -267,6 +269,7 @@ class RaftStorage:
             raise self.failure
 
     def _with_error_guard(self, operation: str, action: Callable[[], None]) -> None:
+        """Run `action`, and raise an OSError as DiskRefuses or DiskFailure. A failure is kept for all later writes."""
         try:
             action()
         except OSError as error:
@@ -327,7 +330,10 @@ class RaftStorage:
             self._segments[-1].highest = max(self._segments[-1].highest, self._last)
 
     def _open_segment(self, number: int, previous: int, space: int = 0) -> Tail:
-        """Create a segment with its opening frame under a temporary name, sync it and rename it into place."""
+        """Create a segment with its opening frame under a temporary name, sync it and rename it into place.
+
+        `previous` is the previous segment's last header checksum, and `space` the bytes that the next frame needs.
+        """
         path = self.path / segment_name(number)
         temporary = path.with_name(path.name + TEMPORARY)
         opening = encode_record(LogRecord(opening=self._last, head=self._head, hard_state=self._hard_state))

@@ -53,7 +53,7 @@ class NewerRecord(Exception):
 
 
 class LogRecord(Struct, frozen=True, kw_only=True):
-    """One change to the log. A field that is None changes nothing."""
+    """One change to the log. The module's docstring explains the fields. One that is None changes nothing."""
 
     opening: int | None = None
     reset: int | None = None
@@ -143,7 +143,7 @@ class Image:
     base: int = 0
     entries: list[Entry] = attrs.field(factory=list)
     hard_state: HardState = HardState()
-    head: int = 0
+    head: int = 0  # the entries up to this index are compacted
 
     @property
     def last(self) -> int:

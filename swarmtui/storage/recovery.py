@@ -112,6 +112,6 @@ def begin_epoch(storage: RaftStorage, member: Member, state: State, now: float =
     mark = storage.snapshots.save(index, term, configuration, state(index, term))
     # The recovery is now committed. If the process dies here, `open` does the remaining cleanup.
     storage.install(mark, ())
-    storage.write(Write(1, HardState(term, "", index), None, ()))
+    storage.write(Write(sequence=1, hard_state=HardState(term, "", index), truncate_after=None, entries=()))
     storage.snapshots.discard_older()
     return mark

@@ -45,6 +45,7 @@ def segment_number(name: str) -> int | None:
 
 
 def segment_seed(node_id: str, number: int, previous: int) -> int:
+    """Return the seed of a segment's checksums. It ties the frames to this node and this place in its log."""
     return crc32(struct.pack(">QI", number, previous), crc32(node_id.encode()))
 
 

@@ -8,6 +8,8 @@ A snapshot is written under a temporary name and renamed once it is durable. One
 collected in a `.part` file named after its checksum, so that the transfer can resume after a restart.
 
 Snapshots share no file with the log, so the two may be used from different threads.
+
+A `mark` is a snapshot's metadata (`SnapshotMark`): its index, term, configuration, size and checksum.
 """
 
 from __future__ import annotations
@@ -50,9 +52,9 @@ class PartialSnapshot:
     mark: SnapshotMark
     path: Path
     file: File
-    size: int
-    sha: Any
-    synced: int
+    size: int  # the bytes received so far
+    sha: Any  # their running SHA-256
+    synced: int  # how many of them are durable
 
 
 class SnapshotFiles:

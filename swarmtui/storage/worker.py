@@ -35,6 +35,7 @@ class DiskOverloaded(Exception):
 
 
 Done = Callable[[outcome.Outcome[Any]], None]
+"""Called in the event loop with a job's result or exception."""
 
 
 class Rendezvous:
@@ -69,6 +70,7 @@ class Rendezvous:
         return self._result
 
     def _try_claim_handoff(self) -> bool:
+        """Take the token. Return False if the other side already has it."""
         try:
             self._token.pop()
         except IndexError:
@@ -88,12 +90,11 @@ class DiskWorker:
     """The disk thread and its queue of jobs. `open_disk_worker` creates one."""
 
     def __init__(self, name: str) -> None:
-        self._jobs: SimpleQueue[DiskJob | None] = SimpleQueue()
-        self._waiting = 0
+        self._jobs: SimpleQueue[DiskJob | None] = SimpleQueue()  # None tells the thread to stop
+        self._waiting = 0  # the number of unfinished jobs
         self._finished: deque[tuple[DiskJob, outcome.Outcome[Any]]] = deque()
-        self._wake_read_fd, self._wake_write_fd = (
-            os.pipe()
-        )  # the event loop reads the pipe, and the thread writes to it
+        # The thread writes to this pipe to wake the event loop.
+        self._wake_read_fd, self._wake_write_fd = os.pipe()
         os.set_blocking(self._wake_read_fd, False)
         self._name = name
 
