@@ -47,9 +47,9 @@ class NodeUsage:
 
     node: Node
     tasks: dict[str, Task] = attrs.field(factory=dict)
-    active: int = 0
+    active: int = 0  # how many of `tasks` are active, of all services
     _active_by_service: dict[str, int] = attrs.field(factory=dict)
-    _nano_cpus: int = 0
+    _nano_cpus: int = 0  # reserved by `tasks`, as is `_memory_bytes`
     _memory_bytes: int = 0
     _failures: dict[Version, deque[float]] = attrs.field(factory=dict)
 
@@ -58,6 +58,7 @@ class NodeUsage:
 
     @property
     def free(self) -> Resources:
+        """The resources that no task has reserved. An amount is negative if more is reserved than the node has."""
         total = self.node.description.resources
         return Resources(total.nano_cpus - self._nano_cpus, total.memory_bytes - self._memory_bytes)
 

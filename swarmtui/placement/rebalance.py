@@ -39,7 +39,7 @@ def plan_moves(
 ) -> tuple[Move, ...]:
     """Plan the moves that even out a service. `tasks` must include all services' tasks. Tasks on a paused node stay."""
     usage = cluster_usage(nodes, tasks)
-    movable: dict[str, list[Task]] = {}
+    movable: dict[str, list[Task]] = {}  # by node ID, lowest slot first
     service_tasks = [task for task in tasks if task.service_id == service.id]
     for task in sorted(service_tasks, key=lambda task: task.slot):
         node_usage = usage.nodes.get(task.node_id)
@@ -83,6 +83,7 @@ class _Balance:
         self._sample = sample
         self._usage = usage
         self._now = now
+        # A group is a path such as (zone,), (zone, rack) or (zone, rack, node ID). Each node is in one per level.
         self._groups: dict[str, list[tuple[str, ...]]] = {}
         self._counts: Counter[tuple[str, ...]] = Counter()
         for node_id, node_usage in usage.nodes.items():

@@ -24,10 +24,11 @@ class _Leaf(Struct, Generic[N], eq=False):
     """
 
     rank: Callable[[N], Rank]
-    heap: list[tuple[Rank, int, N]]
-    total: int
+    heap: list[tuple[Rank, int, N]]  # (rank, position in the input, node); the position breaks ties
+    total: int  # the service's tasks on these nodes
 
     def best_rank(self, fits: Callable[[N], bool]) -> Rank | None:
+        """Bring the best node that fits to the top of the heap and return its rank, or None if no node fits."""
         while self.heap:
             rank, order, node = self.heap[0]
             if not fits(node):
@@ -40,6 +41,7 @@ class _Leaf(Struct, Generic[N], eq=False):
         return None
 
     def take_best_node(self, fits: Callable[[N], bool]) -> N | None:
+        """Return the best node that fits, if any, and count one more task. The node stays in the heap."""
         if self.best_rank(fits) is None:
             return None
         self.total += 1
@@ -58,6 +60,7 @@ class _Branch(Struct, Generic[N], eq=False):
         return None if child is None else child.best_rank(fits)
 
     def _choose_child(self, fits: Callable[[N], bool]) -> _Branch[N] | _Leaf[N] | None:
+        """Return the child with the fewest tasks among those in which a node fits. The better rank breaks a tie."""
         candidates: list[tuple[int, Rank, str]] = []
         for value, child in list(self.children.items()):
             rank = child.best_rank(fits)
