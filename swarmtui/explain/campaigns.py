@@ -22,9 +22,14 @@ def starts_pre_vote(event: Event) -> bool:
 def without_earlier_attempts(events: Sequence[Event], term: int, before: Sequence[Event] = ()) -> list[Event]:
     """Return the events, which are in time order, without the attempts that played no part in the election for `term`.
 
-    Those are the attempts of a node that went back to an older leader, as `events` or `before` report, and the earlier
-    ones of a node that reached none of the voters. If nothing else was attempted, all events are returned.
-    A node's first request is put before its answers.
+    An attempt is a pre-vote with its answers. Two kinds are dropped:
+
+    - those of a node that then heard from the leader of an older term again, and so gave up. `before` holds earlier
+      events, which are searched for that too;
+    - those from before the first event of any node that took part in the election.
+
+    If that would leave no attempt at all, nothing is dropped. In either case, a node's first request is put before
+    the answers to it.
     """
     events = _questions_first(events)
     gave_up_at = {
@@ -32,7 +37,7 @@ def without_earlier_attempts(events: Sequence[Event], term: int, before: Sequenc
         for event in (*before, *events)
         if event.data.get("rule") == "leader-heard" and event.term < term
     }
-    asking: set[str] = set()
+    asking: set[str] = set()  # the nodes that have started a pre-vote that is kept
     relevant = []
     for event in events:
         if event.time <= gave_up_at.get(event.node, -math.inf):
@@ -40,7 +45,8 @@ def without_earlier_attempts(events: Sequence[Event], term: int, before: Sequenc
         if starts_pre_vote(event):
             asking.add(event.node)
         asker = pre_vote_asker(event)
-        if asker in asking or asker not in gave_up_at:  # an answer can be later than the end of its attempt
+        # An answer may be reported after the asker gave up. Drop it too, unless that node has begun to ask again.
+        if asker in asking or asker not in gave_up_at:
             relevant.append(event)
     involved = _involved_nodes(relevant)
     began_at = next((event.time for event in relevant if event.node in involved), -math.inf)
@@ -49,7 +55,10 @@ def without_earlier_attempts(events: Sequence[Event], term: int, before: Sequenc
 
 
 def _questions_first(events: Sequence[Event]) -> list[Event]:
-    """Move a node's first request of each kind before its answers. A node reports a request after sending it."""
+    """Move a node's first request of each kind before the answers to it.
+
+    A node reports a request only after sending it, so an answer can have the earlier timestamp.
+    """
     ordered: list[Event] = []
     seen: set[tuple[str, int, bool]] = set()
     for event in events:

@@ -25,6 +25,7 @@ def explain_cluster(facts: Facts) -> Explanation:
     since = cause.time - REPORT_DELAY_S if cause is not None else 0.0
     recent = [event for event in facts.events if event.time >= since]
     head = f"At {facts.format_time(cause.time)}: {cause.text}. " if cause is not None else ""
+    # A leader steps down with the reason "contact-lost" when it no longer reaches a majority.
     resigned = [event for event in recent if new_role(event) and event.data.get("rule") == "contact-lost"]
     resignation = [f"{describe_election_event(event, facts.events)}." for event in resigned[-1:]]
     answer = [head + _describe_quorum(facts), *resignation]
@@ -47,6 +48,7 @@ def _is_drain(event: Event) -> bool:
 
 
 def _describe_quorum(facts: Facts) -> str:
+    """Say who leads, or that nothing can be written without a leader, and which voters do not respond."""
     silent = [name for name in facts.voters if name not in facts.standings]
     needs = f"{facts.quorum_size} of {len(facts.voters)} managers"
     missing = f" There is no response from {join_names(silent)}." if silent else ""

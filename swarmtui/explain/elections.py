@@ -42,7 +42,11 @@ REASON_TEXTS: Mapping[str, str] = {
     "conflict/missing": "it has no entry {index}; {other} retries after entry {go_on_at}",
     "no-quorum": "it reaches {answering} managers, itself included; it needs {needed}",
 }
-"""The text of common reasons, from the reporting node's point of view. Other reasons use the event's own text."""
+"""The text of common reasons, from the reporting node's point of view. Other reasons use the event's own text.
+
+A key is the reason's code in `raft.reasons`, and `code/variant` is a special case that `describe_reason` recognizes.
+The placeholders are the reason's operands, without any `_ms` suffix, and `other` is the node that made the request.
+"""
 
 
 def describe_reason(event: Event, requester: str = "") -> str:
@@ -79,6 +83,7 @@ def new_role(event: Event) -> str:
 
 
 def find_win(events: Sequence[Event], term: int) -> Event | None:
+    """Return the event in which a node became the leader of `term`, if there is one."""
     return next((event for event in reversed(events) if event.term == term and new_role(event) == "leader"), None)
 
 
@@ -96,6 +101,7 @@ def votes_in_term(events: Sequence[Event], term: int) -> dict[str, str]:
 
 
 def _late_voters(events: Sequence[Event], win: Event) -> set[str]:
+    """Return the names of the nodes that voted in the winner's term, but too late to have played a part."""
     granted = (event for event in events if event.term == win.term and event.data.get("what") == "vote granted")
     return {event.node for event in granted if event.time > win.time + LATE_VOTE_S}
 
@@ -219,7 +225,10 @@ def describe_election_event(event: Event, events: Sequence[Event]) -> str:
 
 
 def _previous_role(event: Event, events: Sequence[Event]) -> str:
-    """Return the node's role before this event, or "" if it restarted in between. A restart resets `seq`."""
+    """Return the node's role before this event, or "" if it is unknown or the node restarted in between.
+
+    A node numbers its events from 1 after each start. So a restart shows as an earlier event whose `seq` is not lower.
+    """
     seq = event.seq
     for earlier in reversed(events):
         if earlier.node == event.node and earlier.time <= event.time and earlier != event:
@@ -276,7 +285,10 @@ def explain_term(term: int, facts: Facts) -> Explanation:
 
 
 def _vote_refusals(events: Sequence[Event], term: int, win: Event | None) -> list[Event]:
-    """Return each voter's last refusal of each candidate. Pre-votes take place in the previous term."""
+    """Return each voter's last refusal of each candidate for `term`.
+
+    A refused pre-vote, which takes place in the previous term, counts only if the candidate's log was behind.
+    """
     last_refusals: dict[tuple[str, str], Event] = {}
     for event in events:
         subtype = event.data.get("what")
@@ -289,6 +301,7 @@ def _vote_refusals(events: Sequence[Event], term: int, win: Event | None) -> lis
 
 
 def _describe_voter(name: str, vote: str, is_late: bool, refusals: Sequence[Event], events: Sequence[Event]) -> str:
+    """Return the WHY column for the voter `name`, or "" if it neither voted nor refused. `vote` is its candidate."""
     parts = [describe_election_event(event, events) for event in refusals if event.data.get("by", event.node) == name]
     if is_late:
         parts.insert(0, "it voted only after the election")
@@ -314,6 +327,7 @@ def _why_no_vote(name: str, term: int, facts: Facts) -> str:
 
 
 def _describe_term_without_win(term: int, votes: Mapping[str, str], facts: Facts) -> tuple[str, rules.CitedRule]:
+    """Describe a term for which no event shows a winner, and return the rule to cite."""
     if leader := _leader_in_term(term, facts):
         return f"{leader} won term {term}. The events of that election are no longer kept.", rules.ELECTION
     if not votes and term == 1:
@@ -332,6 +346,7 @@ def _describe_term_without_win(term: int, votes: Mapping[str, str], facts: Facts
 
 
 def _describe_end_of_leadership(win: Event, facts: Facts) -> str:
+    """Say that the winner still leads, or how its leadership ended."""
     if facts.leader == win.node and facts.standings[win.node].term == win.term:
         return "It is still the leader."
     later = [event for event in facts.events if event.time > win.time and new_role(event)]

@@ -20,9 +20,9 @@ CHANGES_SHOWN = 5
 class Copy:
     """One manager's copy of a log entry.
 
-    `holders` is set if that manager committed the entry as leader. It did so when that majority had the entry at
-    `counted_index` and `counted_term`. That is this entry or a later one, because committing an entry also commits all
-    earlier ones.
+    If this manager committed the entry as leader, `holders` names the majority that it counted. `counted_index` and
+    `counted_term` identify the entry whose copies it counted. That is this entry or a later one, because committing an
+    entry also commits all earlier ones. `without_effect` means that applying the entry changed nothing.
     """
 
     term: int
@@ -68,6 +68,7 @@ def explain_entry(index: int, copies: Mapping[str, Copy], facts: Facts) -> Expla
     title = f"entry {index}"
     managers = {name: standing for name, standing in facts.standings.items() if standing.role}
     committed_on = [name for name, standing in managers.items() if standing.commit >= index]
+    # The managers' copies may differ. Prefer a committed one, then the leader's, then that of the highest term.
     trusted_names = committed_on or [facts.leader]
     candidates = [copies[name] for name in trusted_names if name in copies]
     if not candidates and not committed_on:
@@ -101,6 +102,7 @@ def explain_entry(index: int, copies: Mapping[str, Copy], facts: Facts) -> Expla
 
 
 def _why_missing(index: int, managers: Iterable[ReportedRaftState]) -> tuple[str, rules.CitedRule]:
+    """Return why no copy of the entry can be shown, and the rule to cite."""
     standings = list(managers)
     if standings:
         last = max(standing.last for standing in standings)
@@ -143,6 +145,7 @@ def _describe_uncommitted(entry: Copy, copy_count: int, facts: Facts) -> tuple[s
 
 
 def _describe_changes(index: int, entry: Copy, facts: Facts) -> str:
+    """Describe what a committed entry changed, or return "" if no event about it is known."""
     if entry.kind == "noop":
         return "It is empty and changed nothing."
     if entry.without_effect or changed_nothing(entry.text):
@@ -155,6 +158,7 @@ def _describe_changes(index: int, entry: Copy, facts: Facts) -> str:
 
 
 def _describe_overwrite(index: int, facts: Facts) -> str:
+    """Say which managers had a different entry at `index` and discarded it, or return "" if none did."""
     events = [
         event for event in facts.events if is_truncation(event) and event.data["after"] < index <= event.data["last"]
     ]
@@ -167,6 +171,7 @@ def _describe_overwrite(index: int, facts: Facts) -> str:
 
 
 def _describe_copy(index: int, entry: Copy, copy: Copy | None, standing: ReportedRaftState | None) -> str:
+    """Return one manager's row: how its `copy` compares with `entry`, the version that is being explained."""
     if standing is None:
         return "not responding"
     if index > standing.last:

@@ -26,6 +26,7 @@ def new_availability(event: Event) -> str:
 
 
 def partition_sides(partition: Event) -> list[set[str]]:
+    """Return the names of the nodes on each side of a network partition."""
     if "sides" in partition.data:
         return [set(side) for side in partition.data["sides"]]
     return older_wording.partition_sides(partition.text)

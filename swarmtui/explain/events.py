@@ -18,7 +18,7 @@ from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
 from swarmtui.util.durations import format_duration
 
-FOLLOWS_WITHIN_S = 60.0
+FOLLOWS_WITHIN_S = 60.0  # an event counts as a consequence of a fault only this long after it
 RULES_BY_KIND = {
     "raft": rules.DURABLE,
     "node": rules.NODE_DOWN,

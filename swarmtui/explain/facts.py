@@ -21,7 +21,7 @@ class ReportedRaftState:
     term: int = 0
     vote: str = ""
     follows: str = ""
-    first: int = 0
+    first: int = 0  # the index of its log's first entry, as `last` is of the last
     last: int = 0
     commit: int = 0
 
@@ -38,12 +38,12 @@ class Facts:
     records: Sequence[Record] = ()
     events: Sequence[Event] = ()
     standings: Mapping[str, ReportedRaftState] = {}
-    voters: Sequence[str] = ()
+    voters: Sequence[str] = ()  # the names of the voting managers
     leader: str = ""
     pace: float = 1.0  # factor by which slow motion stretches every timer
-    utc: bool = False
+    utc: bool = False  # whether times are shown in UTC instead of local time
     halted: Collection[str] = ()  # the names of the nodes that are known to be dead or paused
-    shows_days: bool = True  # whether a time that is not today's has its day
+    shows_days: bool = True  # whether a time on another day than `now` is shown with that day
 
     @cached_property
     def nodes(self) -> Mapping[str, Node]:
@@ -63,6 +63,7 @@ class Facts:
 
     @cached_property
     def settings(self) -> Cluster:
+        """The Cluster record, or one with the default settings if it is not known."""
         return next((record for record in self.records if isinstance(record, Cluster)), Cluster(id="", name=""))
 
     @property
@@ -71,6 +72,7 @@ class Facts:
 
     @property
     def term(self) -> int:
+        """The highest term that any responding node reports."""
         return max((standing.term for standing in self.standings.values()), default=0)
 
     def node_name(self, node_id: str) -> str:

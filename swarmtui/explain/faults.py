@@ -8,11 +8,12 @@ from swarmtui.explain.event_fields import cut_directions, partition_sides
 from swarmtui.objects.events import Event
 
 REPORT_DELAY_S = 0.3  # nodes may notice a fault this long before the host reports it
+# The kinds of fault that affect a node's process and not its network, each with the word for the node's state.
 POWER_STATES = {"kill": "killed", "stop": "stopped", "pause": "paused"}
 
 
 def is_cause(event: Event) -> bool:
-    """Whether this is a fault, or the end of one, that can have consequences. A change of pace has none."""
+    """Whether the event begins or ends a fault that can have consequences. A change of slow motion's pace has none."""
     return event.kind == "fault" and event.data.get("kind") != "pace"
 
 
@@ -52,6 +53,7 @@ def _faults_in_force(events: Sequence[Event], moment: float, report_delay_s: flo
 
 
 def _fault_separates(fault: Event, node: str, peer: str) -> bool:
+    """Whether the fault is a partition or a cut that lies between `node`, which it must affect, and `peer`."""
     if peer == node or peer not in fault.data["nodes"]:
         return False
     if fault.data["kind"] == "partition":

@@ -170,6 +170,7 @@ HOST = CitedRule(
     "not tell the managers who has failed; they have to find out."
 )
 
+# For each rule, the codes of the reasons that it explains, separated by spaces.
 _REASONS = {
     ELECTION: "timer",
     FIRST: "genesis only-voter",

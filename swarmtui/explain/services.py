@@ -72,7 +72,7 @@ def explain_service(service: Service, facts: Facts) -> Explanation:
     if not facts.leader:
         answer.append("There is no leader, so nothing is placed or replaced now.")
     update = describe_failing_update(service, slots, running < desired)
-    if update and not any(pending):
+    if update and not any(pending):  # no task has a placement error, so the table of nodes would not help
         return Explanation(f"service {name}", [" ".join(answer), *update], [rules.UPDATE])
     answer += update
     if isinstance(service.mode, GlobalMode):
@@ -96,7 +96,10 @@ def explain_service(service: Service, facts: Facts) -> Explanation:
 def _describe_outcome_and_failures(
     service: Service, tasks: Sequence[Task], slots: Sequence[SlotAccount], lacks_tasks: bool, now: float
 ) -> list[str]:
-    """Describe the last run or update, and any failures that explain missing tasks."""
+    """Describe the last run or update, and any failures that explain missing tasks.
+
+    `lacks_tasks` means that fewer tasks run than are desired.
+    """
     sentences = []
     update = service.update_status
     failed = [task_exit for task_exit in list_exits(slots) if task_exit.failed]
@@ -151,6 +154,8 @@ def node_rows(service: Service, facts: Facts) -> list[tuple[str, ...]]:
 
 
 def _describe_placed_tasks(tasks: Sequence[Task], prior_counts: PlacementCounts) -> str:
+    """Name the tasks for which a node was chosen, each with the node's task counts at that time, if known."""
+
     def describe_task(task: Task) -> str:
         if task.id in prior_counts:
             return f"{task.name} (it had {prior_counts[task.id][0]} own, {prior_counts[task.id][1]} in total)"
@@ -187,7 +192,10 @@ def _ranking_criteria(usage: NodeUsage, sample: Task, usages: Sequence[NodeUsage
 
 
 def describe_failing_update(service: Service, slots: Sequence[SlotAccount], lacks_tasks: bool) -> list[str]:
-    """Return paragraphs about the last update if it is paused or its tasks fail."""
+    """Return paragraphs about the last update if it is paused or its tasks fail, or else an empty list.
+
+    `lacks_tasks` means that fewer tasks run than are desired.
+    """
     before = service.previous_spec
     status = service.update_status
     if before is None or service.stopped or service.is_job or service.restarted:

@@ -114,6 +114,7 @@ def explain_task(task: Task, facts: Facts) -> Explanation:
 
 
 def _describe_status(task: Task, slot: Sequence[Task], facts: Facts) -> tuple[str, rules.CitedRule]:
+    """Say what the task is doing, and return the rule to cite. `slot` is the result of `tasks_in_slot`."""
     name = facts.task_name(task)
     node_name = facts.node_name(task.node_id)
     status = task.status
@@ -151,6 +152,7 @@ def _quote_decision(task: Task, facts: Facts) -> str:
 
 
 def _describe_origin(task: Task, slot: Sequence[Task], facts: Facts) -> str:
+    """Say which log entry created the task, and why."""
     created = f"It was created by entry {task.spec_version}"
     predecessors = [other for other in slot if other.spec_version < task.spec_version and other.node_id]
     if task.by_update:
@@ -165,6 +167,7 @@ def _describe_origin(task: Task, slot: Sequence[Task], facts: Facts) -> str:
 
 
 def _describe_placement(task: Task, facts: Facts) -> str:
+    """Say why the task's node was chosen, or return "" for a global task or one without a node."""
     node_name = facts.node_name(task.node_id)
     if not task.node_id or not task.slot:
         return ""
@@ -193,6 +196,7 @@ def _is_replacement_coming(service: Service, slot: Sequence[Task], facts: Facts)
 
 
 def _describe_successor(task: Task, slot: Sequence[Task], facts: Facts) -> str:
+    """Say which task has taken this one's place, or why none has. Return "" if it is current and has not ended."""
     newest = slot[-1]
     if newest.id != task.id:
         where = f" on {facts.node_name(newest.node_id)}" if newest.node_id else ""
